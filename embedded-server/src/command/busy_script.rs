@@ -28,10 +28,9 @@ impl Server {
         self.keyspace.set_now_ms(self.now_ms);
         let (slot, id) = script.client;
         let is_connected = self.clients.is(slot, id);
-        let mut client = match self.clients.take(slot).filter(|_| is_connected) {
-            Some(client) => client,
-            None => script.replacement_client(),
-        };
+        // If the caller has disconnected, its slot may belong to another client by now.
+        let caller = is_connected.then(|| self.clients.take(slot)).flatten();
+        let mut client = caller.unwrap_or_else(|| script.replacement_client());
         self.enter(&client);
         let mut reply = Reply::new(client.protocol);
         let mut context = Context {

@@ -7,6 +7,7 @@
 
 use std::future::Future;
 use std::io::{self, IoSlice};
+use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::pin::{Pin, pin};
 use std::task::{Context, Poll};
 
@@ -14,7 +15,7 @@ use tokio::io::ReadBuf;
 use tokio::task::yield_now;
 
 use super::execute_batch::SharedExecutor;
-use super::execute_batch::{Done, Executor, INPUT_BYTES};
+use super::execute_batch::{Done, Executor, INPUT_BYTES, REPLY_BYTES_KEPT, Turn};
 use super::socket::Stream;
 use crate::log::Level;
 use crate::resp::Parser;
@@ -29,9 +30,8 @@ const ROOM_BYTES_MAX: usize = 1 << 20;
 /// If a client announces a long value, its input buffer grows to at most this many times the bytes that the client
 /// has already sent.
 const GROWTH_MAX: usize = 8;
-/// The capacities in bytes that the connection's input buffer and the shared reply buffer keep when they are empty.
+/// The capacity in bytes that the connection's input buffer keeps when it is empty.
 const TAIL_BYTES_KEPT: usize = 16 * 1024;
-const REPLY_BYTES_KEPT: usize = 2 << 20;
 /// Replies to a batch that have more bytes than this are sent at once, and not after other connections have been
 /// served.
 const REPLY_BYTES_DEFERRED: usize = 16 * 1024;
@@ -92,7 +92,10 @@ impl Future for Connection {
         let Some(mut client) = executor.server.clients.take(wire.slot) else {
             return Poll::Ready(());
         };
-        match wire.exchange(task, executor, &mut client) {
+        // After a panic the client must still be forgotten. Otherwise messages for it would pile up in the server.
+        let exchange = AssertUnwindSafe(|| wire.exchange(task, executor, &mut client));
+        let panicked = |_| Poll::Ready(Err(io::Error::other("its task panicked")));
+        match catch_unwind(exchange).unwrap_or_else(panicked) {
             Poll::Pending => {
                 client.set_waker(task.waker());
                 client.input_bytes = wire.unfinished();
@@ -295,30 +298,29 @@ impl Wire {
         received: usize,
     ) -> io::Result<()> {
         let known = self.unfinished();
+        let turn = &mut executor.buffers.turn(&mut executor.server, client);
         let outcome;
         if known > TAIL_BYTES_MOVED {
             let mut tail = std::mem::take(&mut self.tail);
             let input = tail.get_mut(self.done..).unwrap_or_default();
-            let result = self.run_all(task, executor, client, input);
+            let result = self.run_all(task, turn, input);
             self.tail = tail;
             outcome = result?;
             self.finish(outcome.consumed);
         } else {
-            let mut input = std::mem::take(&mut executor.input);
-            let filled = input.get_mut(..known + received).unwrap_or_default();
+            let filled = executor
+                .input
+                .get_mut(..known + received)
+                .unwrap_or_default();
             if let Some(start) = filled.get_mut(..known) {
                 start.copy_from_slice(self.tail.get(self.done..).unwrap_or_default());
             }
-            let result = self.run_all(task, executor, client, filled);
+            outcome = self.run_all(task, turn, filled)?;
+            let rest = filled.get(outcome.consumed..).unwrap_or_default();
             self.tail.clear();
             self.done = 0;
-            if let Ok(Done { consumed, .. }) = result {
-                let rest = filled.get(consumed..).unwrap_or_default();
-                self.tail.reserve_exact(rest.len());
-                self.tail.extend_from_slice(rest);
-            }
-            executor.input = input;
-            outcome = result?;
+            self.tail.reserve_exact(rest.len());
+            self.tail.extend_from_slice(rest);
         }
         self.held_back = client.blocked || !outcome.starved;
         self.bound_tail(executor, client);
@@ -329,8 +331,7 @@ impl Wire {
     fn run_all(
         &mut self,
         task: &mut Context<'_>,
-        executor: &mut Executor,
-        client: &mut Client,
+        turn: &mut Turn<'_>,
         input: &mut [u8],
     ) -> io::Result<Done> {
         let mut consumed = 0;
@@ -340,21 +341,21 @@ impl Wire {
             let Done {
                 consumed: more,
                 starved,
-            } = executor.run(client, &mut self.parser, rest);
+            } = turn.run(&mut self.parser, rest);
             consumed += more;
-            answered += executor.reply.len();
-            if starved && client.close == Close::No && Self::answers_later(executor) {
-                let is_behind = !client.output().is_empty();
-                client.send_later(executor.reply.bytes());
-                client.held_until = executor.server.append_only.appended();
-                executor.reply.clear(REPLY_BYTES_KEPT);
+            answered += turn.reply.len();
+            if starved && turn.client.close == Close::No && Self::answers_later(turn) {
+                let is_behind = !turn.client.output().is_empty();
+                turn.client.send_later(turn.reply.bytes());
+                turn.client.held_until = turn.server.append_only.appended();
+                turn.reply.clear(REPLY_BYTES_KEPT);
                 if is_behind {
-                    executor.server.limit_output(client);
+                    turn.server.limit_output(turn.client);
                 }
             } else {
-                self.answer(task, executor, client)?;
+                self.answer(task, turn)?;
             }
-            let starved = starved || client.close != Close::No;
+            let starved = starved || turn.client.close != Close::No;
             if starved || answered >= TURN_OUTPUT_BYTES {
                 return Ok(Done { consumed, starved });
             }
@@ -363,18 +364,18 @@ impl Wire {
 
     /// Returns whether the replies may wait until the other connections have been served. The reply to a single command
     /// is sent at once, since waiting would cost more than it saves.
-    fn answers_later(executor: &Executor) -> bool {
-        executor.is_pipelined() && executor.reply.len() <= REPLY_BYTES_DEFERRED
+    fn answers_later(turn: &Turn<'_>) -> bool {
+        turn.is_pipelined() && turn.reply.len() <= REPLY_BYTES_DEFERRED
     }
 
     /// Sends the replies to the client. Bytes that the socket does not accept go to the output buffer.
-    fn answer(
-        &mut self,
-        task: &mut Context<'_>,
-        executor: &mut Executor,
-        client: &mut Client,
-    ) -> io::Result<()> {
-        let Executor { server, reply, .. } = executor;
+    fn answer(&mut self, task: &mut Context<'_>, turn: &mut Turn<'_>) -> io::Result<()> {
+        let Turn {
+            server,
+            client,
+            reply,
+            ..
+        } = turn;
         if reply.is_empty() {
             return Ok(());
         }

@@ -21,6 +21,8 @@ pub(super) const INPUT_BYTES: usize = 256 * 1024;
 /// The replies of a batch are sent when they reach this size, so that the same memory can be reused while it is in the
 /// processor's cache.
 const REPLY_BYTES_TO_SEND: usize = 256 * 1024;
+/// The capacity in bytes that the shared reply buffer keeps when it is empty.
+pub(super) const REPLY_BYTES_KEPT: usize = 2 << 20;
 
 /// The executor, which all tasks of the server's thread share.
 pub(super) type SharedExecutor = Rc<RefCell<Executor>>;
@@ -30,12 +32,29 @@ pub(super) struct Executor {
     pub(super) server: Server,
     /// The bytes that the current connection has received.
     pub(super) input: Vec<u8>,
-    /// The replies to the commands of the current batch.
-    pub(super) reply: Reply,
+    pub(super) buffers: Buffers,
+}
+
+/// The memory in which commands are parsed and answered. Its contents can be reached only through a [`Turn`].
+#[derive(Default)]
+pub(super) struct Buffers {
+    reply: Reply,
     batch: Batch,
     commands: Vec<Option<&'static Command>>,
     /// The hash of each key that the commands of the batch use.
     hashes: Vec<u64>,
+}
+
+/// One client's use of the shared buffers. A turn belongs to its client and always begins without replies, so no client can get
+/// those of another, however the turn before has ended.
+pub(super) struct Turn<'a> {
+    pub(super) server: &'a mut Server,
+    pub(super) client: &'a mut Client,
+    /// The replies that have not been passed on to the client yet.
+    pub(super) reply: &'a mut Reply,
+    batch: &'a mut Batch,
+    commands: &'a mut Vec<Option<&'static Command>>,
+    hashes: &'a mut Vec<u64>,
 }
 
 /// The result of executing a batch of commands.
@@ -62,42 +81,56 @@ impl Executor {
         Self {
             server,
             input: vec![0; INPUT_BYTES],
-            reply: Reply::default(),
-            batch: Batch::default(),
-            commands: Vec::new(),
-            hashes: Vec::new(),
+            buffers: Buffers::default(),
         }
     }
+}
 
+impl Buffers {
+    /// Lends the buffers to a client.
+    #[inline]
+    pub(super) fn turn<'a>(
+        &'a mut self,
+        server: &'a mut Server,
+        client: &'a mut Client,
+    ) -> Turn<'a> {
+        self.reply.clear(REPLY_BYTES_KEPT);
+        Turn {
+            server,
+            client,
+            reply: &mut self.reply,
+            batch: &mut self.batch,
+            commands: &mut self.commands,
+            hashes: &mut self.hashes,
+        }
+    }
+}
+
+impl Turn<'_> {
     /// Returns whether the last batch contained more than one command.
     pub(super) fn is_pipelined(&self) -> bool {
         self.batch.len() > 1
     }
 
     /// Executes the complete commands at the start of `input`, until the replies reach [`REPLY_BYTES_TO_SEND`].
-    pub(super) fn run(
-        &mut self,
-        client: &mut Client,
-        parser: &mut Parser,
-        input: &mut [u8],
-    ) -> Done {
-        self.server.enter(client);
-        client.input_bytes = input.len();
+    pub(super) fn run(&mut self, parser: &mut Parser, input: &mut [u8]) -> Done {
+        self.server.enter(self.client);
+        self.client.input_bytes = input.len();
         let mut consumed = 0;
         loop {
             let rest = input.get_mut(consumed..).unwrap_or_default();
             self.batch.clear();
             let limits = Limits {
                 bulk_bytes_max: self.server.config.proto_max_bulk_len,
-                authenticated: client.login.is_authenticated
+                authenticated: self.client.login.is_authenticated
                     || !self.server.users.requires_password(),
             };
             let Progress {
                 consumed: parsed,
                 starved,
                 error,
-            } = parser.parse(rest, limits, &mut self.batch);
-            if let Some(Interrupted { bytes, waits }) = self.execute(client, rest) {
+            } = parser.parse(rest, limits, self.batch);
+            if let Some(Interrupted { bytes, waits }) = self.execute(rest) {
                 // The remaining commands are parsed again when they can be executed, so the parser starts anew.
                 *parser = Parser::default();
                 return Done {
@@ -106,10 +139,10 @@ impl Executor {
                 };
             }
             consumed += parsed;
-            if let Some(error) = error.filter(|_| client.close == Close::No) {
-                self.refuse(client, &format!("ERR {error}"));
+            if let Some(error) = error.filter(|_| self.client.close == Close::No) {
+                self.refuse(&format!("ERR {error}"));
             }
-            let starved = starved || client.close != Close::No;
+            let starved = starved || self.client.close != Close::No;
             if starved || self.reply.len() > REPLY_BYTES_TO_SEND {
                 return Done { consumed, starved };
             }
@@ -119,14 +152,16 @@ impl Executor {
     /// Executes the commands of the batch. The execution stops early if a command blocks the client or ends the
     /// connection, or if the replies reach [`REPLY_BYTES_TO_SEND`]. If a command panics, only its connection is
     /// closed.
-    fn execute(&mut self, client: &mut Client, input: &[u8]) -> Option<Interrupted> {
+    fn execute(&mut self, input: &[u8]) -> Option<Interrupted> {
         // The number of commands that have been executed, if the batch stops early.
         let mut carried_out = None;
         let mut begun = 0;
         let ran = catch_unwind(AssertUnwindSafe(|| {
-            self.resolve(client, input);
-            self.reply.set_protocol(client.protocol);
-            let ceiling = client.reply_bytes_max(&self.server.config.output_limits);
+            self.resolve(input);
+            self.reply.set_protocol(self.client.protocol);
+            let ceiling = self
+                .client
+                .reply_bytes_max(&self.server.config.output_limits);
             self.reply.set_limit(ceiling);
             // As in Redis, a client with a hard limit is closed when the replies to one batch exceed the limit, even if it
             // reads fast enough.
@@ -136,10 +171,11 @@ impl Executor {
                 REPLY_BYTES_TO_SEND
             };
             let faulty = self.server.faults.any();
-            let commands = self.batch.commands(input).zip(&self.commands);
+            let commands = self.batch.commands(input).zip(self.commands.iter());
             for (index, (arguments, command)) in commands.enumerate() {
                 begun = index;
-                let (server, reply) = (&mut self.server, &mut self.reply);
+                let (server, client, reply) =
+                    (&mut *self.server, &mut *self.client, &mut *self.reply);
                 if server.pause.is_on() && server.postpone(client, &arguments, *command) {
                     carried_out = Some(index);
                     break;
@@ -149,7 +185,9 @@ impl Executor {
                 } else {
                     dispatch::run(server, client, reply, &arguments, *command);
                 }
-                if client.blocked || client.close != Close::No || self.reply.len() > reply_bytes_max
+                if self.client.blocked
+                    || self.client.close != Close::No
+                    || self.reply.len() > reply_bytes_max
                 {
                     carried_out = Some(index + 1);
                     break;
@@ -161,18 +199,18 @@ impl Executor {
                 Level::Warning,
                 &format!(
                     "A command of client {} panicked. The connection is closed",
-                    client.id
+                    self.client.id
                 ),
             );
-            client.end(Close::Now);
+            self.client.end(Close::Now);
             carried_out = Some(begun + 1);
         }
         if self.reply.is_over() {
-            self.close_over_limit(client);
+            self.close_over_limit();
         }
         let count = carried_out?;
         let is_postponed = count == 0;
-        let waits = is_postponed || client.blocked || client.close != Close::No;
+        let waits = is_postponed || self.client.blocked || self.client.close != Close::No;
         if !waits && count == self.batch.len() {
             return None;
         }
@@ -187,14 +225,14 @@ impl Executor {
     /// Closes the connection of a client whose replies exceed `client-output-buffer-limit`. None of these replies are
     /// sent.
     #[cold]
-    fn close_over_limit(&mut self, client: &mut Client) {
+    fn close_over_limit(&mut self) {
         self.reply.clear(0);
-        self.server.note_overflow(client.id);
-        client.end(Close::Now);
+        self.server.note_overflow(self.client.id);
+        self.client.end(Close::Now);
     }
 
     /// Looks up the commands of the batch in the command table, and prefetches their keys.
-    fn resolve(&mut self, client: &Client, input: &[u8]) {
+    fn resolve(&mut self, input: &[u8]) {
         let names = &self.server.config.renames;
         self.commands.clear();
         let mut before: (&[u8], Option<&'static Command>) = (b"", None);
@@ -209,20 +247,20 @@ impl Executor {
         }
         let ahead = Ahead {
             keyspace: &self.server.keyspace,
-            db: client.db,
-            batch: &self.batch,
-            commands: &self.commands,
+            db: self.client.db,
+            batch: self.batch,
+            commands: self.commands,
             input,
         };
-        ahead.fetch(&mut self.hashes);
+        ahead.fetch(self.hashes);
     }
 
-    fn refuse(&mut self, client: &mut Client, message: &str) {
+    fn refuse(&mut self, message: &str) {
         self.reply.error(message);
         if let Some(code) = self.reply.take_error_code() {
             self.server.stats.count_error(code);
         }
-        client.end(Close::AfterReply);
+        self.client.end(Close::AfterReply);
     }
 }
 

@@ -310,8 +310,8 @@ impl<'a> Stream<'a> {
         loop {
             // The parser changes the input bytes only for inline commands, which masters do not send. The bytes can
             // therefore be sent on to other replicas as they are.
-            let done = executor.run(&mut client, &mut self.parser, &mut self.connection.input);
-            executor.reply.clear(READ_BYTES);
+            let mut turn = executor.buffers.turn(&mut executor.server, &mut client);
+            let done = turn.run(&mut self.parser, &mut self.connection.input);
             self.unfinished
                 .extend(self.connection.input.drain(..done.consumed));
             // The acknowledged offset must not lie within a transaction, whose beginning would be lost if the connection broke.

@@ -581,6 +581,9 @@ impl Server {
         self.end_imports_of(client.id);
         self.forget_replica(client);
         self.watches.forget(&client.watched, client.slot);
+        // The next client in this slot must not get the messages that a panic or a slow script has left undelivered.
+        self.flush_pushes_of(client.slot, &mut Reply::default());
+        self.running.take_if(|running| running.id == client.id);
         self.clients.subtract_memory(client);
         self.clients.release(client.slot);
     }

@@ -137,6 +137,12 @@ impl Client {
         rest
     }
 
+    /// Closes the connection with a TCP reset, as the kernel does for a process that is killed with unread data.
+    pub(crate) fn reset(self) {
+        let socket = socket2::SockRef::from(&self.0);
+        socket.set_linger(Some(Duration::ZERO)).unwrap();
+    }
+
     /// Returns the address of the client, as CLIENT LIST shows it.
     pub(crate) fn address(&self) -> String {
         self.0.local_addr().unwrap().to_string()

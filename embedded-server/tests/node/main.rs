@@ -11,6 +11,7 @@ mod listening;
 mod messages;
 mod migrate;
 mod protocol;
+mod resets;
 mod saving;
 mod scripting;
 mod time;

@@ -53,6 +53,9 @@ fn a_script_that_has_written_continues_after_its_client_disconnects() {
     assert!(other.line().starts_with("-UNKILLABLE"));
     drop(running);
     while node.visit(|server| server.clients.len()) != Ok(1) {}
+    // This client gets the slot of the one that has gone, but neither its reply nor its fate.
+    let mut next = Client::of(&node);
+    wait_until_busy(&mut next);
     node.visit(|server| {
         let db = server.keyspace.db(2).unwrap();
         server.keyspace.set_string(db, b"end", b"", Expiry::Never);
@@ -64,6 +67,7 @@ fn a_script_that_has_written_continues_after_its_client_disconnects() {
     } {}
     other.ask("GET a", "$1\r\n1\r\n");
     other.ask("GET b", "$1\r\n2\r\n");
+    next.ask("ECHO mine", "$4\r\nmine\r\n");
 }
 
 #[test]
