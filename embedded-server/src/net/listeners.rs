@@ -208,8 +208,8 @@ async fn accept_clients(socket: SharedSocket, shared: SharedExecutor) {
         })
     };
     while let Some(connection) = next().await {
-        match connection {
-            Ok((Stream::Tcp(stream), peer, local)) if let Some(acceptor) = acceptor(&socket) => {
+        match (connection, acceptor(&socket)) {
+            (Ok((Stream::Tcp(stream), peer, local)), Some(acceptor)) => {
                 drop(task::spawn_local(encrypt(
                     acceptor,
                     stream,
@@ -217,8 +217,8 @@ async fn accept_clients(socket: SharedSocket, shared: SharedExecutor) {
                     Rc::clone(&shared),
                 )));
             }
-            Ok((stream, peer, local)) => bind::accept_client(stream, peer, local, &shared),
-            Err(error) => {
+            (Ok((stream, peer, local)), _) => bind::accept_client(stream, peer, local, &shared),
+            (Err(error), _) => {
                 let message = format!("Error accepting a client connection: {error}");
                 shared.borrow().server.log(Level::Warning, &message);
                 tokio::time::sleep(ACCEPT_PAUSE).await;
