@@ -13,6 +13,7 @@ pub mod application;
 pub mod capture;
 pub mod cli;
 pub mod gate;
+mod input;
 pub mod loadgen;
 pub mod origin;
 pub mod parts;

@@ -16,6 +16,7 @@ use super::workload_args::read_plan;
 use super::{Exit, plan_policy, run, steady_workload, terminal};
 use crate::capture::key_sizes::KeySizes;
 use crate::capture::{key_pattern, rdb};
+use crate::input::read_text;
 use crate::report::plan as report;
 use crate::simulate::server_memory::ServerMemory;
 use crate::simulate::{Classify, KeyEvent, for_each_event};
@@ -85,6 +86,9 @@ pub(super) struct Arguments {
     #[command(flatten)]
     format: Format,
 }
+
+/// Far more than the list of any provider needs.
+const PRICE_LIST_BYTES_MAX: usize = 4 << 20;
 
 /// Number of key names that are remembered. If a `--growth` pattern matches no key, a warning shows the patterns of these names.
 const NAMES_MAX: usize = 1000;
@@ -399,11 +403,8 @@ fn rate(option: &str, text: Option<&str>) -> Result<Option<f64>, BadInput> {
 
 fn nodes(path: &Path) -> anyhow::Result<Vec<NodeType>> {
     let name = path.display();
-    let file = std::fs::read(path).map_err(|error| {
-        BadInput(format!(
-            "cannot read the price list {name}: {error}; check the path"
-        ))
-    })?;
+    let file = read_text(path, PRICE_LIST_BYTES_MAX, "a price list");
+    let file = file.map_err(|error| BadInput(error.to_string()))?;
     let nodes = read_price_list(file).map_err(|error| BadInput(format!("{name}: {error}")))?;
     if nodes.iter().all(NodeType::has_hourly_price) {
         terminal::warning(&format!(

@@ -9,6 +9,7 @@ use serde_json::error::Category;
 
 use super::model::{Recording, SCHEMA};
 use super::write::RECORDING_FILE;
+use crate::input::decode;
 
 /// Maximum size of a recording in bytes. One million keys need about 10 MB per repetition.
 pub const SIZE_MAX_BYTES: u64 = 512 << 20;
@@ -144,6 +145,9 @@ pub fn read(path: &Path) -> Result<Recording, ReadError> {
 /// # Errors
 /// When `text` is truncated, corrupt, not a recording, or of a newer schema.
 pub fn parse(text: &[u8], path: &Path) -> Result<Recording, ReadError> {
+    // The parser of JSON says where a binary file is wrong.
+    let decoded = decode(text);
+    let text = decoded.as_deref().map_or(text, str::as_bytes);
     let head: Head = serde_json::from_slice(text).map_err(|error| syntax(path, text, &error))?;
     check_schema(&head, path)?;
     serde_json::from_slice(text).map_err(|error| syntax(path, text, &error))

@@ -14,11 +14,15 @@ type Arrows = (&'static str, &'static [&'static str]);
 /// as `loadgen::worker`, the entry of its parent applies.
 const ROOT: &[Arrows] = &[
     ("main", &["cli"]),
-    ("workload", &[]),
+    ("input", &[]),
+    ("workload", &["input"]),
     ("traffic", &["workload"]),
-    ("trace", &["workload::plan"]),
+    ("trace", &["input", "workload::plan"]),
     ("stats", &["recording::model", "workload::plan"]),
-    ("recording", &["stats", "traffic", "workload::plan"]),
+    (
+        "recording",
+        &["input", "stats", "traffic", "workload::plan"],
+    ),
     (
         "recording::model",
         &["recording::application", "workload::plan"],
@@ -119,7 +123,10 @@ const ROOT: &[Arrows] = &[
             "workload",
         ],
     ),
-    ("sizing", &["simulate", "stats", "trace", "traffic"]),
+    (
+        "sizing",
+        &["input", "simulate", "stats", "trace", "traffic"],
+    ),
     (
         "capture",
         &[
@@ -157,6 +164,7 @@ const ROOT: &[Arrows] = &[
         &[
             "capture",
             "gate",
+            "input",
             "parts",
             "plot",
             "recording",
