@@ -36,13 +36,15 @@ seed: 42                        # (default) the same seed gives the same request
 #       allow: [config, flush, cluster]           (default: nothing) permissions. config: CONFIG SET; changes are undone at the end.
 #                                                 flush: empty the database, and send commands that affect all of its keys.
 #                                                 cluster: failovers and slot migrations. Keys always get cachebench's own prefix
-#       cluster: false                            (default) true: the address belongs to a cluster, and all of its nodes are used
+#                                                 evict: write although keys of others could be evicted
+#       cluster: false                            (default: the server is asked) true: the address belongs to a cluster
 #       directives: { maxmemory-samples: 10 }     (default: none)
 target:
   embedded:
     clock: real                 # virtual (default if every phase is a closed loop with a fixed number of requests): time advances
                                 # with the requests, pauses take no time, and results repeat exactly. real (default otherwise)
-                                #   nominal_rate: 1000/s    (default) requests per second of virtual time, if no trace defines it
+                                #   nominal_rate: 1000/s    requests per second of virtual time, if no trace defines it
+                                #                           (default: 1000/s; with room for over 20,000 keys, a sixth of that number)
     maxmemory: 64mb             # any directive that CONFIG SET accepts
     maxmemory-policy: allkeys-lru
                                 # dir and dbfilename: an RDB file to load at the start (default: an empty server)

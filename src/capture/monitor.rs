@@ -48,7 +48,7 @@ pub fn record(
 ) -> Result<Recorded, CaptureError> {
     let (access, mut control) = external::connect(endpoint)?;
     let mut recorded = Recorded::default();
-    if control.info()?.count("cluster_enabled") == 1 {
+    if control.info()?.is_cluster_node() {
         let remark = "MONITOR shows only the commands that this node of the cluster executes. Record the other masters too.";
         recorded.remarks.push(remark.to_owned());
     }

@@ -107,7 +107,7 @@ impl Sampler {
         let (access, mut control) = external::connect(endpoint)?;
         let info = control.info()?;
         let mut remarks = Vec::new();
-        let connected = if info.count("cluster_enabled") == 1 {
+        let connected = if info.is_cluster_node() {
             external::connect_to_masters(&access, &mut control)?
         } else {
             remarks.extend(check_role(&access.peer.to_string(), &info)?);

@@ -19,7 +19,8 @@ pub(super) struct WorkloadArgs {
     #[arg(long, value_name = "TARGET")]
     target: Option<String>,
     /// What cachebench may do with the external server given as --target: `config` allows CONFIG SET, `flush` allows
-    /// FLUSHALL and FLUSHDB, `cluster` allows failovers and moving hash slots; several as in --allow config,flush
+    /// FLUSHALL and FLUSHDB, `cluster` allows failovers and moving hash slots, `evict` allows writes that could evict
+    /// keys of others; several as in --allow config,flush
     #[arg(long, value_name = "PERMISSION", value_delimiter = ',')]
     allow: Vec<String>,
     /// Number of clients in every phase that sends requests, at most 10000

@@ -40,19 +40,31 @@ pub fn run_for_each_key(
     limit: Duration,
     interrupt: &StopFlag,
 ) -> Result<Vec<bool>, LoadError> {
+    run_for_keys(access, encoder, keys, limit, interrupt)
+}
+
+/// Like [`run_for_each_key`], for keys that need not be neighbours.
+pub(crate) fn run_for_keys(
+    access: &Access,
+    encoder: &Encoder,
+    keys: impl Iterator<Item = u64>,
+    limit: Duration,
+    interrupt: &StopFlag,
+) -> Result<Vec<bool>, LoadError> {
     let runtime = Builder::new_current_thread().enable_all().build()?;
     runtime.block_on(async {
         let mut pipe = PipelinedConnection::open(access).await?;
         let (mut found, mut requests) = (Vec::new(), Vec::new());
-        let (mut from, mut draws) = (keys.start, traffic::Stream::new(0, 0, 0, 0));
-        while from < keys.end {
+        let (mut keys, mut draws) = (keys.peekable(), traffic::Stream::new(0, 0, 0, 0));
+        while keys.peek().is_some() {
             if interrupt.is_stopped() {
                 return Err(LoadError::Cancelled);
             }
-            let to = keys.end.min(from + WINDOW);
+            let mut count = 0;
             requests.clear();
-            for first in from..to {
+            for first in keys.by_ref().take(WINDOW as usize) {
                 encoder.append_of(first, &mut draws, &mut requests);
+                count += 1;
             }
             let mut take = |answer: Answer<'_>| match answer.reply {
                 Reply::Error => Err(LoadError::KeyCommand(
@@ -63,10 +75,9 @@ pub fn run_for_each_key(
                     Ok(())
                 }
             };
-            timeout(limit, pipe.exchange(&requests, to - from, &mut take))
+            timeout(limit, pipe.exchange(&requests, count, &mut take))
                 .await
                 .map_err(|_| LoadError::Timeout(limit))??;
-            from = to;
         }
         Ok(found)
     })

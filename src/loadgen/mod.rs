@@ -45,6 +45,7 @@ use std::thread;
 use std::time::Instant;
 
 pub use bulk::run_for_each_key;
+pub(crate) use bulk::run_for_keys;
 pub use connect::open_connection;
 pub use cpu_time::ThreadUsage;
 pub use error::LoadError;

@@ -9,7 +9,7 @@ mod replay;
 use std::time::{Duration, Instant};
 
 use super::repetition::{SERVER_DRAWS, replaying};
-use super::{RunError, StopFlag, free_memory, host, maxmemory};
+use super::{RunError, StopFlag, detect_cluster, free_memory, host, maxmemory};
 use crate::gate::ab_decision::{Decision, Figures, Pair, decide, next_checkpoint};
 use crate::gate::{Contested, Replayed};
 use crate::loadgen::{
@@ -107,6 +107,13 @@ pub fn contest(
     observer: &mut dyn FnMut(AbProgress<'_>),
     interrupt: &StopFlag,
 ) -> Result<Contested, RunError> {
+    let baseline = &*detect_cluster::resolve(contest.baseline, interrupt)?;
+    let candidate = &*detect_cluster::resolve(contest.candidate, interrupt)?;
+    let contest = &AbTest {
+        baseline,
+        candidate,
+        ..*contest
+    };
     let mut arena = AbRun::new(contest, observer, interrupt)?;
     let stopped = arena.measure().err();
     arena.close(stopped)
@@ -174,6 +181,7 @@ impl<'a> AbRun<'a> {
     ) -> Result<Self, RunError> {
         for plan in [contest.baseline, contest.candidate] {
             targets::permit(plan).map_err(failed)?;
+            free_memory::check_hidden_limit(plan, None, interrupt).map_err(failed)?;
         }
         let load = measured_load(contest).ok_or_else(|| {
             let phase = contest.baseline.phases.get(contest.phase);

@@ -2,12 +2,12 @@
 
 use crate::loadgen::StopFlag;
 use crate::stats::format;
-use crate::targets::{Room, RunningTarget, TargetError};
+use crate::targets::{KeyNumbers, Room, RunningTarget, TargetError};
 use crate::traffic::{KeyNames, ValueGenerator};
 
 use crate::workload::plan::{
-    Action, Argument, ArgumentPart, Endpoint, KeySpace, Load, Operation, Plan, Target, Template,
-    Values,
+    Action, Argument, ArgumentPart, Choice, Endpoint, KeySpace, Load, Operation, Plan, Target,
+    Template, Values,
 };
 
 /// Number of keys from which the mean size of names and values is estimated.
@@ -27,6 +27,29 @@ const GROWING: [&str; 11] = [
 const LENGTHENING: [(&str, u64); 3] = [("setrange", 1), ("setbit", 8), ("bitfield", 8)];
 /// Estimated memory that a server needs per connection, in bytes.
 const CONNECTION_BYTES: u64 = 20 << 10;
+/// A run that needs no more than this may use a server that tells neither its memory nor its keys. The connections with which
+/// cachebench finds that out take as much memory there.
+const NEGLIGIBLE_BYTES: u64 = 3 * CONNECTION_BYTES;
+
+/// Returns an error if the server hides its memory limit and may contain keys of others. Call this before the first write.
+pub(super) fn check_hidden_limit(
+    plan: &Plan,
+    page_bytes: Option<u64>,
+    interrupt: &StopFlag,
+) -> Result<(), TargetError> {
+    let needed = needed_bytes(plan, page_bytes);
+    match &plan.target {
+        Target::Endpoint(endpoint) if needed != Some(0) && !plan.has(Choice::AllowEvict) => {
+            check_room(
+                plan,
+                endpoint,
+                needed,
+                Room::if_hidden(plan, endpoint, interrupt)?,
+            )
+        }
+        _ => Ok(()),
+    }
+}
 
 /// Returns an error if the run would be refused after it has emptied its database, because the keys in other databases leave too little
 /// memory. The result of [`check_free_memory`] is exact, but only known when the database is empty.
@@ -65,7 +88,9 @@ pub(super) fn check_free_memory(
     if needed == Some(0) {
         return Ok(());
     }
-    check_room(plan, endpoint, needed, server.room(spared)?)
+    let room = server.room(spared);
+    room.and_then(|room| check_room(plan, endpoint, needed, room))
+        .inspect_err(|_| server.note_written(KeyNumbers::default()))
 }
 
 /// Returns the memory in bytes that the workload needs, or none if that is unknown.
@@ -88,10 +113,13 @@ fn check_room(
     needed: Option<u64>,
     room: Option<Room>,
 ) -> Result<(), TargetError> {
-    let Some(room) = room else {
+    let Some(room) = room.filter(|_| !plan.has(Choice::AllowEvict)) else {
         return Ok(());
     };
     let Some(free_bytes) = room.free_bytes else {
+        if room.others.is_none() && needed.is_some_and(|bytes| bytes <= NEGLIGIBLE_BYTES) {
+            return Ok(());
+        }
         return Err(TargetError::NotAllowed(unseen(endpoint, room)));
     };
     let has_one_node = plan.keys.templates().any(Template::has_common_hash_tag);
@@ -126,18 +154,23 @@ fn check_room(
         false => "writes to them could fail",
     };
     Err(TargetError::NotAllowed(format!(
-        "{endpoint} contains {} that cachebench has not written, and {consequence}: {reason}; {cure}{}",
+        "{endpoint} contains {} that cachebench has not written, and {consequence}: {reason}; {cure}{}. {OR_EVICT}",
         keys(room),
         or_flush(endpoint)
     )))
 }
 
+/// The advice for an owner who knows that there is room, or accepts the loss.
+const OR_EVICT: &str =
+    "To run anyway, add `--allow evict` to --target, or `evict` to `allow` in the workload";
+
 /// Returns the error for a server that does not report its free memory to this user.
 fn unseen(endpoint: &Endpoint, room: Room) -> String {
     format!(
-        "{endpoint} does not report its free memory to this user (INFO), and contains {} that cachebench has not written: if the \
-         server runs full, these could be evicted, or writes to them could fail. Allow this user to send INFO (in an ACL, +info), \
-         use an empty server{}",
+        "{endpoint} does not report its free memory to this user (`maxmemory` is missing in INFO, or is a 0 although the server \
+         may evict), and contains {} that cachebench has not written: if the server runs full, these could be evicted, or writes \
+         to them could fail. Allow this user to send INFO and CONFIG GET (in an ACL, +info +config|get), use an empty server{}. \
+         {OR_EVICT}",
         keys(room),
         or_flush(endpoint)
     )
@@ -190,6 +223,8 @@ impl Sizes {
     /// unknown.
     fn needed_bytes(&self, plan: &Plan) -> Option<u64> {
         let (mut stored, mut added, mut buffers) = (0_u64, 0_u64, 0);
+        // A few requests cannot fill a large key space.
+        let mut sent = 0_u64;
         for phase in &plan.phases {
             let Action::Load(load) = &phase.action else {
                 continue;
@@ -209,6 +244,8 @@ impl Sizes {
             buffers = self.under_way_bytes(load).max(buffers);
             for operation in load.operations.iter().filter(|one| !one.only_reads()) {
                 let request = self.of_request(operation);
+                let requests = load.until.count().unwrap_or(u64::MAX);
+                let writes = requests.saturating_mul(u64::from(operation.keys()));
                 let command = operation.command().to_ascii_lowercase();
                 if command.ends_with("store") {
                     return None;
@@ -216,6 +253,7 @@ impl Sizes {
                 if let Some((_, units)) = LENGTHENING.iter().find(|(name, _)| *name == command) {
                     let value = request.saturating_add(largest_number(operation) / units);
                     stored = value.saturating_mul(plan.keys.count).max(stored);
+                    sent = sent.saturating_add(value.saturating_mul(writes));
                 } else if GROWING.contains(&command.as_str()) {
                     added = added.saturating_add(request.saturating_mul(load.until.count()?));
                 } else {
@@ -223,6 +261,7 @@ impl Sizes {
                     // once.
                     let fields = fields(operation).saturating_mul(plan.keys.count);
                     stored = request.saturating_mul(fields).max(stored);
+                    sent = sent.saturating_add(request.saturating_mul(writes));
                 }
             }
         }
@@ -231,7 +270,12 @@ impl Sizes {
         } else {
             0
         };
-        Some(stored.saturating_add(added).saturating_add(buffers))
+        Some(
+            stored
+                .min(sent)
+                .saturating_add(added)
+                .saturating_add(buffers),
+        )
     }
 
     /// Returns the memory in bytes that the data of one request needs.

@@ -5,7 +5,9 @@
 
 pub mod ab_test;
 mod application;
+pub(crate) mod assumed_rate;
 mod check_traces;
+mod detect_cluster;
 mod events;
 mod free_memory;
 pub mod host;
@@ -21,6 +23,7 @@ mod to_recording;
 pub mod traces;
 mod warm_up;
 mod warnings;
+mod written_keys;
 
 use std::time::Instant;
 
@@ -92,9 +95,14 @@ pub fn run_part(
     command: Vec<String>,
     observer: &mut dyn Observer,
     interrupt: &StopFlag,
-    parts: Option<&mut Meeting>,
+    mut parts: Option<&mut Meeting>,
 ) -> Result<Recording, RunError> {
     let look = look(plan).map_err(RunError::Trace)?;
+    let plan = &*detect_cluster::resolve(plan, interrupt).inspect_err(|error| {
+        if let Some(parts) = parts.as_mut() {
+            parts.fail(&format!("{}: {error}", parts.own_name()));
+        }
+    })?;
     let started_at = jiff::Timestamp::now().to_string();
     let mut run = Run::new(plan, observer, interrupt);
     run.parts = parts;
@@ -242,6 +250,8 @@ impl<'a> Run<'a> {
 
     /// Reserves the server for this run, and does everything that precedes the first repetition.
     fn prepare(&mut self) -> Result<Reservation, RunEnd> {
+        free_memory::check_hidden_limit(self.plan, self.page_bytes(), self.interrupt)
+            .map_err(|error| self.stop(error))?;
         let reservation = targets::reserve(&[self.plan], self.interrupt);
         let reservation = reservation.map_err(|error| self.stop(error))?;
         self.warn(

@@ -15,9 +15,10 @@ use super::slot_load::SlotLoad;
 use super::threads::threads;
 use super::to_recording::{Counters, Seen};
 use super::traces;
+use super::written_keys::written_keys;
 use super::{
-    Event, PhaseLength, Progress, Run, RunEnd, RunError, free_memory, tell_failure, to_recording,
-    warnings,
+    Event, PhaseLength, Progress, Run, RunEnd, RunError, assumed_rate, detect_cluster, free_memory,
+    tell_failure, to_recording, warnings,
 };
 use crate::application::Application;
 use crate::loadgen::acked_writes::AckedWrites;
@@ -38,7 +39,7 @@ use crate::traffic::rng::derive;
 use crate::traffic::{KeyNames, slot};
 use crate::workload::plan::{
     Action, Capacity, Client, CountingKey, Directive, KeySpace, Load, Operation, Phase, PhaseEnd,
-    Plan,
+    Plan, Target,
 };
 
 /// Makes the seed of the embedded server differ from that of the load, so that their random choices are independent.
@@ -68,6 +69,8 @@ pub(super) struct RepetitionState {
     may_evict: bool,
     /// For each phase, the number of requests that each worker has sent.
     taken: Vec<Vec<u64>>,
+    /// Whether a phase has begun whose requests are not all in `taken`, because it is running or has failed.
+    has_uncounted: bool,
     /// Whether the server may have contained keys before the first request.
     had_keys: bool,
     /// Number of workers of each phase, over all parts of the run.
@@ -120,11 +123,31 @@ impl Run<'_> {
             false => self.run_as_part(&mut state),
         };
         let stop = result.err();
+        self.note_written_keys(&mut state);
         let left = state.server.leave();
         self.warn(left);
         End {
             repetition: (!state.is_left_out).then_some(state.repetition),
             stop,
+        }
+    }
+
+    /// Tells an external server's cleanup which keys were written, if this process has generated and counted all requests.
+    fn note_written_keys(&self, state: &mut RepetitionState) {
+        let is_counted =
+            !state.has_uncounted && self.parts.is_none() && state.application.is_none();
+        if !is_counted || !matches!(self.plan.target, Target::Endpoint(_)) {
+            return;
+        }
+        let phases = self.plan.phases.iter().zip(&state.taken).enumerate();
+        let phases = phases.filter_map(|(index, (phase, taken))| {
+            Some((
+                job(self.plan, state, index, phase.load()?).traffic,
+                taken.as_slice(),
+            ))
+        });
+        if let Some(keys) = written_keys(phases) {
+            state.server.note_written(keys);
         }
     }
 
@@ -210,6 +233,7 @@ impl Run<'_> {
             known,
             may_evict: true,
             taken: Vec::new(),
+            has_uncounted: false,
             had_keys: false,
             workers: parts.map_or_else(|| threads(self.plan), |parts| parts.workers()),
             own_workers: parts.map(|parts| parts.own_workers()),
@@ -246,6 +270,7 @@ impl Run<'_> {
             ));
         }
         self.look_at_clock(state, began_s);
+        self.look_at_rate(state);
         self.look_at_memory(state);
         self.look_at_saves(state, &before);
         result.and(gathered)?;
@@ -339,10 +364,16 @@ impl Run<'_> {
         if let Some(applied_writes) = &mut state.known.applied_writes {
             applied_writes.begin_group(index);
         }
+        if matches!(self.plan.capacity, Capacity::Keys(_)) && !self.plan.target.is_embedded() {
+            // Redis 7 frees the buffer of an idle connection, which would make room for more keys than in the calibration. A
+            // server that does not answer is reported by the phase.
+            let _ = state.server.control().ask::<()>(&["PING"]);
+        }
         let before = Counters::of(&mut state.server);
         state.start = self.meet(start_of(index))?;
         let parts = self.parts.as_ref().zip(state.start);
         state.subscribers = parts.map(|(parts, start)| parts.subscribers(start));
+        state.has_uncounted = true;
         let mut driven = self
             .drive(state, index, phases)
             .map_err(|fault| self.fault(state, &format!("phase `{}`", first.name), &fault))?;
@@ -357,6 +388,7 @@ impl Run<'_> {
         if let Some(first) = driven.first_mut() {
             state.known = std::mem::take(&mut first.known);
         }
+        state.has_uncounted = driven.iter().any(|one| one.fault.is_some());
         let mut end = Ok(());
         for (index, (phase, driven)) in (index..).zip(phases.iter().zip(driven)) {
             let ended = self.keep_phase(state, index, phase, driven, seen.clone());
@@ -391,6 +423,7 @@ impl Run<'_> {
         if variant.is_none_or(|variant| self.plan.client_of(variant).is_plain()) {
             self.warn(self.phase_warnings(&self.label(state.variant), &record));
         }
+        let redirected = detect_cluster::check_redirections(self.plan, &record);
         state.repetition.phases.push(record);
         state.taken.resize(index, Vec::new());
         let taken = match &state.own_workers {
@@ -401,7 +434,7 @@ impl Run<'_> {
         match driven.fault {
             Some(fault) => Err(self.fault(state, &format!("phase `{}`", phase.name), &fault)),
             None if driven.interrupted => Err(RunEnd::Interrupted),
-            None => Ok(()),
+            None => redirected.map_err(RunEnd::Failed),
         }
     }
 
@@ -673,6 +706,15 @@ impl Run<'_> {
         let (label, after) = (self.label(state.variant), info_if_evicting(state));
         let told = warnings::saved(&label, before, &after);
         self.warn(warnings::about_keys(&label, told.into_iter().collect()));
+    }
+
+    /// Says where the results depend on an assumed rate. A gate can still compare them, because both runs assume the same.
+    fn look_at_rate(&mut self, state: &RepetitionState) {
+        let variant = self.plan.variants.get(state.variant);
+        if let (Some(variant), Some(rate)) = (variant, self.plan.nominal_rate) {
+            let effects = assumed_rate::effects(self.plan, variant, &state.repetition, rate);
+            self.warn(effects.iter().map(|text| warnings::remark(text)));
+        }
     }
 
     /// Warns if the resolution of the server's clock was too coarse for its eviction policy.

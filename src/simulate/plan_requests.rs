@@ -18,6 +18,7 @@ use crate::runner::traces;
 use crate::trace::{self, Action as Recorded, Key, Trace, TraceError};
 use crate::traffic::rng::mix;
 use crate::traffic::{KeyNames, Stream, TtlDistribution, ValueGenerator};
+use crate::workload::nominal_rate;
 use crate::workload::plan::{
     Action, Effect, FollowUpCondition, Load, PhaseEnd, Plan, Rate, RecordedTrace, Speed, Ttl,
     Values,
@@ -165,7 +166,7 @@ impl<'a> PlanRequests<'a> {
             return Ok(());
         };
         self.now_ms = self.now_ms.saturating_add(milliseconds(self.plan.settle));
-        let rate = self.plan.nominal_rate.unwrap_or(NOMINAL_RATE);
+        let rate = closed_loop_rate(self.plan);
         self.source = match &phase.action {
             Action::Pause(length) => {
                 self.now_ms = self.now_ms.saturating_add(milliseconds(*length));
@@ -443,6 +444,17 @@ impl Conversion<'_, '_> {
 
 /// Number of requests per virtual second if the plan gives none, because its server has a real clock.
 const NOMINAL_RATE: f64 = 10_000.0;
+
+/// Returns the number of requests per virtual second in phases that have no times of their own.
+pub(super) fn closed_loop_rate(plan: &Plan) -> f64 {
+    // In a phase that ends after a time, a higher rate would also mean more requests.
+    let is_counted = |load: &Load| matches!(load.until, PhaseEnd::Count(_));
+    match plan.nominal_rate {
+        Some(rate) => rate,
+        None if plan.loads().all(is_counted) => nominal_rate::assumed(plan).max(NOMINAL_RATE),
+        None => NOMINAL_RATE,
+    }
+}
 
 /// Whether the client writes a key after a read that has not found it.
 pub(super) fn fills(load: &Load) -> bool {

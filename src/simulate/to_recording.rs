@@ -1,10 +1,10 @@
 //! Converts the counts of simulated caches to a recording.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use super::caches::Simulated;
 use super::operations::KeyForms;
-use super::variants::directive;
+use super::plan_requests::closed_loop_rate;
 use super::{CacheSetting, CacheSize, Counts, bytes_of};
 use crate::gate::exact::{SAMPLE, SIMULATED};
 use crate::gate::expectations;
@@ -12,8 +12,9 @@ use crate::recording::model::{
     FigureKind, Latency, Outcome, PhaseRecord, Recording, Repetition, SCHEMA, Sample, Server,
     SurvivalRecord, VariantRecord,
 };
-use crate::runner::{Look, host, reads_by_space};
+use crate::runner::{Look, assumed_rate, host, reads_by_space};
 use crate::survival::score;
+use crate::workload::directive;
 use crate::workload::plan::{Directive, Expectation, Operand, Operation, Plan};
 
 /// Creates the recording of a simulation. `phases` holds for each phase the counts of all caches at its end.
@@ -38,6 +39,7 @@ pub(super) fn recording(
         repetitions: vec![repetition(&plan, index, *setting, phases, caches)],
     });
     let variants: Vec<_> = variants.collect();
+    warnings.extend(rate_effects(&plan, &variants));
     let verdicts = expectations::verdicts(&plan, &variants);
     let (expectations, unknown): (Vec<_>, Vec<_>) = verdicts
         .into_iter()
@@ -92,6 +94,18 @@ fn configuration(settings: &[CacheSetting], share: f64) -> BTreeMap<String, Stri
         let directives = directives(*setting).into_iter();
         all.extend(directives.map(|directive| (directive.name, directive.value)));
         all.insert("capacity".to_owned(), setting.size.to_string());
+    }
+    all
+}
+
+/// Returns a warning for each way in which the results depend on a rate that the workload does not give.
+fn rate_effects(plan: &Plan, records: &[VariantRecord]) -> BTreeSet<String> {
+    let rate = closed_loop_rate(plan);
+    let mut all = BTreeSet::new();
+    for (variant, record) in plan.variants.iter().zip(records) {
+        for repetition in &record.repetitions {
+            all.extend(assumed_rate::effects(plan, variant, repetition, rate));
+        }
     }
     all
 }

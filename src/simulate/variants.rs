@@ -11,7 +11,8 @@ use super::server_memory::ServerMemory;
 use super::to_recording::directives;
 use super::{CacheSetting, CacheSize, Policy, SimulateError};
 use crate::workload;
-use crate::workload::plan::{Capacity, Directive, Plan, Variant};
+use crate::workload::plan::{Capacity, Choice, Directive, Plan, Variant};
+use crate::workload::{directive, nominal_rate};
 
 /// The sizes of caches if neither the user nor the workload gives any, in percent of the number of keys.
 const PERCENTAGES: [u64; 7] = [1, 2, 5, 10, 20, 50, 100];
@@ -44,6 +45,11 @@ pub fn choose(
     }
     if policies.is_empty() && sizes.is_empty() {
         return Ok(written);
+    }
+    if !sizes.is_empty() && !plan.has(Choice::NominalRate) {
+        // A run with one of these sizes as its `capacity` assumes the same rate.
+        let rate = nominal_rate::for_caches(plan, sizes.iter().map(|size| capacity(*size)));
+        plan.nominal_rate = plan.nominal_rate.map(|_| rate);
     }
     let chosen = combine(plan, server, policies, &sizes)?;
     let labels = labels(&chosen);
@@ -163,13 +169,6 @@ fn of_variant(
     })
 }
 
-/// Returns the value of the directive `name` in a variant of `plan`.
-pub(super) fn directive<'a>(plan: &'a Plan, variant: &'a Variant, name: &str) -> Option<&'a str> {
-    let mut directives = variant.directives.iter().chain(&plan.directives);
-    let found = directives.find(|directive| directive.name == name)?;
-    Some(found.value.as_str())
-}
-
 fn number<T: FromStr>(value: Option<&str>, default: T) -> T {
     value
         .and_then(|value| value.parse().ok())
@@ -183,6 +182,14 @@ pub fn size(capacity: Capacity, server: Option<ServerMemory>) -> CacheSize {
         Capacity::AsConfigured => CacheSize::Unlimited,
         Capacity::Keys(keys) => CacheSize::Keys(keys),
         Capacity::Bytes(bytes) => CacheSize::Bytes { bytes, server },
+    }
+}
+
+fn capacity(size: CacheSize) -> Capacity {
+    match size {
+        CacheSize::Unlimited => Capacity::AsConfigured,
+        CacheSize::Keys(keys) => Capacity::Keys(keys),
+        CacheSize::Bytes { bytes, .. } => Capacity::Bytes(bytes),
     }
 }
 

@@ -230,18 +230,6 @@ impl Control {
         }
     }
 
-    /// Whether the server knows the command `words`, but does not allow this user to send it.
-    ///
-    /// # Errors
-    ///
-    /// When the server does not reply.
-    pub(super) fn is_forbidden(&mut self, words: &[&str]) -> Result<bool, TargetError> {
-        match self.ask::<()>(words) {
-            Err(error @ TargetError::Command { .. }) => Ok(error.code() == Some("NOPERM")),
-            answer => answer.map(|()| false),
-        }
-    }
-
     /// Parses an INFO reply and subtracts the lease keys of this process from the key counts.
     fn read(&self, text: &str) -> Info {
         let mut info = Info::parse(text);
@@ -422,6 +410,11 @@ impl Info {
                 .ok()
         });
         keys.sum()
+    }
+
+    /// Whether the server runs in cluster mode.
+    pub(crate) fn is_cluster_node(&self) -> bool {
+        self.count("cluster_enabled") == 1
     }
 
     /// Whether the server evicts keys when it reaches its memory limit.

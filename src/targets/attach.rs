@@ -27,6 +27,7 @@ impl RunningTarget {
             limits: Limits::of(&plan.timeouts),
             keys: plan.keys.clone(),
             has_left: true,
+            written: None,
             _replica_updater: None,
         })
     }

@@ -3,16 +3,18 @@
 //! The memory for keys, connections and hash tables differs between servers, so it is measured. First, `n` keys are
 //! written without a limit, and `used_memory` gives a first estimate. Then a new server gets this limit and twice as
 //! many keys, and the remaining keys are counted. The limit is corrected by the missing or surplus keys until the count
-//! is right. Trials use as many connections as the workload, because connection buffers count as memory too. They also
-//! send the workload's own write commands, because a hash needs much more memory than a string. If the keys come from a
-//! trace, the start of the trace is replayed.
+//! is right. Trials use as many connections as the workload, because connection buffers count as memory too. If the keys
+//! come from a trace, the start of the trace is replayed. For other values than plain strings, see [`own_phases`].
 
+mod own_phases;
+
+use std::collections::BTreeSet;
 use std::time::{Duration, Instant};
 
 use super::memory_overhead::{MemoryOverhead, counted_memory};
-use super::{RunningTarget, TargetError};
+use super::{Info, RunningTarget, TargetError};
 use crate::loadgen::{
-    Job, KeyHistory, Limits, LoadError, PhaseTraffic, StopFlag, TraceReplay, drive,
+    Job, KeyHistory, Limits, LoadError, PhaseTraffic, StopFlag, TraceReplay, VirtualTime, drive,
 };
 use crate::workload::plan::{
     Action, Directive, Effect, KeyChoice, KeySpace, Load, Operation, PhaseEnd, Plan, Speed, Ttl,
@@ -99,16 +101,14 @@ pub fn calibrate(
         trace,
         interrupt,
     };
+    if trace.is_none() && own_phases::are_needed(plan) {
+        return trial.calibrate_with_phases(wanted);
+    }
     let count = trace.map_or(plan.keys.count, |trace| trace.count);
     let present = wanted.min(count);
     let (limit, key_bytes) = trial.guess(present)?;
-    let mut search = Search::new(present, key_bytes);
-    let mut next = Some(limit);
-    while let Some(limit) = next {
-        search.note(trial.count_remaining_keys(limit, wanted)?);
-        next = search.next_limit();
-    }
-    let mut best = search.best.ok_or(LoadError::Cancelled)?;
+    let search = Search::new(present, key_bytes);
+    let mut best = search.run(limit, |limit| trial.count_remaining_keys(limit, wanted))?;
     if wanted >= count {
         // All keys of the workload fit. The limit is raised for the keys that the workload lacks up to the wanted
         // number, and by a small reserve.
@@ -148,6 +148,20 @@ impl Search {
             high: None,
             best: None,
         }
+    }
+
+    /// Makes trials, the first one with the limit `guess`, and returns the best.
+    fn run(
+        mut self,
+        guess: u64,
+        trial: impl Fn(u64) -> Result<Calibration, TargetError>,
+    ) -> Result<Calibration, TargetError> {
+        let mut next = Some(guess);
+        while let Some(limit) = next {
+            self.note(trial(limit)?);
+            next = self.next_limit();
+        }
+        Ok(self.best.ok_or(LoadError::Cancelled)?)
     }
 
     /// Updates the search for a `maxmemory` setting with the result of a trial.
@@ -225,29 +239,18 @@ impl Trial<'_> {
         let mut server = self.start(&limit.to_string())?;
         // The run will have a connection for sampling INFO, which needs memory, so the trial has one too.
         let watch = server.watch(Instant::now(), Duration::ZERO)?;
-        let requests = if !self.writers().is_empty() {
-            // Some write commands, such as LPUSH, make existing values longer, so they are sent only once per key.
-            self.keys.count.min(LEAST.max(2 * wanted))
-        } else {
-            LEAST.max(2 * wanted)
-        };
+        let requests = LEAST.max(2 * wanted);
         let evicted_before = server.control().info()?.count("evicted_keys");
         let written = self.write(&server, requests, true);
         drop(watch.stop());
         let is_refused = written?;
         let info = server.idle_memory_info()?;
         let is_full = is_refused || info.count("evicted_keys") > evicted_before;
-        let mut besides = MemoryOverhead::of(&info);
-        if is_full {
-            // The memory was full while the connections were open. Memory that has been freed since then belonged to
-            // the buffers of these connections.
-            besides.clients += limit.saturating_sub(counted_memory(&info));
-        }
         Ok(Calibration {
             maxmemory_bytes: limit,
             fitting_keys: info.keys(),
             is_full,
-            besides,
+            besides: overhead(&info, limit, is_full),
         })
     }
 
@@ -261,7 +264,31 @@ impl Trial<'_> {
         directives.push(limit);
         let target = self.plan.target_of(self.plan.variants.first());
         let seed = self.plan.seed;
-        RunningTarget::start(self.plan, &target, &directives, seed, self.interrupt)
+        let server = RunningTarget::start(self.plan, &target, &directives, seed, self.interrupt)?;
+        if !target.is_embedded() {
+            self.send_each_command(&server)?;
+        }
+        Ok(server)
+    }
+
+    /// Sends each command of the plan once that neither writes nor waits. Redis and Valkey allocate a latency histogram at the
+    /// first use of a command, which takes the room of hundreds of small keys.
+    fn send_each_command(&self, server: &RunningTarget) -> Result<(), TargetError> {
+        let mut sent = BTreeSet::new();
+        for operation in self.plan.operations() {
+            let is_harmless = operation.only_reads() || operation.effect == Effect::Delete;
+            if is_harmless && sent.insert(operation.command()) {
+                let alone = Operation {
+                    share: 1.0,
+                    key: KeyChoice::Drawn,
+                    follow: None,
+                    ..operation.clone()
+                };
+                let load = Load::of(vec![alone], 0..1);
+                self.send(server, self.traffic(&load), None)?;
+            }
+        }
+        Ok(())
     }
 
     /// Writes the first `count` keys of the key space. If there is a trace, replays its start instead: the requests for
@@ -271,25 +298,30 @@ impl Trial<'_> {
             Some(trace) => self.replay(trace, all),
             None => self.load(count),
         };
+        // A virtual clock does not advance during this trial, so that no key expires. The memory per key does not depend on time.
+        self.send(server, self.traffic(&load), None)
+    }
+
+    fn traffic<'b>(&'b self, load: &'b Load) -> PhaseTraffic<'b> {
+        PhaseTraffic::of(self.plan, load, 0, 0, 1)
+    }
+
+    /// Sends the requests of `traffic`. Returns whether the server rejected any for lack of memory.
+    fn send(
+        &self,
+        server: &RunningTarget,
+        traffic: PhaseTraffic<'_>,
+        virtual_time: Option<VirtualTime>,
+    ) -> Result<bool, TargetError> {
         let mut job = Job {
             access: server.access(),
-            traffic: PhaseTraffic {
-                load: &load,
-                keys: self.keys,
-                values: &self.plan.values,
-                seed: self.plan.seed,
-                repetition: 0,
-                phase: 0,
-                workers: 1,
-            },
+            traffic,
             replay: None,
             library: None,
             limits: Limits::of(&self.plan.timeouts),
             origin: Instant::now(),
             subscribers: None,
-            // A virtual clock does not advance during a trial, so that no key expires. The memory per key does not
-            // depend on time.
-            virtual_time: None,
+            virtual_time,
         };
         let replaying = match self.trace {
             Some(trace) => (trace.open)(&job)?,
@@ -300,30 +332,8 @@ impl Trial<'_> {
         match driven.fault {
             Some(fault) => Err(fault.into()),
             None if driven.interrupted => Err(LoadError::Cancelled.into()),
-            None => Ok(!driven.measured.errors().is_empty()),
+            None => Ok(driven.measured.errors().contains_key("OOM")),
         }
-    }
-
-    /// Returns the write operations of the first phase that has any. The result is empty if all of them are plain SET
-    /// commands.
-    fn writers(&self) -> Vec<Operation> {
-        let actions = self.plan.phases.iter().map(|phase| &phase.action);
-        let mut writes = actions.map(|action| match action {
-            Action::Load(load) => written_alone(&load.operations),
-            Action::Pause(_) => Vec::new(),
-        });
-        let mut first = writes.find(|writes| !writes.is_empty()).unwrap_or_default();
-        let is_plain =
-            |write: &Operation| write.keeps_value() || write.command().eq_ignore_ascii_case("set");
-        if first.iter().all(is_plain) {
-            return Vec::new();
-        }
-        let all: f64 = first.iter().map(|write| write.share).sum();
-        let alike = 1.0 / first.len() as f64;
-        for write in &mut first {
-            write.share = if all > 0.0 { write.share / all } else { alike };
-        }
-        first
     }
 
     /// Returns a load that replays the start of the trace as fast as possible.
@@ -356,10 +366,7 @@ impl Trial<'_> {
             .find(|ttl| *ttl != Ttl::None)
             .map_or(Ttl::None, lasting);
         let own = loads().map(|load| load.pipeline).max();
-        let mut operations = self.writers();
-        if operations.is_empty() {
-            operations.push(Operation::set(ttl != Ttl::None));
-        }
+        let operations = vec![Operation::set(ttl != Ttl::None)];
         Load {
             // If there are several key spaces, the load writes keys from all of them.
             scattered: !self.keys.spaces.is_empty(),
@@ -372,19 +379,15 @@ impl Trial<'_> {
     }
 }
 
-/// Returns the operations that write a single key, changed to write a random key and without their follow-up
-/// operations.
-fn written_alone(operations: &[Operation]) -> Vec<Operation> {
-    let writes = operations
-        .iter()
-        .filter(|operation| operation.effect == Effect::Write && operation.keys() == 1);
-    let alone = writes.map(|write| Operation {
-        key: KeyChoice::Drawn,
-        space: None,
-        follow: None,
-        ..write.clone()
-    });
-    alone.collect()
+/// Returns the memory without keys of a server with the given `limit`. `info` was read after the connections were closed.
+fn overhead(info: &Info, limit: u64, was_full: bool) -> MemoryOverhead {
+    let mut besides = MemoryOverhead::of(info);
+    if was_full {
+        // The memory was full while the connections were open. Memory that has been freed since then belonged to
+        // the buffers of these connections.
+        besides.clients += limit.saturating_sub(counted_memory(info));
+    }
+    besides
 }
 
 /// Returns the pipeline depth for a trial with this number of requests. `own` is the depth in the workload.

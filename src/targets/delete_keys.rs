@@ -31,7 +31,7 @@ pub(super) enum Way {
     Database,
     /// Finds all keys that match the pattern with SCAN, and deletes them.
     Matching,
-    /// Deletes every key of the workload's key space by its name, without SCAN.
+    /// Deletes keys of the workload's key space by their names, unless SCAN is cheaper.
     KeySpace,
 }
 
@@ -69,6 +69,16 @@ pub(super) fn flush(access: &Access, control: &mut Control) -> Result<(), Target
     on_masters(access, control, |master| master.ask(&["FLUSHDB"]))?;
     lease::rewrite_leases(access, control);
     Ok(())
+}
+
+/// Returns the number of keys in the database of a server, or of all masters in a cluster.
+pub(super) fn count(access: &Access, control: &mut Control) -> Result<u64, TargetError> {
+    let mut keys = 0_u64;
+    on_masters(access, control, |master| {
+        keys = keys.saturating_add(master.ask(&["DBSIZE"])?);
+        Ok(())
+    })?;
+    Ok(keys)
 }
 
 /// Deletes the keys of a run, found with SCAN, from a server or from every master in a cluster.

@@ -5,10 +5,11 @@ use super::admin_connection::{Control, Info};
 use super::error::TargetError;
 use super::{external, lease};
 use crate::loadgen::{Access, StopFlag};
-use crate::workload::plan::{Endpoint, Timeouts};
+use crate::workload::plan::{Endpoint, Plan, Timeouts};
 
 /// Number of databases in which keys are counted with DBSIZE, if the server does not report key counts in INFO.
 const DATABASES: u32 = 1024;
+const NO_EVICTION: &str = "noeviction";
 
 /// The free memory of an external server, and the number of keys on it that cachebench has not written.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -16,7 +17,7 @@ pub struct Room {
     /// Number of keys that cachebench has not written; `None` if unknown.
     pub others: Option<u64>,
     /// Free memory in bytes, for a cluster that of the fullest master. `None` if the server does not report its memory
-    /// to this user.
+    /// or its limit to this user.
     pub free_bytes: Option<u64>,
     /// Whether the server evicts keys when its memory is full, instead of rejecting writes.
     pub evicts: bool,
@@ -50,6 +51,18 @@ impl Room {
             evicts: info.evicts(),
             masters: 1,
         }))
+    }
+
+    /// Looks at the server of `plan` before anything is written to it, even the lease. Returns `None` unless the server hides
+    /// its free memory and may contain keys that the run would neither delete as its own nor be allowed to flush.
+    pub(crate) fn if_hidden(
+        plan: &Plan,
+        endpoint: &Endpoint,
+        interrupt: &StopFlag,
+    ) -> Result<Option<Self>, TargetError> {
+        let (access, _, _) = external::reach(endpoint, &plan.timeouts, interrupt)?;
+        let room = look(&access, endpoint.allow_flush.then_some(endpoint.database))?;
+        Ok(room.filter(|room| room.free_bytes.is_none() && !lease::exists(plan, &access)))
     }
 }
 
@@ -98,72 +111,65 @@ pub(super) fn look(access: &Access, given_up: Option<u32>) -> Result<Option<Room
     }))
 }
 
-/// Determines the memory and the keys of one server. Returns `None` for a replica, and for some servers that have no
-/// memory limit.
+/// Determines the memory and the keys of one server. Returns `None` for a replica, and for a server without a memory limit.
 fn look_at(node: &Access, given_up: Option<u32>) -> Result<Option<Seen>, TargetError> {
     let mut control = Control::open(node)?;
     let info = control.info()?;
     if info.text("role") == "slave" {
         return Ok(None);
     }
-    if info.has_field("maxmemory") && info.reports_keys() {
-        let others = match given_up {
-            Some(database) => info.keys_beside(database),
-            None => info.keys(),
-        };
-        let memory = Memory {
-            limit: info.count("maxmemory"),
-            used: info.count("used_memory"),
-            evicts: info.evicts(),
-        };
-        return Ok(Some(Seen {
-            others: Some(others),
-            memory: Some(memory),
-        }));
-    }
-    look_without_info(node, &mut control, &info, given_up)
-}
-
-/// Determines the memory and the keys of a server that does not report them in INFO, with CONFIG GET and DBSIZE.
-fn look_without_info(
-    node: &Access,
-    control: &mut Control,
-    info: &Info,
-    given_up: Option<u32>,
-) -> Result<Option<Seen>, TargetError> {
-    let limit = match control.configuration("maxmemory") {
-        Ok(told) => told.get("maxmemory").and_then(|text| text.parse().ok()),
-        Err(TargetError::Command { .. }) => None,
-        Err(error) => return Err(error),
-    };
+    let limit = limit(&mut control, &info)?;
     if limit == Some(0) {
         return Ok(None);
     }
-    let others = count_keys(node, given_up)?;
-    // A server that knows INFO but no `maxmemory` is treated like one without a memory limit, and so is a simple server that cannot even
-    // count its keys. Any other server may have a limit, and this user lacks permissions, or INFO was renamed.
-    let is_simple = others.is_none() && !control.is_forbidden(&["INFO"])?;
-    if limit.is_none() && (!info.is_empty() || is_simple) {
-        return Ok(None);
-    }
-    let evicts = match control.configuration("maxmemory-policy") {
-        Ok(told) => told
-            .get("maxmemory-policy")
-            .is_none_or(|policy| policy != "noeviction"),
-        Err(_) => true,
+    let listed = given_up.map_or_else(|| info.keys(), |database| info.keys_beside(database));
+    let others = match limit.is_some() && info.reports_keys() {
+        true => Some(listed),
+        // The INFO of a proxy may describe the proxy itself, so only DBSIZE proves that there are no keys.
+        false => count_keys(node, given_up)?.max((listed > 0).then_some(listed)),
     };
-    let used = info
-        .has_field("used_memory")
-        .then(|| info.count("used_memory"));
-    let memory = limit.zip(used);
-    Ok(Some(Seen {
-        others,
-        memory: memory.map(|(limit, used)| Memory {
-            limit,
-            used,
-            evicts,
-        }),
-    }))
+    let evicts = match info.text("maxmemory_policy") {
+        "" => configured(&mut control, "maxmemory-policy")?.is_none_or(|one| one != NO_EVICTION),
+        policy => policy != NO_EVICTION,
+    };
+    let used = info.text("used_memory").parse().ok();
+    let memory = limit.zip(used).map(|(limit, used)| Memory {
+        limit,
+        used,
+        evicts,
+    });
+    Ok(Some(Seen { others, memory }))
+}
+
+/// Returns the server's `maxmemory` in bytes: 0 if there is no limit, `None` if that is unknown.
+///
+/// Hosted services and proxies may show 0 for a limit that they enforce elsewhere. So a 0 counts only where nothing points to
+/// evictions: CONFIG GET confirms it and no key was evicted, or the policy evicts nothing.
+fn limit(control: &mut Control, info: &Info) -> Result<Option<u64>, TargetError> {
+    let shown = info.text("maxmemory").parse::<u64>().ok();
+    if shown.is_some_and(|bytes| bytes > 0) {
+        return Ok(shown);
+    }
+    let has_evicted = info.count("evicted_keys") > 0;
+    let never_evicts = info.text("maxmemory_policy") == NO_EVICTION;
+    match control.configuration("maxmemory") {
+        Ok(told) => {
+            let limit = told.get("maxmemory").and_then(|text| text.parse().ok());
+            Ok(limit.filter(|bytes| *bytes > 0 || !has_evicted || never_evicts))
+        }
+        // Many owners turn CONFIG off on servers that have no limit.
+        Err(TargetError::Command { .. }) => Ok(shown.filter(|_| never_evicts && !has_evicted)),
+        Err(error) => Err(error),
+    }
+}
+
+/// Returns the value of a directive, or `None` if the server does not tell it to this user.
+fn configured(control: &mut Control, name: &str) -> Result<Option<String>, TargetError> {
+    match control.configuration(name) {
+        Ok(mut told) => Ok(told.remove(name)),
+        Err(TargetError::Command { .. }) => Ok(None),
+        Err(error) => Err(error),
+    }
 }
 
 /// Counts the keys that cachebench has not written, with DBSIZE in every database. Returns `None` if the user may not

@@ -46,6 +46,14 @@ pub(super) fn key_of(name: &str) -> String {
     format!("{}cachebench-run", key_prefix(name))
 }
 
+/// Whether another run of `plan` has a lease on its server, so that keys there may be those of the workload.
+pub(super) fn exists(plan: &Plan, access: &Access) -> bool {
+    let key = key_of(&plan.name);
+    let ask = |node: &Access| Control::open(node)?.ask::<u64>(&["EXISTS", &key]);
+    // In a cluster, all nodes but one reply with a redirection.
+    access.nodes().iter().any(|node| matches!(ask(node), Ok(1)))
+}
+
 /// A lease that this process holds.
 #[derive(Debug, Clone)]
 struct Held {

@@ -86,6 +86,26 @@ pub(super) fn fill_backlog(control: &mut Control, key: &str) -> Result<(), Targe
     control.ask(&["DEL", key])
 }
 
+/// Sends the commands that cachebench itself uses at some time during a run, on `key` if they need one. Redis and Valkey allocate
+/// a latency histogram at the first use of a command, which would take room from the keys after the calibration.
+pub(super) fn allocate_histograms(control: &mut Control, key: &str) -> Result<(), TargetError> {
+    let commands = [
+        vec!["CONFIG", "GET", "maxmemory"],
+        vec!["MSET", key, ""],
+        vec!["GET", key],
+        vec!["EXISTS", key],
+        vec!["PEXPIRE", key, "60000"],
+        vec!["DEL", key],
+    ];
+    for words in commands {
+        match control.ask::<()>(&words) {
+            Ok(()) | Err(TargetError::Command { .. }) => {}
+            Err(error) => return Err(error),
+        }
+    }
+    Ok(())
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

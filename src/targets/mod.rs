@@ -9,9 +9,11 @@ mod atomic_migration;
 mod attach;
 pub mod calibrate_maxmemory;
 pub(crate) mod child_process;
+mod clean_up;
 mod cluster;
 mod cluster_faults;
 mod delete_keys;
+pub(crate) mod detect_cluster;
 mod embedded;
 mod embedded_cluster;
 mod error;
@@ -19,6 +21,7 @@ pub mod external;
 mod free_memory;
 mod free_port;
 mod info_sampler;
+mod key_numbers;
 mod lease;
 mod local_cluster;
 mod low_priority;
@@ -40,23 +43,22 @@ pub use embedded::{ServerSwitch, try_directive};
 pub use error::TargetError;
 pub use free_memory::Room;
 pub use info_sampler::{Watch, Watched};
+pub(crate) use key_numbers::KeyNumbers;
 pub use lease::{Reservation, reserve};
 pub use meeting_server::LocalMeetingServer;
 pub use restore_config::restore_all;
 
 use crate::loadgen::cluster::RedirectCounts;
 use crate::loadgen::resp::encode::Encoder;
-use crate::loadgen::server_address::Peer;
 use crate::loadgen::{Access, Limits, StopFlag, VirtualTime, run_for_each_key};
 use crate::recording::model::Server;
 use crate::workload::plan::{
     Capacity, ClockKind, Directive, Endpoint, KeySpace, Operation, Plan, Target,
 };
-use delete_keys::{Clearing, Way};
+use delete_keys::Clearing;
 use embedded::Embedded;
 use embedded_cluster::EmbeddedNodes;
 use external::ExternalServer;
-use lease::Keys;
 use local_cluster::{LocalCluster, LocalNodes};
 use replicas::ReplicaUpdater;
 use spawned::Spawned;
@@ -91,13 +93,6 @@ const DEFAULT_MAXCLIENTS: u64 = 10_000;
 /// Maximum number of administrative connections to a server.
 const CONTROL_CLIENTS: u64 = 16;
 
-/// Time between two attempts to delete the keys of a run from a cluster.
-const RETRY: Duration = Duration::from_millis(100);
-/// If every node of a cluster answers within this time, the keys are deleted from all nodes together. Otherwise they
-/// are deleted from each node separately, because after about 15 seconds the cluster would notice the failed node and
-/// stop accepting deletions.
-const CLUSTER_REPLY: Duration = Duration::from_secs(1);
-
 /// A running server under test.
 #[derive(Debug)]
 pub struct RunningTarget {
@@ -108,6 +103,8 @@ pub struct RunningTarget {
     keys: KeySpace,
     /// Whether the run's keys have already been deleted from an external server, and its directives restored.
     has_left: bool,
+    /// The keys that were written since the start; `None` if any key of the workload may have been.
+    written: Option<KeyNumbers>,
     /// Updates the list of a cluster's replicas, if a phase reads from replicas.
     _replica_updater: Option<ReplicaUpdater>,
 }
@@ -235,10 +232,17 @@ impl RunningTarget {
             limits: Limits::of(&plan.timeouts),
             keys: plan.keys.clone(),
             has_left: false,
+            written: None,
             _replica_updater: lookout,
         };
         if let Target::Endpoint(endpoint) = target {
+            // A run that is refused here has nothing to delete.
+            running.written = Some(KeyNumbers::default());
             running.set_up_endpoint(plan, endpoint, directives, interrupt)?;
+            running.written = None;
+        }
+        if matches!(plan.capacity, Capacity::Keys(_)) && !target.is_embedded() {
+            memory_overhead::allocate_histograms(&mut running.control, &filler_key(plan))?;
         }
         Ok(running)
     }
@@ -267,7 +271,7 @@ impl RunningTarget {
             let others = info.keys_beside(endpoint.database);
             external::refuse_to_evict(endpoint, others)?;
         }
-        self.clear(interrupt)?;
+        self.clear_before_run(plan, interrupt)?;
         if is_at_stake {
             let info = self.control.info()?;
             external::check_key_counts(endpoint, &info)?;
@@ -275,8 +279,7 @@ impl RunningTarget {
         }
         if matches!(plan.capacity, Capacity::Keys(_)) {
             self.idle_memory_info()?;
-            let filler = format!("{}filler", plan.keys.name.before);
-            memory_overhead::fill_backlog(&mut self.control, &filler)?;
+            memory_overhead::fill_backlog(&mut self.control, &filler_key(plan))?;
         }
         for directive in directives {
             restore_config::change(&self.access, &mut self.control, directive)?;
@@ -555,110 +558,20 @@ impl RunningTarget {
         }
     }
 
-    /// Deletes the keys that this workload has written to an external server, now or in an earlier run.
-    fn clear(&mut self, interrupt: &StopFlag) -> Result<(), TargetError> {
-        let Kind::External(_, clearing) = &self.kind else {
-            return Ok(());
-        };
-        let (access, lease) = (&self.access, &clearing.lease);
-        match clearing.way {
-            Way::Database => delete_keys::flush(access, &mut self.control)?,
-            // Keys of a killed run are found with SCAN instead, because that run may have had a larger key space.
-            Way::KeySpace if lease::keys(access, lease) != Keys::Unknown => {
-                self.run_for_each_key(&Operation::del(), interrupt)?;
-            }
-            Way::Matching | Way::KeySpace => {
-                delete_keys::remove(access, &mut self.control, clearing, interrupt)?;
-            }
-        }
-        lease::note_keys(access, lease, Keys::Ours);
-        Ok(())
-    }
-
-    /// Deletes the run's keys from an external server and restores its directives. Returns a message for each failure.
-    /// Does nothing for other servers, and nothing on a second call.
-    pub fn leave(&mut self) -> Vec<String> {
-        let Kind::External(_, clearing) = &self.kind else {
-            return Vec::new();
-        };
-        if std::mem::replace(&mut self.has_left, true) {
-            return Vec::new();
-        }
-        let clearing = clearing.clone();
-        // If another run has taken the lease, the keys belong to that run and are not deleted.
-        let loss = lease::loss(&self.access, &clearing.lease);
-        let mut left = Vec::new();
-        if loss.is_none() {
-            left = self.clear_after_run(&clearing);
-            if left.is_empty() {
-                lease::note_keys(&self.access, &clearing.lease, Keys::Removed);
-            }
-        }
-        let left = left.iter().map(|(peer, error)| {
-            format!(
-                "keys of this run may remain on {peer}: {error}; the next run of this workload deletes them"
-            )
-        });
-        let mut failures = restore_config::restore(&self.access, &mut self.control);
-        failures.extend(loss);
-        failures.extend(lease::emptying(&self.access, &clearing.lease));
-        failures.extend(left);
-        failures
-    }
-
-    /// Deletes the run's keys from an external server. If a cluster has not recovered from events such as failovers
-    /// yet, the keys are deleted from each node separately. Returns the failed servers with their errors.
-    fn clear_after_run(&mut self, clearing: &Clearing) -> Vec<(Peer, TargetError)> {
-        if self.access.cluster.is_none() {
-            // PING is sent first, so that the deletion does not wait for a server that is down.
-            let answers = self.control.ask::<()>(&["PING"]);
-            let cleared = answers.and_then(|()| self.clear(&StopFlag::new()));
-            let failure = cleared.err();
-            return failure
-                .map(|error| (self.access.peer.clone(), error))
-                .into_iter()
-                .collect();
-        }
-        let deadline = Instant::now() + self.limits.unreachable;
-        if clearing.way == Way::KeySpace {
-            let quick = Access {
-                timeout: self.access.timeout.min(CLUSTER_REPLY),
-                ..self.access.clone()
-            };
-            let limit = self.limits.reply.min(CLUSTER_REPLY);
-            let removed = self.sweep_on(&quick, &Operation::del(), limit, &StopFlag::new());
-            if removed.is_ok() {
-                return Vec::new();
-            }
-        }
-        let mut done = Vec::new();
-        loop {
-            let failures = delete_keys::clear_each(&self.access, clearing, &mut done);
-            if failures.is_empty() || Instant::now() >= deadline {
-                return failures;
-            }
-            std::thread::sleep(RETRY);
-        }
-    }
-
     fn run_for_each_key(
         &self,
         operation: &Operation,
         interrupt: &StopFlag,
     ) -> Result<Vec<bool>, TargetError> {
-        self.sweep_on(&self.access, operation, self.limits.reply, interrupt)
-    }
-
-    fn sweep_on(
-        &self,
-        access: &Access,
-        operation: &Operation,
-        limit: Duration,
-        interrupt: &StopFlag,
-    ) -> Result<Vec<bool>, TargetError> {
         let encoder = Encoder::without_values(&self.keys, operation);
-        let keys = 0..self.keys.count;
-        Ok(run_for_each_key(access, &encoder, keys, limit, interrupt)?)
+        let (keys, limit) = (0..self.keys.count, self.limits.reply);
+        Ok(run_for_each_key(
+            &self.access,
+            &encoder,
+            keys,
+            limit,
+            interrupt,
+        )?)
     }
 
     fn configuration(&mut self) -> Result<BTreeMap<String, String>, TargetError> {
@@ -678,6 +591,11 @@ impl Drop for RunningTarget {
     fn drop(&mut self) {
         let _ = self.leave();
     }
+}
+
+/// Returns the name of a key for preparations, which has the prefix of the workload but is none of its keys.
+fn filler_key(plan: &Plan) -> String {
+    format!("{}filler", plan.keys.name.before)
 }
 
 /// Returns a directive that raises `maxclients` if the plan needs more clients than a server accepts by default.

@@ -6,7 +6,7 @@ use super::csv_files::CsvFiles;
 use super::directives::TryDirective;
 use super::plan;
 use super::problem::{ProblemList, Span};
-use super::syntax::Workload;
+use super::syntax::{Permission, Workload};
 
 /// What the checks need besides the workload file.
 pub(super) struct Context<'a> {
@@ -26,6 +26,8 @@ pub(super) struct Context<'a> {
     /// The target from the command line, with the position of the option. It overrides the `target` of the workload
     /// file.
     pub(super) target: Option<(plan::Target, Span)>,
+    /// The permissions from the command line, which apply to `target`.
+    pub(super) permissions: Vec<Permission>,
     /// Asks the embedded server whether it accepts a directive.
     pub(super) try_directive: &'a TryDirective<'a>,
 }

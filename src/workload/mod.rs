@@ -21,6 +21,7 @@ mod expression;
 mod from_yaml;
 mod json_schema;
 pub mod limits;
+pub(crate) mod nominal_rate;
 pub mod objectives;
 mod overrides;
 pub mod permission;
@@ -38,6 +39,7 @@ pub mod words;
 mod yaml;
 mod ycsb;
 
+pub(crate) use check::cluster_conflicts;
 pub use csv_files::ReadFile;
 pub use describe::{describe, outline};
 pub use directives::TryDirective;
@@ -45,6 +47,7 @@ pub use overrides::Overrides;
 pub use problem::{Problem, Problems, Source, Span};
 pub use quantity::{bytes, capacity, duration, rate, share};
 pub use warnings::warnings;
+pub(crate) use warnings::{directive, has_times};
 
 use std::path::Path;
 
@@ -152,7 +155,8 @@ impl Loader {
             return None;
         }
         self.apply(&overrides.set, &mut tree);
-        let target = self.target(overrides);
+        let permissions = self.permissions(&overrides.allow);
+        let target = self.target(overrides, &permissions);
         if let Some(seed) = overrides.seed {
             self.set("--seed".to_owned(), "seed", &seed.to_string(), &mut tree);
         }
@@ -165,6 +169,7 @@ impl Loader {
             name: name_of(file),
             folder: Path::new(file).parent().unwrap_or(Path::new("")).to_owned(),
             target,
+            permissions,
             is_simulated: overrides.is_simulated,
             clients: overrides.clients,
             try_directive,
@@ -227,8 +232,11 @@ impl Loader {
 
     /// The target from the command line with its permissions. Error messages do not print its text, which can contain a
     /// password.
-    fn target(&mut self, overrides: &Overrides) -> Option<(Target, Span)> {
-        let permissions = self.permissions(&overrides.allow);
+    fn target(
+        &mut self,
+        overrides: &Overrides,
+        permissions: &[Permission],
+    ) -> Option<(Target, Span)> {
         let Some(text) = &overrides.target else {
             if !overrides.allow.is_empty() {
                 let span = self.option("--allow".to_owned(), String::new());
@@ -243,8 +251,8 @@ impl Loader {
             Ok(mut target) => {
                 if let Target::Endpoint(endpoint) = &mut target {
                     permissions
-                        .into_iter()
-                        .for_each(|permission| endpoint.allow(permission));
+                        .iter()
+                        .for_each(|permission| endpoint.allow(*permission));
                 }
                 Some((target, span))
             }

@@ -13,7 +13,7 @@ use super::yaml::{Content, Node};
 pub struct Overrides {
     /// The server that receives the load, instead of the one in the file. The directives in the file still apply.
     pub target: Option<String>,
-    /// The permissions on a server that is given as `target`: `flush`, `config` and `cluster`.
+    /// The permissions on a server that is given as `target`: `flush`, `config`, `cluster` and `evict`.
     pub allow: Vec<String>,
     /// The number of clients of every phase, from 1 to [`limits::CLIENTS`](super::limits::CLIENTS).
     pub clients: Option<u32>,

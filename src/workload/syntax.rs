@@ -221,10 +221,11 @@ settings! {
         /// The name that CLIENT LIST shows for every connection. An empty text sets no name.
         client_name: String = "cachebench";
         /// What cachebench may do on the server, as in `[config, flush]`: `flush` (FLUSHALL and FLUSHDB before each
-        /// variant and repetition), `config` (CONFIG SET) and `cluster` (CLUSTER FAILOVER and moving hash slots).
+        /// variant and repetition), `config` (CONFIG SET), `cluster` (CLUSTER FAILOVER and moving hash slots) and `evict`
+        /// (write although keys of others could be evicted, as on a server that hides its memory limit).
         allow: Vec<Spanned<Permission>> = [];
         /// Whether the address in `url` belongs to a node of a cluster. With `true`, the load goes to all nodes of that
-        /// cluster.
+        /// cluster. Without it, cachebench asks the server; `events` and `read_from` need it.
         cluster: bool = false;
         /// Server directives that cachebench sets with CONFIG SET, as in `{ maxmemory-samples: 10 }`. They require
         /// `allow: [config]`.
@@ -658,9 +659,8 @@ settings! {
         /// of requests and has no rate.
         clock: ClockKind;
         /// The number of requests after which the virtual clock advances by one second, if no trace gives the times of
-        /// the requests. At the default rate, even a cache with a few thousand keys lives through several ticks of the
-        /// LRU clock.
-        nominal_rate: PerSecond = "1000/s";
+        /// the requests. The default is 1000/s, and for a cache with room for more than 20,000 keys a sixth of that number.
+        nominal_rate: PerSecond;
         ..directives: DirectiveValue;
     }
 
@@ -843,6 +843,8 @@ pub(crate) enum Permission {
     Config,
     /// cachebench may send CLUSTER FAILOVER and move hash slots.
     Cluster,
+    /// cachebench may write although the memory could run full, so that the server evicts keys of others or rejects their writes.
+    Evict,
 }
 
 /// What cachebench may do in a database that was already running.

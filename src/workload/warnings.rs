@@ -23,11 +23,11 @@ pub fn warnings(plan: &Plan) -> Vec<String> {
         sizes_are_unknown(plan),
     ];
     let advice = advice.into_iter().flatten();
-    plan.notes.iter().cloned().chain(advice).collect()
+    plan.warning_notes().cloned().chain(advice).collect()
 }
 
 /// The value of the server directive `name` in a variant.
-fn directive<'a>(plan: &'a Plan, variant: &'a Variant, name: &str) -> Option<&'a str> {
+pub(crate) fn directive<'a>(plan: &'a Plan, variant: &'a Variant, name: &str) -> Option<&'a str> {
     let named = |directive: &&Directive| directive.name == name;
     variant
         .directives
@@ -145,7 +145,7 @@ fn latency_of_a_closed_loop(plan: &Plan) -> Option<String> {
 }
 
 /// Whether the requests of a phase have scheduled times, from a rate or from a trace.
-fn has_times(phase: &Phase) -> bool {
+pub(crate) fn has_times(phase: &Phase) -> bool {
     match &phase.action {
         Action::Pause(_) => true,
         Action::Load(load) => match &load.recorded {

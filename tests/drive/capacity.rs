@@ -145,43 +145,98 @@ phases: [ mix: {{ keys: {{ sequential: {{ range: all }} }}, count: 5000, pipelin
     }
 }
 
-const SMALL: &str = "
-keys: { count: 4000 }
-values: { fixed: 20b }
-capacity: { keys: 2000 }
-phases: [ save: { pipeline: 10 }, read: { clients: 4, pipeline: 10 } ]
-survival: {}
-compare: { maxmemory-policy: [allkeys-lru] }
-";
-
-/// With few small keys, connection buffers use much of the memory, and this share changes from moment to moment. If the
-/// server then holds another number of keys than `capacity` asks for, the run must warn. It may also find no suitable
-/// `maxmemory` and end with an error.
+/// Pages need ten times the memory of users, and each kind is written by its own command after a miss.
 #[test]
-fn a_server_with_another_number_of_keys_than_wanted_causes_a_warning() {
-    for kind in [Kind::Redis, Kind::Valkey] {
-        let Some(server) = Server::start(kind, &[]) else {
-            continue;
-        };
-        let recording = match run(&plan_for(&server, SMALL, Allow::All), |_| ()) {
-            Ok(recording) => recording,
-            Err(error) => {
-                assert!(
-                    error.to_string().contains("for connection buffers"),
-                    "{error}"
-                );
-                continue;
-            }
-        };
-        let survival = recording.variants[0].repetitions[0].survival.as_ref();
-        let present = survival.map_or(0, |survival| survival.present);
-        // The run warns above 100, but counts the keys a moment earlier.
-        let is_near = present.abs_diff(2000) <= 150;
-        let tells = |text: &String| text.contains("but `capacity` asks for");
-        assert!(
-            is_near || recording.warnings.iter().any(tells),
-            "{}: {present}",
-            kind.name()
+fn capacity_refers_to_the_mix_of_values_in_the_full_cache() {
+    for (pages, users) in [(50, 50), (10, 90)] {
+        let yaml = format!(
+            "
+target: {{ embedded: {{ maxmemory-policy: allkeys-lru }} }}
+keys:
+  pages: {{ count: 2k, values: {{ fixed: 2kb }} }}
+  users: {{ count: 2k, values: {{ fixed: 20b }} }}
+capacity: {{ keys: 800 }}
+phases:
+  - mix:
+      count: 5k
+      keys: uniform
+      pipeline: 16
+      operations:
+        page: {{ share: {pages}%, send: 'GET {{key}}', keyspace: pages, on_miss: set }}
+        user: {{ share: {users}%, send: 'HGETALL {{key}}', keyspace: users, on_miss: 'HSET {{key}} {{fields:10}}' }}
+"
         );
+        let recording = run(&workload::parse(&yaml).expect("a workload"), |_| ());
+        let keys = keys(&recording.expect("a recording"));
+        assert!(keys.abs_diff(800) <= 40, "{pages}% pages: {keys}");
     }
+}
+
+#[test]
+fn capacity_refers_to_later_phases_to_templates_and_to_the_written_key_space() {
+    for phases in [
+        "save: { keys: 0..100 }, mix: { keys: uniform, count: 4k, operations: 'HSET {key} {fields:20}' }",
+        "mix: { keys: uniform, count: 4k, operations: 'SET page:{key} {value}{value}{value}' }",
+        "save: { keys: large }",
+    ] {
+        let yaml = format!(
+            "
+target: {{ embedded: {{ maxmemory-policy: allkeys-lru }} }}
+keys: {{ small: {{ count: 2k, values: {{ fixed: 50b }} }}, large: {{ count: 2k, values: {{ fixed: 200b }} }} }}
+capacity: {{ keys: 800 }}
+phases: [ {phases} ]
+"
+        );
+        let recording = run(&workload::parse(&yaml).expect("a workload"), |_| ());
+        let keys = keys(&recording.expect("a recording"));
+        assert!(keys.abs_diff(800) <= 40, "{phases}: {keys}");
+    }
+}
+
+/// The latency histogram of one command takes the room of 300 of these keys. The second repetition has a new server.
+#[test]
+fn the_wanted_number_of_small_keys_fits_into_real_servers() {
+    for program in [Kind::Redis, Kind::Valkey]
+        .map(Kind::program)
+        .iter()
+        .flatten()
+    {
+        let yaml = format!(
+            "
+target: {{ spawn: {{ program: '{}', maxmemory-policy: allkeys-lru }} }}
+keys: {{ count: 10000 }}
+values: {{ template: 'value-{{i}}' }}
+capacity: {{ keys: 6000 }}
+phases: [ save: {{ keys: 0..5000 }}, read: {{ keys: 0..1000 }}, flood: {{ keys: 5000..10000, count: 20k }} ]
+survival: {{}}
+repeat: 2
+",
+            program.display()
+        );
+        let recording = run(&workload::parse(&yaml).expect("a workload"), |_| ());
+        for repetition in &recording.expect("a recording").variants[0].repetitions {
+            let present = repetition.survival.as_ref().expect("a probe").present;
+            assert!(present.abs_diff(6000) <= 300, "{program:?}: {present}");
+        }
+    }
+}
+
+/// The limit is calibrated with the first variant. LFU keeps the small values that were read, so it has more keys.
+#[test]
+fn a_variant_that_keeps_another_number_of_keys_than_wanted_causes_a_warning() {
+    let yaml = "
+keys: { small: { count: 1000, values: { fixed: 20b } }, large: { count: 4000, values: { fixed: 1kb } } }
+capacity: { keys: 1000 }
+phases: [ save: { keys: small }, read: { keys: small }, flood: { keys: large } ]
+compare: { maxmemory-policy: [allkeys-lru, allkeys-lfu] }
+";
+    let recording = run(&workload::parse(yaml).expect("a workload"), |_| ()).expect("a recording");
+    let told = recording.warnings.iter();
+    let told: Vec<_> = told
+        .filter(|text| text.contains("but `capacity` asks for"))
+        .collect();
+    assert!(
+        told.len() == 1 && told[0].starts_with("`allkeys-lfu`"),
+        "{told:?}"
+    );
 }

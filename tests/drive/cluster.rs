@@ -153,18 +153,54 @@ fn requests_follow_slots_that_have_moved_and_that_are_moving() {
     assert_eq!((again.moved, again.asked), (0, 1), "what was learnt holds");
 }
 
-/// One node of a cluster serves only some of the keys, so a run must not treat it as a single server. The error
-/// suggests `cluster: true`.
+/// One node of a cluster serves only some of the keys, so a run must not treat it as a single server.
 #[test]
-fn a_cluster_node_used_as_a_single_server_is_detected() {
+fn the_address_of_one_node_leads_to_the_whole_cluster() {
     let (cluster, _folder) = cluster(3, 0);
     let node = cluster.addresses()[0];
-    let yaml = format!(
-        "{{ target: 'redis://{node}', keys: {{ count: 10 }}, phases: [save: {{ keys: all }}] }}"
-    );
-    let plan = workload::parse(&yaml).expect("a workload");
-    let error = run(&plan, |_| ()).expect_err("a refusal").to_string();
-    assert!(error.contains("cluster: true"), "{error}");
+    let plan = |more: &str| {
+        let yaml = format!(
+            "{{ target: {{ endpoint: {{ url: 'redis://{node}', allow: [config] }} }}, keys: {{ count: 300 }}, phases: [save, read], {more} }}"
+        );
+        workload::parse(&yaml).expect("a workload")
+    };
+    let recording = run(&plan("seed: 1"), |_| ()).expect("a recording");
+    assert!(recording.plan.target.is_cluster());
+    assert_eq!(phases(&recording)[1].hits, 300);
+    for node in cluster.addresses() {
+        assert_eq!(ask(node, "DBSIZE"), ":0");
+    }
+    let error = run(&plan("capacity: { bytes: 1mb }"), |_| ()).expect_err("a refusal");
+    let why = "is a node of a cluster: `capacity` works only on a single server";
+    assert!(error.to_string().contains(why), "{error}");
+}
+
+#[test]
+fn a_target_on_the_command_line_keeps_the_settings_of_the_file_but_no_permissions() {
+    let yaml = "
+target: { endpoint: { url: 'redis://ada@a.invalid', cluster: true, password_env: SECRET, protocol: resp3, allow: [flush] } }
+keys: { count: 1 }
+phases: [save]
+";
+    let endpoint = |url: &str| {
+        let overrides = workload::Overrides {
+            target: Some(url.to_owned()),
+            ..workload::Overrides::default()
+        };
+        match workload::load("w.yaml", yaml, &overrides)
+            .expect("a workload")
+            .target
+        {
+            Target::Endpoint(endpoint) => endpoint,
+            other => panic!("{other:?}"),
+        }
+    };
+    let kept = endpoint("redis://b.invalid");
+    assert!(kept.cluster && !kept.allow_flush);
+    assert_eq!((&*kept.user, &*kept.password_env), ("ada", "SECRET"));
+    assert_eq!(kept.protocol, workload::plan::Protocol::Resp3);
+    let own = endpoint("redis://:other@b.invalid");
+    assert_eq!((&*own.user, &*own.password_env), ("", ""));
 }
 
 #[test]

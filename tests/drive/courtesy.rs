@@ -198,7 +198,7 @@ fn changed_directives_are_restored() {
 }
 
 /// Parses `yaml` as the command line does with `--target` and `--allow`.
-fn plan_with(server: &Server, yaml: &str, file: &str, allow: &[&str]) -> Plan {
+pub(crate) fn plan_with(server: &Server, yaml: &str, file: &str, allow: &[&str]) -> Plan {
     let overrides = Overrides {
         target: Some(server.url()),
         allow: allow.iter().map(|name| (*name).to_owned()).collect(),

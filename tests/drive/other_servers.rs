@@ -73,7 +73,7 @@ fn serve(stream: TcpStream, data: &Data, unknown: Unknown) -> Option<()> {
     }
 }
 
-fn words(input: &mut impl std::io::BufRead) -> Option<Vec<Vec<u8>>> {
+pub(crate) fn words(input: &mut impl std::io::BufRead) -> Option<Vec<Vec<u8>>> {
     let number = |input: &mut dyn std::io::BufRead| {
         let mut line = String::new();
         input.read_line(&mut line).ok()?;

@@ -4,7 +4,7 @@ use std::path::PathBuf;
 
 use crate::workload::context::Context;
 use crate::workload::from_yaml::Spanned;
-use crate::workload::plan::{self, Authority, Identity, Tls, Verification};
+use crate::workload::plan::{self, Address, Authority, Identity, Tls, Verification};
 use crate::workload::problem::Span;
 use crate::workload::syntax::{Endpoint, Permission, TlsSettings};
 
@@ -46,6 +46,28 @@ pub(super) fn endpoint(written: &Endpoint, cx: &Context<'_>) -> Option<plan::End
     Some(endpoint)
 }
 
+/// Gives the server from the command line the settings of the `endpoint` in the file that its URL does not replace.
+/// Permissions are not among them, because they were given for another server.
+pub(super) fn inherit(option: &mut plan::Endpoint, written: &plan::Endpoint) {
+    option.cluster = written.cluster;
+    option.protocol = written.protocol;
+    option.client_name.clone_from(&written.client_name);
+    if option.password.is_empty() && !written.password_env.is_empty() {
+        option.password_env.clone_from(&written.password_env);
+        if option.user.is_empty() {
+            option.user.clone_from(&written.user);
+        }
+    }
+    // Certificates belong to a host, and `verify: none` must not spread to another one.
+    let is_same_host = matches!(
+        (&option.address, &written.address),
+        (Address::Tcp { host, .. }, Address::Tcp { host: other, .. }) if host == other
+    );
+    if is_same_host && option.tls == Tls::On(Box::default()) && written.tls != Tls::Off {
+        option.tls = written.tls.clone();
+    }
+}
+
 impl plan::Endpoint {
     /// Grants cachebench a permission on the server, such as the one to send CONFIG SET.
     pub(crate) fn allow(&mut self, permission: Permission) {
@@ -53,6 +75,8 @@ impl plan::Endpoint {
             Permission::Flush => self.allow_flush = true,
             Permission::Config => self.allow_config = true,
             Permission::Cluster => self.allow_cluster = true,
+            // The plan keeps this permission.
+            Permission::Evict => {}
         }
     }
 }

@@ -23,6 +23,7 @@ mod values;
 
 pub(super) use expectations::{needs_read_back, needs_survival};
 pub(super) use read_back::enable as enable_read_back;
+pub(crate) use target::cluster_conflicts;
 
 use super::context::Context;
 use super::plan::{self, Plan};
@@ -37,11 +38,8 @@ pub(super) fn check(workload: &Workload, cx: &Context<'_>) -> Plan {
     let keys = keys::keys(workload, &values, cx);
     let phases = phases::phases(workload, &keys, &values, cx);
     let application = application::application(workload, &phases, cx);
-    let target::Driven {
-        target,
-        nominal_rate,
-        directives,
-    } = target::target(&workload.target, &phases, application.is_some(), cx);
+    let target::Driven { target, directives } =
+        target::target(&workload.target, &phases, application.is_some(), cx);
     let variants = compare::variants(&workload.compare, &target, application.as_deref(), cx);
     let (events, notes) = match &application {
         None => events::events(workload, &target, &variants, &phases, cx),
@@ -55,7 +53,7 @@ pub(super) fn check(workload: &Workload, cx: &Context<'_>) -> Plan {
         seed: workload.seed.value().0,
         keys: keys.with_prefix(&prefix),
         target,
-        nominal_rate,
+        nominal_rate: None,
         timeouts: timeouts(&workload.timeouts.value()),
         threads: workload.threads.value(),
         name,
@@ -75,6 +73,8 @@ pub(super) fn check(workload: &Workload, cx: &Context<'_>) -> Plan {
         expect: Vec::new(),
         notes,
     };
+    target::set_nominal_rate(&mut plan, workload);
+    target::set_allow_evict(&mut plan, workload, cx);
     plan.expect = expectations::expectations(&workload.expect, &plan, cx);
     plan.survival.probe |= plan.expect.iter().any(needs_survival);
     survival::check_key_count(&plan, workload, cx);

@@ -2,25 +2,25 @@
 
 use std::path::PathBuf;
 
-use super::endpoint::endpoint;
+use super::endpoint::{endpoint, inherit};
 use crate::workload::context::Context;
 use crate::workload::directives;
 use crate::workload::from_yaml::{Entries, Spanned};
 use crate::workload::plan::{
-    self, Action, ClockKind, Directive, Operation, Phase, PhaseEnd, Plan, Template,
+    self, Action, Choice, ClockKind, Directive, Operation, Phase, PhaseEnd, Plan, ReadFrom,
+    Template,
 };
 use crate::workload::quantity::{Count, DirectiveValue};
 use crate::workload::syntax::{
-    Capacity, EmbeddedSettings, MemoryLimit, Spawn, SpawnSettings, Target, TargetMap, Workload,
+    Capacity, EmbeddedSettings, MemoryLimit, Permission, Spawn, SpawnSettings, Target, TargetMap,
+    Workload,
 };
 use crate::workload::target_url::{MASTERS, REPLICAS};
-use crate::workload::{commands, limits, permission};
+use crate::workload::{commands, limits, nominal_rate, permission};
 
 /// The target of a plan, with the settings that the plan stores beside it.
 pub(super) struct Driven {
     pub(super) target: plan::Target,
-    /// The number of requests after which the virtual clock advances by one second. It is none if the clock is real.
-    pub(super) nominal_rate: Option<f64>,
     /// The server directives in the workload file. They also apply to a target from the command line.
     pub(super) directives: Vec<Directive>,
 }
@@ -46,13 +46,12 @@ pub(super) fn target(
         },
     };
     if let Some((option, _)) = &cx.target {
-        target = with_size_of(&target, option.clone());
+        target = replaced(&target, option.clone(), phases);
     }
     let settings = match map {
         Some(TargetMap::Embedded(settings)) => settings,
         _ => &EmbeddedSettings::default(),
     };
-    let mut nominal_rate = None;
     if let plan::Target::Embedded { clock } = &mut target {
         let given = settings.clock.get().map(|(clock, _)| *clock);
         *clock = match given {
@@ -60,22 +59,68 @@ pub(super) fn target(
             None if has_application => ClockKind::Real,
             None => default_clock(phases),
         };
-        match (*clock, settings.nominal_rate.span()) {
-            (ClockKind::Virtual, _) => nominal_rate = Some(settings.nominal_rate.value().0),
-            (ClockKind::Real, Some(span)) => cx.report(
+        if let (ClockKind::Real, Some(span)) = (*clock, settings.nominal_rate.span()) {
+            cx.report(
                 span,
                 "`nominal_rate` has no effect, because this workload uses the real \
                 clock; remove `nominal_rate`, or write clock: virtual",
-            ),
-            (ClockKind::Real, None) => {}
+            );
         }
     }
     let directives = map.and_then(written_directives);
     Driven {
         directives: directives.map_or_else(Vec::new, |all| checked_directives(all, &target, cx)),
-        nominal_rate,
         target,
     }
+}
+
+/// Sets the rate of a virtual clock: that of the workload, or else the assumed one.
+pub(super) fn set_nominal_rate(plan: &mut Plan, workload: &Workload) {
+    let clock = ClockKind::Virtual;
+    if plan.target != (plan::Target::Embedded { clock }) {
+        return;
+    }
+    let given = match workload.target.get() {
+        Some((Target::Map(TargetMap::Embedded(settings)), _)) => settings.nominal_rate.get(),
+        _ => None,
+    };
+    if given.is_some() {
+        plan.choose(Choice::NominalRate);
+    }
+    plan.nominal_rate = Some(given.map_or_else(|| nominal_rate::assumed(plan), |(rate, _)| rate.0));
+}
+
+/// Notes in the plan whether its server was given with the permission `evict`.
+pub(super) fn set_allow_evict(plan: &mut Plan, workload: &Workload, cx: &Context<'_>) {
+    let is_allowed = match (&cx.target, workload.target.get()) {
+        (Some(_), _) => cx.permissions.contains(&Permission::Evict),
+        (None, Some((Target::Map(TargetMap::Endpoint(endpoint)), _))) => {
+            let allowed = endpoint.allow.value();
+            let mut allowed = allowed.iter().filter_map(Spanned::get);
+            allowed.any(|(permission, _)| *permission == Permission::Evict)
+        }
+        (None, _) => false,
+    };
+    if is_allowed {
+        plan.choose(Choice::AllowEvict);
+    }
+}
+
+/// The target `option` from the command line, with what still applies of the target in the file.
+fn replaced(written: &plan::Target, mut option: plan::Target, phases: &[Phase]) -> plan::Target {
+    match (written, &mut option) {
+        (plan::Target::Endpoint(written), plan::Target::Endpoint(option)) => {
+            inherit(option, written);
+        }
+        // Events and reads from replicas are checked before a server can be asked whether it is a cluster.
+        (_, plan::Target::Endpoint(option)) if written.is_cluster() => {
+            let mut loads = phases.iter().filter_map(Phase::load);
+            option.cluster =
+                option.allow_cluster || loads.any(|load| load.read_from != ReadFrom::Masters);
+        }
+        _ => {}
+    }
+    with_size_of(written, option)
 }
 
 /// The target from the command line. If the workload file starts a cluster, a server program from the command line is
@@ -325,28 +370,34 @@ pub(super) fn check_cluster(plan: &Plan, workload: &Workload, cx: &Context<'_>) 
             remove `read_from`",
         );
     }
-    if !plan.target.is_cluster() {
-        return;
+    if plan.target.is_cluster() {
+        cluster_conflicts(plan).iter().for_each(|one| report(one));
     }
+}
+
+/// A message for each setting of `plan` that is not possible on a cluster.
+pub(crate) fn cluster_conflicts(plan: &Plan) -> Vec<String> {
+    let mut conflicts = Vec::new();
     if plan.capacity != plan::Capacity::AsConfigured {
-        report(
+        conflicts.push(
             "`capacity` works only on a single server; remove `capacity`, or limit the memory of each node, as in target: { \
-            embedded-cluster: { maxmemory: 2mb } }",
+            embedded-cluster: { maxmemory: 2mb } }".to_owned(),
         );
     }
     if let Some(operation) = needs_one_slot(plan) {
         let command = operation.command();
-        report(&format!(
+        conflicts.push(format!(
             "`{command}` uses several keys, which a cluster accepts only if all of them are in the same hash slot; give the keys a common hash tag, \
              as in keys: {{ name: \"{{{{shop}}}}:{{i}}\" }}, or remove the command"
         ));
     }
     if matches!(plan.target, plan::Target::Endpoint(_)) && plan.sets_directives() {
-        report(
+        conflicts.push(
             "cachebench cannot change the configuration of a cluster that is already running; remove `compare` and `directives`, \
-            or write target: embedded-cluster",
+            or write target: embedded-cluster".to_owned(),
         );
     }
+    conflicts
 }
 
 /// An operation whose keys are in different hash slots although its command cannot be split.

@@ -4,6 +4,7 @@
 //! run, so the plan can be serialized, and plans in old recordings must stay readable.
 
 mod application;
+mod choice;
 mod client;
 mod cluster_event;
 mod keys;
@@ -23,6 +24,7 @@ pub use application::{
     Application, ApplicationAction, ApplicationEvent, Balance, CachePlace, Database, LocalCache,
     LocalCapacity, OnWrite, Origin,
 };
+pub(crate) use choice::Choice;
 pub use client::{Client, ClientLibrary, LostReplies, Resend, Resubscribe, Resubscriptions};
 pub use cluster_event::{ClusterAction, ClusterNode, Event, SlotMove};
 pub use keys::{
@@ -102,7 +104,8 @@ pub struct Plan {
     pub repeat: u32,
     /// The conditions that the results of the run must meet.
     pub expect: Vec<Expectation>,
-    /// Warnings about settings of the workload file that have no effect, one sentence each.
+    /// Warnings about settings of the workload file that have no effect, one sentence each. They also say whether the
+    /// user has given `nominal_rate` or the permission `evict`.
     #[serde(default)]
     pub notes: Vec<String>,
 }

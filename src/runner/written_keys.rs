@@ -1,0 +1,44 @@
+//! Finds the keys that a repetition may have written by generating its requests again, so that only these must be deleted.
+
+use crate::loadgen::{PhaseTraffic, RegeneratedRequests};
+use crate::targets::KeyNumbers;
+use crate::workload::plan::{KeyChoice, KeyDistribution, Load, Operation};
+
+/// Returns the keys that `phases` may have written. Each comes with the number of requests of each of its workers. The result is
+/// `None` if the requests cannot be generated again.
+pub(super) fn written_keys<'a>(
+    phases: impl Iterator<Item = (PhaseTraffic<'a>, &'a [u64])>,
+) -> Option<KeyNumbers> {
+    let mut written = KeyNumbers::default();
+    for (traffic, taken) in phases {
+        let load = traffic.load;
+        let writes = |operation: &Operation| operation.follow.is_some() || !operation.only_reads();
+        let writes: Vec<bool> = load.operations.iter().map(writes).collect();
+        if load.fan_out.is_some() || !writes.contains(&true) {
+            continue;
+        }
+        if !repeats_exactly(load) {
+            return None;
+        }
+        let mut requests = RegeneratedRequests::new(&traffic, taken);
+        while let Some((key, _)) = requests.next() {
+            if writes.get(requests.operation()) == Some(&true) {
+                written.insert(key);
+            }
+        }
+    }
+    Some(written)
+}
+
+/// Whether the keys of `load` depend only on the seed, and not on a trace or on the order of replies.
+fn repeats_exactly(load: &Load) -> bool {
+    let operations = || load.operations.iter();
+    let prefers_new_keys = matches!(
+        load.order,
+        KeyDistribution::Latest { .. } | KeyDistribution::Exponential(_)
+    );
+    let inserts = operations().any(|operation| operation.key == KeyChoice::New);
+    let mut follow_ups = operations().filter_map(|one| load.operations.get(one.follow?.operation));
+    let follows_same_key = follow_ups.all(|follow_up| follow_up.keys() == 1);
+    load.recorded.is_none() && follows_same_key && !(prefers_new_keys && inserts)
+}

@@ -1,0 +1,187 @@
+//! Decides how the keys of a workload are deleted from an external server, before and after a run. The effort follows what the run
+//! writes: a key space can have billions of names, and a server billions of keys of others.
+
+use std::time::{Duration, Instant};
+
+use super::delete_keys::{self, Clearing, Way};
+use super::lease::{self, Keys};
+use super::{KeyNumbers, Kind, RunningTarget, TargetError, restore_config};
+use crate::loadgen::resp::encode::Encoder;
+use crate::loadgen::server_address::Peer;
+use crate::loadgen::{Access, StopFlag, run_for_keys};
+use crate::workload::plan::{Operation, Plan};
+
+/// Time between two attempts to delete the keys of a run from a cluster.
+const RETRY: Duration = Duration::from_millis(100);
+/// If every node of a cluster answers within this time, the keys are deleted from all nodes together. Otherwise they
+/// are deleted from each node separately, because after about 15 seconds the cluster would notice the failed node and
+/// stop accepting deletions.
+const CLUSTER_REPLY: Duration = Duration::from_secs(1);
+/// A server with up to this number of keys is searched for those of earlier runs, however little the run writes.
+const FEW_KEYS: u64 = 10_000;
+
+impl RunningTarget {
+    /// Limits the cleaning up to `keys`, because no other key of the key space was written since the start.
+    pub(crate) fn note_written(&mut self, keys: KeyNumbers) {
+        self.written = Some(keys);
+    }
+
+    /// Deletes the keys that earlier runs of `plan` have left on an external server.
+    pub(super) fn clear_before_run(
+        &mut self,
+        plan: &Plan,
+        interrupt: &StopFlag,
+    ) -> Result<(), TargetError> {
+        let Kind::External(_, clearing) = &self.kind else {
+            return Ok(());
+        };
+        let clearing = clearing.clone();
+        let is_free = lease::keys(&self.access, &clearing.lease) == Keys::Removed;
+        if is_free && clearing.way != Way::Database {
+            // A killed run leaves its lease, but the server may have evicted it. So keys are searched for if that is cheap.
+            let writing = plan.loads().filter(|load| load.writes());
+            let counts = writing.filter_map(|load| load.until.count());
+            let most = counts.fold(FEW_KEYS, u64::saturating_add);
+            if self.stored_keys()?.is_some_and(|keys| keys <= most) {
+                self.try_scan(&clearing, interrupt)?;
+            }
+            if clearing.way == Way::Matching {
+                // Only SCAN can find the keys of this run, so a server without it must not get any.
+                self.control.ask::<()>(&["SCAN", "0", "COUNT", "1"])?;
+            }
+        } else {
+            let written = self.written.take();
+            self.clear(&clearing, interrupt)?;
+            self.written = written;
+        }
+        lease::note_keys(&self.access, &clearing.lease, Keys::Ours);
+        Ok(())
+    }
+
+    /// Deletes the run's keys from an external server and restores its directives. Returns a message for each failure.
+    /// Does nothing for other servers, and nothing on a second call.
+    pub fn leave(&mut self) -> Vec<String> {
+        let Kind::External(_, clearing) = &self.kind else {
+            return Vec::new();
+        };
+        if std::mem::replace(&mut self.has_left, true) {
+            return Vec::new();
+        }
+        let clearing = clearing.clone();
+        // If another run has taken the lease, the keys belong to that run and are not deleted.
+        let loss = lease::loss(&self.access, &clearing.lease);
+        let mut left = Vec::new();
+        if loss.is_none() {
+            // If the keys of a killed run could not be deleted before this run, they are still there.
+            if lease::keys(&self.access, &clearing.lease) == Keys::Unknown {
+                self.written = None;
+            }
+            left = self.clear_after_run(&clearing);
+            if left.is_empty() {
+                lease::note_keys(&self.access, &clearing.lease, Keys::Removed);
+            }
+        }
+        let left = left.iter().map(|(peer, error)| {
+            format!(
+                "keys of this run may remain on {peer}: {error}; the next run of this workload deletes them"
+            )
+        });
+        let mut failures = restore_config::restore(&self.access, &mut self.control);
+        failures.extend(loss);
+        failures.extend(lease::emptying(&self.access, &clearing.lease));
+        failures.extend(left);
+        failures
+    }
+
+    /// Deletes the run's keys from an external server. If a cluster has not recovered from events such as failovers
+    /// yet, the keys are deleted from each node separately. Returns the failed servers with their errors.
+    fn clear_after_run(&mut self, clearing: &Clearing) -> Vec<(Peer, TargetError)> {
+        if self.access.cluster.is_none() {
+            // PING is sent first, so that the deletion does not wait for a server that is down.
+            let answers = self.control.ask::<()>(&["PING"]);
+            let cleared = answers.and_then(|()| self.clear(clearing, &StopFlag::new()));
+            let failure = cleared.err();
+            return failure
+                .map(|error| (self.access.peer.clone(), error))
+                .into_iter()
+                .collect();
+        }
+        let deadline = Instant::now() + self.limits.unreachable;
+        let is_named = clearing.way == Way::KeySpace;
+        let is_listed = self.written.is_some() || self.keys.count <= FEW_KEYS;
+        if is_named && is_listed && self.delete_names_at_once() {
+            return Vec::new();
+        }
+        let mut done = Vec::new();
+        loop {
+            let failures = delete_keys::clear_each(&self.access, clearing, &mut done);
+            let is_rejected = |(_, error): &(Peer, TargetError)| error.code() == Some("NOPERM");
+            if is_named && failures.iter().any(is_rejected) && self.delete_names_at_once() {
+                return Vec::new();
+            }
+            if failures.is_empty() || Instant::now() >= deadline {
+                return failures;
+            }
+            std::thread::sleep(RETRY);
+        }
+    }
+
+    /// Deletes the keys that this workload may have written, now or in an earlier run.
+    fn clear(&mut self, clearing: &Clearing, interrupt: &StopFlag) -> Result<(), TargetError> {
+        let should_scan = match clearing.way {
+            Way::Database => return delete_keys::flush(&self.access, &mut self.control),
+            Way::Matching => {
+                return delete_keys::remove(&self.access, &mut self.control, clearing, interrupt);
+            }
+            // A killed run may have had a larger key space.
+            Way::KeySpace if lease::keys(&self.access, &clearing.lease) == Keys::Unknown => true,
+            Way::KeySpace if self.written.is_some() => false,
+            Way::KeySpace => (self.stored_keys()?).is_some_and(|keys| keys < self.keys.count),
+        };
+        if should_scan && self.try_scan(clearing, interrupt)? {
+            return Ok(());
+        }
+        self.delete_names(&self.access, self.limits.reply, interrupt)
+    }
+
+    /// Returns the number of keys that SCAN would have to look at, or `None` if the server does not tell.
+    fn stored_keys(&mut self) -> Result<Option<u64>, TargetError> {
+        match delete_keys::count(&self.access, &mut self.control) {
+            Err(TargetError::Command { .. }) => Ok(None),
+            answer => answer.map(Some),
+        }
+    }
+
+    /// Deletes the keys that SCAN finds. Returns false if the server rejects that, as proxies do.
+    fn try_scan(&mut self, clearing: &Clearing, interrupt: &StopFlag) -> Result<bool, TargetError> {
+        match delete_keys::remove(&self.access, &mut self.control, clearing, interrupt) {
+            Err(TargetError::Command { .. }) => Ok(false),
+            answer => answer.map(|()| true),
+        }
+    }
+
+    /// Deletes keys from a cluster by their names. Returns false if a node does not answer at once.
+    fn delete_names_at_once(&self) -> bool {
+        let quick = Access {
+            timeout: self.access.timeout.min(CLUSTER_REPLY),
+            ..self.access.clone()
+        };
+        let limit = self.limits.reply.min(CLUSTER_REPLY);
+        self.delete_names(&quick, limit, &StopFlag::new()).is_ok()
+    }
+
+    /// Sends DEL for each written key or, if these are unknown, for each key of the key space.
+    fn delete_names(
+        &self,
+        access: &Access,
+        limit: Duration,
+        interrupt: &StopFlag,
+    ) -> Result<(), TargetError> {
+        let encoder = Encoder::without_values(&self.keys, &Operation::del());
+        match &self.written {
+            Some(keys) => run_for_keys(access, &encoder, keys.iter(), limit, interrupt)?,
+            None => run_for_keys(access, &encoder, 0..self.keys.count, limit, interrupt)?,
+        };
+        Ok(())
+    }
+}

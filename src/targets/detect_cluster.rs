@@ -1,0 +1,42 @@
+//! Finds out whether the address of an external server is that of a cluster node.
+
+use super::error::TargetError;
+use super::{cluster, external};
+use crate::loadgen::StopFlag;
+use crate::workload::plan::{Endpoint, Timeouts};
+
+/// How a server that was given as a single one shares its keys with others.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Topology {
+    Single,
+    /// The server is the only master of a cluster. It has all keys, but a command may only use those of one hash slot.
+    OnlyMaster,
+    /// Other nodes of its cluster serve some or all of the keys.
+    Cluster,
+}
+
+/// Asks the server at `endpoint` about its topology, without changing anything on it.
+pub(crate) fn topology(
+    endpoint: &Endpoint,
+    timeouts: &Timeouts,
+    interrupt: &StopFlag,
+) -> Result<Topology, TargetError> {
+    let (access, mut control, _) = external::reach(endpoint, timeouts, interrupt)?;
+    let info = control.info()?;
+    if info.text("cluster_enabled") == "0" {
+        return Ok(Topology::Single);
+    }
+    let is_node = info.is_cluster_node();
+    match cluster::masters(&access.peer, &mut control) {
+        Ok(masters) if masters.len() == 1 && info.text("role") != "slave" => {
+            Ok(Topology::OnlyMaster)
+        }
+        Ok(_) => Ok(Topology::Cluster),
+        // The run then says what this cluster or this user lacks.
+        Err(TargetError::NoMasters) if is_node => Ok(Topology::Cluster),
+        Err(error) if is_node && error.code() == Some("NOPERM") => Ok(Topology::Cluster),
+        // A proxy may pass on the INFO of a node, but routes the commands itself.
+        Err(TargetError::NoMasters | TargetError::Command { .. }) => Ok(Topology::Single),
+        Err(error) => Err(error),
+    }
+}

@@ -1,0 +1,70 @@
+//! Tests that deleting the keys of a run costs no more than writing them, as counted by the server.
+
+use crate::common::Server;
+use crate::courtesy::plan_with;
+use crate::{redis, run};
+
+fn calls(server: &Server, command: &str) -> u64 {
+    let stats = redis::cmd("INFO")
+        .arg("commandstats")
+        .query::<String>(&mut server.connect());
+    let stats = stats.expect("INFO");
+    let rest = stats.split_once(&format!("cmdstat_{command}:calls="));
+    let calls = rest.and_then(|(_, rest)| rest.split(',').next());
+    calls.map_or(0, |calls| calls.parse().expect("a number"))
+}
+
+fn stored(server: &Server) -> u64 {
+    let count = redis::cmd("DBSIZE").query(&mut server.connect());
+    count.expect("DBSIZE")
+}
+
+#[test]
+fn only_written_keys_are_deleted_and_the_keys_of_others_are_not_searched() {
+    for (settings, written) in [
+        ("operations: set, keys: uniform", 300),
+        (
+            "operations: get, on_miss: set, keys: zipfian, clients: 4",
+            300,
+        ),
+        ("operations: { get: 90%, set: 10% }, keys: uniform", 60),
+        (
+            "operations: 'MSET {pairs:3}', keys: uniform, rate: 5k/s",
+            900,
+        ),
+    ] {
+        let Some(server) = redis(&["--enable-debug-command", "yes"]) else {
+            return;
+        };
+        let populate = redis::cmd("DEBUG")
+            .arg("POPULATE")
+            .arg(20_000)
+            .exec(&mut server.connect());
+        populate.expect("DEBUG POPULATE");
+        let yaml =
+            format!("{{ keys: {{ count: 1M }}, phases: [ mix: {{ count: 300, {settings} }} ] }}");
+        run(&plan_with(&server, &yaml, "w.yaml", &[]), |_| ()).expect("a recording");
+        assert_eq!(stored(&server), 20_000, "{settings}");
+        // One more DEL removes the lease.
+        let deleted = calls(&server, "del");
+        assert!(
+            (2..=written + 1).contains(&deleted),
+            "{settings}: {deleted}"
+        );
+        assert_eq!(calls(&server, "scan"), 0, "{settings}");
+    }
+}
+
+/// A killed run leaves a lease, but a full server may evict it.
+#[test]
+fn keys_of_an_earlier_run_without_a_lease_cause_no_hits() {
+    let Some(server) = redis(&[]) else { return };
+    let left = redis::cmd("SET")
+        .arg(&["cachebench:w:key-3", "old"])
+        .exec(&mut server.connect());
+    left.expect("SET");
+    let yaml = "{ keys: { count: 1M }, phases: [ read: { keys: 0..10 } ] }";
+    let recording = run(&plan_with(&server, yaml, "w.yaml", &[]), |_| ()).expect("a recording");
+    assert_eq!(crate::phases(&recording)[0].hits, 0);
+    assert_eq!((stored(&server), calls(&server, "del")), (0, 2));
+}
