@@ -381,8 +381,7 @@ fn maxmemory(text: &str) -> Result<u64, String> {
 }
 
 fn factor(text: &str) -> Result<f64, BadInput> {
-    let digits = text.strip_suffix('x').unwrap_or(text);
-    digits.parse().map_err(|_| {
+    workload::factor(text).ok_or_else(|| {
         BadInput(format!(
             "--traffic {text}: write the expected traffic divided by today's, such as 6x"
         ))

@@ -42,7 +42,7 @@ pub(super) struct Arguments {
     #[arg(long, value_name = "SHARE", default_value = "100%", value_parser = workload::share)]
     sample: f64,
     /// Seed of all random choices, instead of the workload's `seed`
-    #[arg(long, value_name = "N")]
+    #[arg(long, value_name = "N", value_parser = workload::count)]
     seed: Option<u64>,
     /// Change a setting of the workload file, for example keys.count=1M; may be repeated
     #[arg(long, value_name = "PATH=VALUE")]

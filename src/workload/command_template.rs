@@ -8,7 +8,7 @@ use super::from_yaml::FromText;
 use super::limits;
 use super::plan::{Argument, ArgumentPart};
 use super::problem::TextProblem;
-use super::quantity::{Count, KeyRange};
+use super::quantity::{Count, DIGITS, KeyRange, padding};
 use super::words;
 
 /// The names of all placeholders in command templates.
@@ -341,12 +341,8 @@ fn digits(argument: Option<&str>) -> Result<u8, String> {
     let Some(argument) = argument else {
         return Ok(0);
     };
-    let width = argument
-        .strip_prefix('0')
-        .and_then(|digits| digits.parse().ok());
-    width
-        .filter(|width| *width <= 20)
-        .ok_or_else(|| format!("`{argument}` is not a number of digits; write {{i}}, or {{i:08}} for at least eight digits"))
+    padding(argument)
+        .ok_or_else(|| format!("`{argument}` is not a number of digits; write {DIGITS}"))
 }
 
 fn several(argument: Option<&str>, default: u32) -> Result<u32, String> {

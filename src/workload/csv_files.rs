@@ -7,6 +7,7 @@ use csv::StringRecord;
 
 use super::from_yaml::{FromText, Spanned};
 use super::limits;
+use super::number::{DecimalMark, with_decimal_point};
 use super::problem::{ProblemList, Source, Span};
 
 use super::words;
@@ -79,6 +80,7 @@ fn rows<A: FromText, B: FromText>(
     problems: &ProblemList,
 ) -> Vec<(A, B, Span)> {
     let separator = separator(text);
+    let mark = decimal_mark(text, separator);
     let (mut start, mut rows, mut places) = (0, Vec::new(), None);
     for line in text.split('\n') {
         let span = Span {
@@ -106,7 +108,7 @@ fn rows<A: FromText, B: FromText>(
             problems.report(span, message);
             break;
         }
-        match row(&cells, columns, places, separator) {
+        match row(&cells, columns, places, mark) {
             Ok((first, second)) => rows.push((first, second, span)),
             Err(message) => problems.report(span, message),
         }
@@ -153,7 +155,7 @@ fn row<A: FromText, B: FromText>(
     cells: &StringRecord,
     columns: [&str; 2],
     places: Option<[usize; 2]>,
-    separator: char,
+    mark: Option<DecimalMark>,
 ) -> Result<(A, B), String> {
     let places = places.or_else(|| (cells.len() == 2).then_some([0, 1]));
     let values = places.and_then(|[first, second]| Some((cells.get(first)?, cells.get(second)?)));
@@ -164,28 +166,22 @@ fn row<A: FromText, B: FromText>(
             columns[0], columns[1]
         ));
     };
-    if separator == ';' {
-        let (first, second) = (with_decimal_point(first)?, with_decimal_point(second)?);
-        return Ok((A::from_text(&first)?, B::from_text(&second)?));
-    }
-    Ok((A::from_text(first)?, B::from_text(second)?))
+    let plain = |cell| with_decimal_point(cell, mark);
+    Ok((
+        A::from_text(&plain(first)?)?,
+        B::from_text(&plain(second)?)?,
+    ))
 }
 
-/// Replaces the decimal comma of a quantity, such as `70,5%`, by a point. A quantity such as `1.200` is an error, because it means
-/// 1200 in countries with a decimal comma.
-fn with_decimal_point(text: &str) -> Result<String, String> {
-    let Some((whole, rest)) = text.split_once('.') else {
-        return Ok(text.replace(',', "."));
-    };
-    let is_number = !whole.is_empty() && whole.bytes().all(|byte| byte.is_ascii_digit());
-    let decimals = rest.bytes().take_while(u8::is_ascii_digit).count();
-    if !is_number || whole == "0" || decimals != 3 || rest.contains(['.', ',']) {
-        return Ok(text.to_owned());
+/// The decimal mark of the numbers in a file. With semicolons between the columns, it is unknown unless a number shows it.
+fn decimal_mark(text: &str, separator: char) -> Option<DecimalMark> {
+    if separator == ',' {
+        return Some(DecimalMark::Point);
     }
-    Err(format!(
-        "the point in `{text}` can separate thousands or decimals, because the columns are separated by semicolons; write \
-         {whole}{rest}, or {whole},{rest} with a decimal comma"
-    ))
+    let lines = text.lines().filter(|line| !line.starts_with('#'));
+    let cells = lines.flat_map(|line| line.split(separator));
+    let shown = DecimalMark::shown_by(cells.map(|cell| cell.trim_matches('"')));
+    shown.or((separator != ';').then_some(DecimalMark::Point))
 }
 
 #[cfg(test)]
@@ -249,7 +245,7 @@ mod tests {
         assert_eq!((problems.len(), problems[0].span.start), (1, 12));
         let message = &problems[0].message;
         assert!(
-            message.contains("`1.200`") && message.contains("write 1200, or 1,200"),
+            message.contains("`1.200`") && message.contains("write 1200 or 1.2"),
             "{message}"
         );
     }

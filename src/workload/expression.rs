@@ -8,7 +8,7 @@ use std::time::Duration;
 use super::from_yaml::FromText;
 use super::plan::{Comparison, Expectation, Group, Measure, Metric, Operand, Phase, Plan, Unit};
 use super::problem::TextProblem;
-use super::quantity::{Count, Fraction, PerSecond, Size, decimal};
+use super::quantity::{Count, Fraction, Size, decimal, per_second};
 use super::words;
 
 /// A parsed condition, such as `mix.errors == 0`.
@@ -212,8 +212,8 @@ fn number(unit: Unit, part: TextPart<'_>) -> Result<Operand, TextProblem> {
         Unit::Seconds => Duration::from_text(text).map(|time| time.as_secs_f64()),
         Unit::Share => Fraction::from_text(text).map(|share| share.0),
         Unit::Bytes => Size::from_text(text).map(|size| size.0 as f64),
-        Unit::Rate if text == "0" || text == "0/s" => Ok(0.0),
-        Unit::Rate => PerSecond::from_text(text).map(|rate| rate.0),
+        Unit::Rate if text == "0" => Ok(0.0),
+        Unit::Rate => per_second(text),
         // A count can have a fraction if it is the mean of several repetitions.
         Unit::Count => {
             decimal(text).map_or_else(|| Count::from_text(text).map(|count| count.0 as f64), Ok)
@@ -400,7 +400,7 @@ fn metric_of_phase(
             .any(|one| one.counting_key().is_some())
     {
         format!(
-            "`{name}` sends no command whose key tells how often it was applied; add one, as in operations: [ incr ]"
+            "`{name}` sends no command whose key tells how often it was applied; add one, as in operations: incr"
         )
     } else if is_of_values && !(names.plan.values.are_verified() && load.reads_values()) {
         format!(

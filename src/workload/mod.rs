@@ -22,6 +22,7 @@ mod from_yaml;
 mod json_schema;
 pub mod limits;
 pub(crate) mod nominal_rate;
+mod number;
 pub mod objectives;
 mod overrides;
 pub mod permission;
@@ -48,6 +49,9 @@ pub use problem::{Problem, Problems, Source, Span};
 pub use quantity::{bytes, capacity, duration, rate, share};
 pub use warnings::warnings;
 pub(crate) use warnings::{directive, has_times};
+
+pub(crate) use number::{DecimalMark, with_decimal_point};
+pub(crate) use quantity::{count, factor, number};
 
 use std::path::Path;
 

@@ -1,7 +1,8 @@
 //! The quantities of workload files: `10k`, `2mb`, `1200ms`, `50k/s`, `95%`, `0..5000`, names and texts.
 //!
-//! Each type parses the text of a YAML scalar and has a JSON schema. Counts, sizes and durations are computed with
-//! integers. A text that would have to be rounded, such as `1.0005k`, is an error.
+//! All commands and options read numbers with units here. Each type parses the text of a YAML scalar and has a JSON schema.
+//! Counts, sizes and durations are computed with integers. A count or a duration that would have to be rounded, such as
+//! `1.0005k`, is an error.
 
 use std::ops::Range;
 use std::time::Duration;
@@ -11,6 +12,7 @@ use serde_json::{Value, json};
 use super::from_yaml::{FromText, FromYaml, Quantity, from_text};
 use super::json_schema::{Definitions, join};
 use super::limits;
+use super::number::{Decimal, Numeral};
 use super::plan::{Capacity, Speed, Template, Threads};
 use super::problem::ProblemList;
 use super::words;
@@ -41,52 +43,41 @@ macro_rules! scalar {
 
 pub(super) use scalar;
 
-/// Splits a quantity such as `12.5kb` into the number and the unit.
-fn split(text: &str) -> (&str, &str) {
-    let end = text
-        .find(|letter: char| !letter.is_ascii_digit() && letter != '.' && letter != '_')
-        .unwrap_or(text.len());
-    text.split_at(end)
-}
-
-/// The number in `digits` multiplied by `scale`. The result is none if it is not a whole number.
-fn scaled(digits: &str, scale: u64) -> Option<u64> {
-    let (whole, fraction) = digits.split_once('.').unwrap_or((digits, ""));
-    let starts_with_digit = whole.starts_with(|letter: char| letter.is_ascii_digit());
-    if !starts_with_digit || (digits.contains('.') && fraction.is_empty()) || fraction.contains('_')
-    {
-        return None;
-    }
-    let whole: u128 = whole.replace('_', "").parse().ok()?;
-    let tenths = 10u128.checked_pow(u32::try_from(fraction.len()).ok()?)?;
-    let part = if fraction.is_empty() {
-        0
-    } else {
-        fraction
-            .parse::<u128>()
-            .ok()?
-            .checked_mul(u128::from(scale))?
+/// A pattern for the JSON schema: a number, followed by `$unit`.
+macro_rules! pattern {
+    ($unit:literal) => {
+        concat!("^[+.]?[0-9][0-9_.,' ]*([eE][+-]?[0-9]+)? *", $unit, "$")
     };
-    let total = whole
-        .checked_mul(u128::from(scale))?
-        .checked_add(part.checked_div(tenths)?)?;
-    if part % tenths == 0 {
-        u64::try_from(total).ok()
-    } else {
-        None
-    }
 }
 
-/// Parses a number with one of `units`, such as `10k`. Each unit has a factor by which the number is multiplied.
-///
-/// `10.000` is rejected, because it means ten thousand in countries with a decimal comma.
-fn quantity(text: &str, units: &[(&str, u64)]) -> Option<u64> {
-    let (digits, unit) = split(text);
-    if unit.is_empty() && digits.ends_with(".000") {
-        return None;
+/// The pattern of a duration in the JSON schema. It does not list the units, which have many spellings.
+pub(super) const DURATION_PATTERN: &str = pattern!("[a-zA-Zµμ][a-zA-Zµμ0-9. ]*");
+
+/// Splits a quantity such as `12.5 kb`, which is a `T`, into its number and its unit.
+fn split<T: FromText>(text: &str) -> Result<(Numeral<'_>, &str), String> {
+    Numeral::split(text).ok_or_else(|| invalid::<T>(text))
+}
+
+/// The value of `number`, which stands before `unit` in `text`. For `counts`, see [`Numeral::typed`].
+fn value<T: FromText>(
+    text: &str,
+    (number, unit): (Numeral<'_>, &str),
+    counts: bool,
+) -> Result<Decimal, String> {
+    let value = number.typed(counts);
+    let value = value.map_err(|unclear| unclear.message(text, unit))?;
+    value.ok_or_else(|| invalid::<T>(text))
+}
+
+/// The factor for which the letter after a count stands.
+fn multiple(letter: &str) -> Option<u64> {
+    match letter {
+        "" => Some(1),
+        "k" | "K" => Some(1000),
+        "M" => Some(1_000_000),
+        "G" => Some(1_000_000_000),
+        _ => None,
     }
-    let (_, scale) = units.iter().find(|(name, _)| *name == unit)?;
-    scaled(digits, *scale)
 }
 
 /// A count such as `5000`, `10k` or `1M`.
@@ -97,16 +88,16 @@ impl FromText for Count {
     const EXPECTED: &'static str = "a count such as 5000, 10k or 1M";
 
     fn from_text(text: &str) -> Result<Self, String> {
-        let units = [
-            ("", 1),
-            ("k", 1000),
-            ("K", 1000),
-            ("M", 1_000_000),
-            ("G", 1_000_000_000),
-        ];
-        quantity(text, &units)
-            .map(Self)
-            .ok_or_else(|| invalid::<Self>(text))
+        let (number, unit) = split::<Self>(text)?;
+        if let Some(number) = text.strip_suffix('m').filter(|_| unit == "m") {
+            return Err(format!(
+                "`{text}` is a time; for millions write {}M",
+                number.trim_end()
+            ));
+        }
+        let scale = multiple(unit).ok_or_else(|| invalid::<Self>(text))?;
+        let count = value::<Self>(text, (number, unit), scale == 1)?.times(scale);
+        count.map(Self).ok_or_else(|| invalid::<Self>(text))
     }
 }
 
@@ -123,37 +114,42 @@ impl Quantity for Count {
 }
 
 scalar!(Count, "count", "A count: `5000`, `10k` (10,000), `1M` (1,000,000).", {
-    "anyOf": [{ "type": "integer", "minimum": 0 }, { "type": "string", "pattern": "^[0-9][0-9_.]*[kKMG]?$" }]
+    "anyOf": [{ "type": "integer", "minimum": 0 }, { "type": "string", "pattern": pattern!("[kKMG]?") }]
 });
 
 /// A size in bytes, such as `2mb`.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub(super) struct Size(pub(super) u64);
 
-/// The units of sizes. Those without an `i` mean the same as in `redis.conf`: `1k` is 1,000 bytes and `1kb` is 1,024.
-const SIZES: [(&str, u64); 13] = [
-    ("", 1),
-    ("b", 1),
-    ("k", 1000),
-    ("kb", 1 << 10),
-    ("kib", 1 << 10),
-    ("m", 1_000_000),
-    ("mb", 1 << 20),
-    ("mib", 1 << 20),
-    ("g", 1_000_000_000),
-    ("gb", 1 << 30),
-    ("gib", 1 << 30),
-    ("tb", 1 << 40),
-    ("tib", 1 << 40),
-];
+/// The number of bytes in a unit, in upper or lower case. As in `redis.conf`, `1k` is 1,000 bytes and `1kb` is 1,024. As in
+/// Kubernetes, `1Ki` is 1,024.
+fn bytes_in(unit: &str) -> Option<u64> {
+    let unit = unit.to_ascii_lowercase();
+    if ["", "b", "byte", "bytes"].contains(&unit.as_str()) {
+        return Some(1);
+    }
+    let (prefix, rest) = unit.split_at_checked(1)?;
+    let power = "kmgt".find(prefix)? as u32 + 1;
+    match rest {
+        "" => Some(1000_u64.pow(power)),
+        "b" | "i" | "ib" => Some(1024_u64.pow(power)),
+        _ => None,
+    }
+}
 
 impl FromText for Size {
     const EXPECTED: &'static str = "a size such as 100b, 2mb or 1gib";
 
     fn from_text(text: &str) -> Result<Self, String> {
-        quantity(&text.to_ascii_lowercase(), &SIZES)
-            .map(Self)
-            .ok_or_else(|| invalid::<Self>(text))
+        let (number, unit) = split::<Self>(text)?;
+        let scale = bytes_in(unit).ok_or_else(|| invalid::<Self>(text))?;
+        let number = value::<Self>(text, (number, unit), scale == 1)?;
+        // Sizes such as `6.38 GB` are rounded already, and rarely a whole number of bytes.
+        let size = match scale {
+            1 => number.times(scale),
+            _ => number.rounded_times(scale),
+        };
+        size.map(Self).ok_or_else(|| invalid::<Self>(text))
     }
 }
 
@@ -169,38 +165,92 @@ impl Quantity for Size {
     }
 }
 
-scalar!(Size, "size", "A size: `100b`, `1k` (1,000), `1kb` or `1kib` (1,024), `2mb`, `1gb`, as Redis reads them.", {
+scalar!(Size, "size", "A size: `100b`, `1k` (1,000), `1kb`, `1 KiB` or `1Ki` (1,024), `2mb`, `1gb`, as Redis reads them.", {
     "anyOf": [
         { "type": "integer", "minimum": 0 },
-        { "type": "string", "pattern": "^[0-9][0-9_.]*([bB]|[kKmMgG]([iI]?[bB])?|[tT][iI]?[bB])?$" }
+        { "type": "string", "pattern": pattern!("([bB](ytes?)?|[kKmMgGtT][iI]?[bB]?)?") }
     ]
 });
+
+const SECOND_NS: u64 = 1_000_000_000;
+
+/// The number of nanoseconds in a unit of time, in upper or lower case.
+fn nanoseconds_in(unit: &str) -> Option<u64> {
+    // A capital M stands for millions or for months.
+    if unit == "M" {
+        return None;
+    }
+    Some(match unit.to_ascii_lowercase().as_str() {
+        "ns" | "nanosecond" | "nanoseconds" => 1,
+        "us" | "\u{b5}s" | "\u{3bc}s" | "usec" | "microsecond" | "microseconds" => 1000,
+        "ms" | "msec" | "millisecond" | "milliseconds" => 1_000_000,
+        "s" | "sec" | "secs" | "second" | "seconds" => SECOND_NS,
+        "m" | "min" | "mins" | "minute" | "minutes" => 60 * SECOND_NS,
+        "h" | "hr" | "hrs" | "hour" | "hours" => 3600 * SECOND_NS,
+        "d" | "day" | "days" => 86_400 * SECOND_NS,
+        "w" | "week" | "weeks" => 7 * 86_400 * SECOND_NS,
+        _ => return None,
+    })
+}
 
 impl FromText for Duration {
     const EXPECTED: &'static str = "a duration such as 500us, 1200ms, 30s, 5m or 1h";
 
+    /// Reads one number with its unit, or several with ever smaller units, as in k6's `1h30m`.
     fn from_text(text: &str) -> Result<Self, String> {
-        const S: u64 = 1_000_000_000;
-        let units = [
-            ("ns", 1),
-            ("us", 1000),
-            ("µs", 1000),
-            ("ms", 1_000_000),
-            ("s", S),
-            ("m", 60 * S),
-            ("h", 3600 * S),
-            ("d", 86_400 * S),
-        ];
-        if let Some(nanoseconds) = quantity(text, &units) {
-            return Ok(Self::from_nanos(nanoseconds));
+        if let (number, "") = split::<Self>(text)? {
+            return match value::<Self>(text, (number, ""), false)?.float() {
+                Some(0.0) => Ok(Self::ZERO),
+                Some(number) => Err(format!("`{text}` has no unit; for seconds write {number}s")),
+                None => Err(invalid::<Self>(text)),
+            };
         }
-        match scaled(text, 1) {
-            Some(0) => Ok(Self::ZERO),
-            Some(number) => Err(format!("`{text}` has no unit; for seconds write {number}s")),
-            None => Err(invalid::<Self>(text)),
+        let wrong = || invalid::<Self>(text);
+        let (mut rest, mut total, mut larger) = (text, 0_u64, u64::MAX);
+        while !rest.is_empty() {
+            let (number, after) = Numeral::split(rest).ok_or_else(wrong)?;
+            let end = after.find(|letter: char| !letter.is_alphabetic());
+            let (unit, after) = after.split_at(end.unwrap_or(after.len()));
+            let scale = nanoseconds_in(unit).filter(|scale| *scale < larger);
+            let scale = scale.ok_or_else(wrong)?;
+            let part = value::<Self>(text, (number, unit), false)?.times(scale);
+            let sum = part.and_then(|part| total.checked_add(part));
+            (rest, total, larger) = (after.trim_start(), sum.ok_or_else(wrong)?, scale);
         }
+        Ok(Self::from_nanos(total))
     }
 }
+
+/// Parses a count such as `5000`, `10k` or `1e6`.
+///
+/// # Errors
+///
+/// A message for the user when the text is not a count.
+pub(crate) fn count(text: &str) -> Result<u64, String> {
+    Count::from_text(text).map(|count| count.0)
+}
+
+/// Parses a number that can have decimals and a multiple, such as `0.068`, `1,234.50` or `100k`.
+///
+/// # Errors
+///
+/// A message for the user when the text is not such a number.
+pub(crate) fn number(text: &str) -> Result<f64, String> {
+    let (number, unit) = split::<Number>(text)?;
+    let number = value::<Number>(text, (number, unit), false)?.float();
+    let number = number.zip(multiple(unit));
+    let number = number.map(|(number, scale)| number * scale as f64);
+    let number = number.filter(|number| number.is_finite());
+    number.ok_or_else(|| invalid::<Number>(text))
+}
+
+/// Parses a factor such as `6x` or `1.5`.
+pub(crate) fn factor(text: &str) -> Option<f64> {
+    decimal(text.strip_suffix(TIMES).unwrap_or(text))
+}
+
+/// The signs after a factor.
+const TIMES: [char; 3] = ['x', 'X', '×'];
 
 /// Parses the size of a cache: a count such as `14000` or `10k` is a number of keys, and a size such as `512mb` is in bytes.
 ///
@@ -283,7 +333,7 @@ impl FromYaml for Duration {
     fn schema(_: &mut Definitions) -> Value {
         json!({
             "description": "A duration: `500us`, `1200ms`, `30s`, `5m`, `1h`.",
-            "anyOf": [{ "const": 0 }, { "type": "string", "pattern": "^[0-9][0-9_.]*(ns|us|µs|ms|s|m|h|d)$" }]
+            "anyOf": [{ "const": 0 }, { "type": "string", "pattern": DURATION_PATTERN }]
         })
     }
 }
@@ -306,7 +356,7 @@ impl FromText for PositiveDuration {
 }
 
 scalar!(PositiveDuration, "positive_duration", "A duration above zero: `500us`, `1200ms`, `30s`, `5m`, `1h`.", {
-    "type": "string", "pattern": "^[0-9][0-9_.]*(ns|us|µs|ms|s|m|h|d)$"
+    "type": "string", "pattern": DURATION_PATTERN
 });
 
 /// A rate in requests per second, such as `50k/s`.
@@ -317,25 +367,13 @@ impl FromText for PerSecond {
     const EXPECTED: &'static str = "a rate such as 500/s or 50k/s";
 
     fn from_text(text: &str) -> Result<Self, String> {
-        let Some(count) = text.strip_suffix("/s") else {
-            return Err(match Count::from_text(text) {
-                _ if text == "closed" => {
-                    "`closed` can only be the whole rate of a phase, as in rate: closed; write a rate such as 50k/s here".to_owned()
-                }
-                Ok(_) => format!("`{text}` has no unit; write {text}/s"),
-                Err(_) => invalid::<Self>(text),
-            });
-        };
-        match per_second(count.trim()) {
-            Some(rate) if rate > limits::RATE => Err(format!(
+        match per_second(text)? {
+            rate if rate > limits::RATE => Err(format!(
                 "a rate of {rate}/s is too high; write at most {}/s",
                 limits::RATE
             )),
-            Some(rate) if rate > 0.0 => Ok(Self(rate)),
-            Some(_) => {
-                Err("a rate must be above 0/s; write one such as 100/s, or rate: closed for a phase without a rate".to_owned())
-            }
-            None => Err(invalid::<Self>(text)),
+            rate if rate > 0.0 => Ok(Self(rate)),
+            _ => Err("a rate must be above 0/s; write one such as 100/s, or rate: closed for a phase without a rate".to_owned()),
         }
     }
 }
@@ -358,22 +396,42 @@ impl FromText for AsConfigured {
 
 scalar!(AsConfigured, "as_configured", "The `maxmemory` of the server is not changed.", { "const": "as_configured" });
 
-/// Parses the number of a rate, which may have a fraction: `0.25/s` is one request every four seconds.
-fn per_second(text: &str) -> Option<f64> {
-    let thousandths = quantity(
-        text,
-        &[
-            ("", 1000),
-            ("k", 1_000_000),
-            ("K", 1_000_000),
-            ("M", 1_000_000_000),
-        ],
-    )?;
-    Some(thousandths as f64 / 1000.0)
+/// The words for what a rate counts, as in `50k req/s`.
+const REQUESTS: [&str; 5] = ["requests", "reqs", "req", "ops", "r"];
+
+/// Parses a rate such as `50k/s`, `600/min` or `500 rps`, without the limits of a phase's rate. `0.25/s` is one request every
+/// four seconds.
+pub(super) fn per_second(text: &str) -> Result<f64, String> {
+    if text == "closed" {
+        return Err("`closed` can only be the whole rate of a phase, as in rate: closed; write a rate such as 50k/s here".to_owned());
+    }
+    let (number, unit) = split::<PerSecond>(text)?;
+    if multiple(unit).is_some() {
+        return Err(format!("`{text}` has no unit; write {text}/s"));
+    }
+    let (letter, per) = match unit.split_at_checked(1) {
+        Some((letter, per)) if multiple(letter).is_some() => (letter, per),
+        _ => ("", unit),
+    };
+    let nanoseconds = match per.trim_start().to_ascii_lowercase().as_str() {
+        "rps" | "qps" => Some(SECOND_NS),
+        per => {
+            let parts = per.split_once('/').or_else(|| per.split_once("per "));
+            let parts = parts.map(|(what, time)| (what.trim(), time.trim()));
+            let parts = parts.filter(|(what, _)| what.is_empty() || REQUESTS.contains(what));
+            parts.and_then(|(_, time)| nanoseconds_in(time))
+        }
+    };
+    let number = value::<PerSecond>(text, (number, unit), letter.is_empty())?;
+    let thousandths = multiple(letter).and_then(|scale| number.rounded_times(scale * 1000));
+    let (thousandths, nanoseconds) = thousandths
+        .zip(nanoseconds)
+        .ok_or_else(|| invalid::<PerSecond>(text))?;
+    Ok(thousandths as f64 / 1000.0 / (nanoseconds as f64 / SECOND_NS as f64))
 }
 
 scalar!(PerSecond, "rate", "Requests per second over all clients: `500/s`, `50k/s`.", {
-    "type": "string", "pattern": "^[0-9][0-9_.]*[kKM]?/s$"
+    "type": "string", "pattern": pattern!("[a-zA-Z ]*(/ *[a-zA-Z]+|per [a-z]+|[rqRQ][pP][sS])")
 });
 
 impl FromText for Threads {
@@ -405,7 +463,7 @@ impl FromText for Speed {
         match text {
             "as_recorded" => Ok(Self::Times(1.0)),
             "as_fast_as_possible" => Ok(Self::Unpaced),
-            other => match other.strip_suffix('x').and_then(decimal) {
+            other => match other.strip_suffix(TIMES).and_then(decimal) {
                 Some(times) if limits::SPEED.contains(&times) => Ok(Self::Times(times)),
                 Some(times) => {
                     let (least, most) = limits::SPEED.into_inner();
@@ -420,7 +478,7 @@ impl FromText for Speed {
 }
 
 scalar!(Speed, "speed", "How fast a trace is replayed: `as_recorded`, faster by a factor (`10x`), or `as_fast_as_possible`.", {
-    "anyOf": [{ "enum": ["as_recorded", "as_fast_as_possible"] }, { "type": "string", "pattern": "^[0-9][0-9_.]*x$" }]
+    "anyOf": [{ "enum": ["as_recorded", "as_fast_as_possible"] }, { "type": "string", "pattern": pattern!("[xX×]") }]
 });
 
 /// A share from 0 to 1, such as `95%`.
@@ -443,7 +501,7 @@ impl FromText for Fraction {
 }
 
 scalar!(Fraction, "share", "A share: `95%` or `0.95`.", {
-    "anyOf": [{ "type": "number", "minimum": 0, "maximum": 1 }, { "type": "string", "pattern": "^[0-9.]+%?$" }]
+    "anyOf": [{ "type": "number", "minimum": 0, "maximum": 1 }, { "type": "string", "pattern": pattern!("%?") }]
 });
 
 /// A weight, which says how often an item, such as a key space, is chosen relative to the other items of a list.
@@ -469,7 +527,7 @@ impl FromText for Weight {
 }
 
 scalar!(Weight, "weight", "How often something is chosen, relative to the weights of the others: `30%` or `12`.", {
-    "anyOf": [{ "type": "number", "minimum": 0 }, { "type": "string", "pattern": "^[0-9.]+%?$" }]
+    "anyOf": [{ "type": "number", "minimum": 0 }, { "type": "string", "pattern": pattern!("%?") }]
 });
 
 /// A decimal number such as `0.99`, which is not negative.
@@ -502,25 +560,23 @@ impl FromText for bool {
     const EXPECTED: &'static str = "true or false";
 
     fn from_text(text: &str) -> Result<Self, String> {
-        match text {
-            "true" => Ok(true),
-            "false" => Ok(false),
+        match text.to_ascii_lowercase().as_str() {
+            "true" | "yes" | "on" => Ok(true),
+            "false" | "no" | "off" => Ok(false),
             _ => Err(invalid::<Self>(text)),
         }
     }
 }
 
-scalar!(bool, "flag", "`true` or `false`.", { "type": "boolean" });
+scalar!(bool, "flag", "`true` or `false`; also `yes` or `no`.", {
+    "anyOf": [{ "type": "boolean" }, { "enum": ["yes", "no", "on", "off"] }]
+});
 
-/// Parses digits with at most one decimal point. Signs, exponents and `inf` are not allowed.
+/// Parses a number without a unit, such as `0.99` or `1e-3`. It cannot be negative or infinite.
 pub(super) fn decimal(text: &str) -> Option<f64> {
-    let plain = text
-        .bytes()
-        .all(|byte| byte.is_ascii_digit() || byte == b'.');
-    if plain && text.bytes().any(|byte| byte.is_ascii_digit()) {
-        text.parse().ok()
-    } else {
-        None
+    match Numeral::split(text)? {
+        (number, "") => number.typed(false).ok()??.float(),
+        _ => None,
     }
 }
 
@@ -567,7 +623,7 @@ impl FromText for KeyRange {
 }
 
 scalar!(KeyRange, "key_range", "A range of keys: `0..5000` (the end is not included), `all`, or the name of a key space.", {
-    "type": "string", "pattern": "^([A-Za-z][A-Za-z0-9_-]*|[0-9][0-9_.]*[kKMG]? *\\.\\. *[0-9][0-9_.]*[kKMG]?)$"
+    "type": "string", "pattern": "^([A-Za-z][A-Za-z0-9_-]*|[0-9][0-9_.,eE ]*[kKMG]? *\\.\\. *[0-9][0-9_.,eE ]*[kKMG]?)$"
 });
 
 /// A range of hash slots, such as `0..1000`.
@@ -597,7 +653,7 @@ impl FromText for SlotRange {
 }
 
 scalar!(SlotRange, "slot_range", "A range of hash slots: `0..1000` (the end is not included).", {
-    "type": "string", "pattern": "^[0-9][0-9_.]*[kKMG]? *\\.\\. *[0-9][0-9_.]*[kKMG]?$"
+    "type": "string", "pattern": "^[0-9][0-9_.,eE ]*[kKMG]? *\\.\\. *[0-9][0-9_.,eE ]*[kKMG]?$"
 });
 
 /// A name, such as that of a phase or a key space, which can be used in expectations, plots and file names.
@@ -648,6 +704,9 @@ impl FromText for Template {
                     after,
                 })
             }
+            (None, _) if text.contains("{i:") => Err(format!(
+                "`{text}` has no valid number of digits; write {DIGITS}"
+            )),
             (None, _) => Err(format!(
                 "`{text}` does not contain {{i}}; write {}",
                 Self::EXPECTED
@@ -666,18 +725,23 @@ fn placeholders(text: &str) -> impl Iterator<Item = (Range<usize>, u8)> + '_ {
         let end = start + text.get(start..)?.find('}')?;
         let width = match text.get(start + 2..end)? {
             "" => 0,
-            padded => padded
-                .strip_prefix(":0")?
-                .parse()
-                .ok()
-                .filter(|width| *width <= 20)?,
+            padded => padding(padded.strip_prefix(':')?)?,
         };
         Some((start..end + 1, width))
     })
 }
 
+/// The valid forms of `{i}`, for error messages.
+pub(super) const DIGITS: &str = "{i}, or {i:08} for at least eight digits, up to {i:0255}";
+
+/// The minimum number of digits that the `08` of `{i:08}` stands for. Python's `08d` means the same.
+pub(super) fn padding(format: &str) -> Option<u8> {
+    let format = format.strip_suffix('d').unwrap_or(format);
+    format.strip_prefix('0')?.parse().ok()
+}
+
 scalar!(Template, "template", "A text with the number of the key: `key-{i}`, or `user:{i:08}` for at least eight digits.", {
-    "type": "string", "pattern": "\\{i(:0[0-9]+)?\\}"
+    "type": "string", "pattern": "\\{i(:0[0-9]+d?)?\\}"
 });
 
 impl FromText for String {
@@ -749,6 +813,15 @@ mod tests {
             ("1.5k", 1500),
             ("5_000", 5000),
             ("2G", 2_000_000_000),
+            ("1 k", 1000),
+            (".5k", 500),
+            ("1e6", 1_000_000),
+            ("1.5E+06", 1_500_000),
+            ("10,000", 10_000),
+            ("1.000.000", 1_000_000),
+            ("1 000 000", 1_000_000),
+            ("5000.0", 5000),
+            ("+7", 7),
         ] {
             assert_eq!(read(text), Some(Count(count)), "{text}");
         }
@@ -759,10 +832,12 @@ mod tests {
             "1.0005k",
             "10.000",
             "1m",
-            "1 k",
-            ".5k",
-            "1.",
-            "1e3",
+            "1,5",
+            "1,500k",
+            "10 00",
+            "1e-3",
+            "1e99",
+            "1e",
             "_1",
             "99999999999999999999",
             "1.1_1k",
@@ -783,9 +858,19 @@ mod tests {
             ("1.5kb", 1536),
             ("1GB", 1 << 30),
             ("7", 7),
+            ("64 MB", 64 << 20),
+            ("64\u{a0}MB", 64 << 20),
+            ("64Mi", 64 << 20),
+            ("64M", 64_000_000),
+            ("1,5 GB", 3 << 29),
+            ("0.1kb", 102),
+            ("1,024 bytes", 1024),
+            ("1e6", 1_000_000),
         ] {
             assert_eq!(read(text), Some(Size(size)), "{text}");
         }
+        assert!(why::<Size>("1,500 MB").ends_with("write 1500MB or 1.5MB"));
+        assert_eq!(read::<Size>("1.5b"), None);
         assert_eq!(
             why::<Size>("1 parsec"),
             "`1 parsec` is not a size such as 100b, 2mb or 1gib"
@@ -803,6 +888,12 @@ mod tests {
             ("0s", 0),
             ("1h", 3_600_000),
             ("500us", 0),
+            ("2000 \u{3bc}s", 2),
+            ("30 Seconds", 30_000),
+            ("5 min", 300_000),
+            ("1h30m", 5_400_000),
+            ("1m 30s", 90_000),
+            ("1e3ms", 1000),
         ] {
             assert_eq!(
                 read::<Duration>(text).map(|time| time.as_millis()),
@@ -814,6 +905,9 @@ mod tests {
             why::<Duration>("12 parsecs"),
             "`12 parsecs` is not a duration such as 500us, 1200ms, 30s, 5m or 1h"
         );
+        for text in ["1M", "1m30", "30s1m", "1,500s"] {
+            assert_eq!(read::<Duration>(text), None, "{text}");
+        }
         assert_eq!(
             why::<Duration>("30"),
             "`30` has no unit; for seconds write 30s"
@@ -823,6 +917,20 @@ mod tests {
     #[test]
     fn rates() {
         assert_eq!(read("50k/s"), Some(PerSecond(50_000.0)));
+        for text in [
+            "50 k/s",
+            "50,000/s",
+            "5e4 / sec",
+            "50k req/s",
+            "50K RPS",
+            "3M/min",
+            "50k requests per second",
+        ] {
+            assert_eq!(read(text), Some(PerSecond(50_000.0)), "{text}");
+        }
+        for text in ["50 MB/s", "50kb/s", "5m/s", "50/"] {
+            assert_eq!(read::<PerSecond>(text), None, "{text}");
+        }
         assert_eq!(read("0.25/s"), Some(PerSecond(0.25)));
         assert_eq!(
             why::<PerSecond>("0/s"),
@@ -838,12 +946,16 @@ mod tests {
     #[test]
     fn shares_and_numbers() {
         assert_eq!(read("95%"), Some(Fraction(0.95)));
-        assert_eq!(read("0.05"), Some(Fraction(0.05)));
+        for text in ["0.05", "5 %", "5e-2", "0,05"] {
+            assert_eq!(read(text), Some(Fraction(0.05)), "{text}");
+        }
+        assert_eq!(number("100k"), Ok(100_000.0));
+        assert_eq!(number("1,234.50"), Ok(1234.5));
         assert_eq!(
             why::<Fraction>("95"),
             "`95` is more than 100%; write a share such as 95% or 0.95"
         );
-        for text in ["", ".", "inf", "NaN", "-1", "1e5", "1.1.1"] {
+        for text in ["", ".", "inf", "NaN", "-1", "1e999", "1.1.1"] {
             assert_eq!(read::<Number>(text), None, "{text}");
         }
     }
@@ -878,9 +990,11 @@ mod tests {
         };
         assert_eq!(read("key-{i}"), template("key-", 0, ""));
         assert_eq!(read("{user}:{i:08}:x"), template("{user}:", 8, ":x"));
+        assert_eq!(read("k{i:031}"), template("k", 31, ""));
+        assert_eq!(read("k{i:05d}"), template("k", 5, ""));
         assert_eq!(read("{{i}}"), template("{", 0, "}"));
         assert_eq!(read("{id}{i}"), template("{id}", 0, ""));
-        for text in ["key", "{i}{i}", "{i:8}", "{i:021}", "{i"] {
+        for text in ["key", "{i}{i}", "{i:8}", "{i:0256}", "{i"] {
             assert_eq!(read::<Template>(text), None, "{text}");
         }
     }
@@ -893,7 +1007,7 @@ mod tests {
         }
 
         #[test]
-        fn what_looks_like_a_quantity_does_not_panic(text in "[0-9._]{0,40}(k|M|kb|ms|s|h|d|/s|%|\\.\\.[0-9]{1,25}|\\{i:0[0-9]{1,5}\\})?") {
+        fn what_looks_like_a_quantity_does_not_panic(text in "[0-9._, ]{0,40}(e-?[0-9]{1,6})?(k|M|kb|ms|s|h|d|/s|%|\\.\\.[0-9]{1,25}|\\{i:0[0-9]{1,5}\\})?") {
             let _ = (read::<Count>(&text), read::<Size>(&text), read::<Duration>(&text), read::<PerSecond>(&text), read::<KeyRange>(&text), read::<Template>(&text));
         }
     }

@@ -7,7 +7,7 @@ use super::from_yaml::{
 };
 use super::json_schema::{Definitions, join};
 use super::plan::Ttl;
-use super::quantity::{Fraction, Number, scalar, within_limits};
+use super::quantity::{DURATION_PATTERN, Fraction, Number, scalar, within_limits};
 use super::words;
 
 /// The shortest time to live that a workload can set, because servers store times in milliseconds.
@@ -31,7 +31,7 @@ impl FromText for Lifetime {
 }
 
 scalar!(Lifetime, "time_to_live", "A time to live: `1200ms`, `30s`, `5m`, `1h`.", {
-    "type": "string", "pattern": "^[0-9][0-9_.]*(ns|us|µs|ms|s|m|h|d)$"
+    "type": "string", "pattern": DURATION_PATTERN
 });
 
 settings! {
@@ -81,10 +81,11 @@ impl FromText for Ttl {
     const EXPECTED: &'static str = "a time to live such as 30s or 30s ± 10%, or none";
 
     fn from_text(text: &str) -> Result<Self, String> {
-        if text == "none" {
+        if text.eq_ignore_ascii_case("none") {
             return Ok(Self::None);
         }
-        let Some((time, share)) = text.split_once('±').or_else(|| text.split_once("+-")) else {
+        let mut signs = ["±", "+-", "+/-"].into_iter();
+        let Some((time, share)) = signs.find_map(|sign| text.split_once(sign)) else {
             return Lifetime::from_text(text).map(|Lifetime(time)| Self::After(time));
         };
         let Lifetime(time) = Lifetime::from_text(time.trim())?;
@@ -129,7 +130,7 @@ impl FromYaml for Ttl {
     fn schema(definitions: &mut Definitions) -> Value {
         json!({ "description": EXPECTED, "anyOf": [
             { "const": "none" },
-            { "type": "string", "pattern": "^[0-9][0-9_.]*(ns|us|µs|ms|s|m|h|d)( *(±|\\+-) *[0-9.]+%?)?$" },
+            { "type": "string", "pattern": DURATION_PATTERN.replace('$', "((±|\\+/?-) *[0-9.]+ *%?)?$") },
             definitions.of::<TtlDistribution>()
         ] })
     }

@@ -220,7 +220,10 @@ fn contents(written: &Spanned<syntax::Contents>, cx: &Context<'_>) -> Contents {
 pub(super) fn largest(values: &Values) -> u64 {
     match values {
         // The number of a key has at most 20 digits.
-        Values::Template(template) => (template.before.len() + template.after.len() + 20) as u64,
+        Values::Template(template) => {
+            let digits = usize::from(template.width.max(20));
+            (template.before.len() + digits + template.after.len()) as u64
+        }
         Values::Sized(filler) => filler.sizes.largest(),
     }
 }
