@@ -94,7 +94,7 @@ w.yaml:4:9: `5` has no unit; for seconds write 5s
   |
 4 | settle: 5
   |         ^
-w.yaml:5:7: expected a name (a letter, then letters, digits, `_` and `-`; at most 64 characters); found a list
+w.yaml:5:7: expected a name of 1 to 64 characters in one line; found a list
   |
 5 | name: [a]
   |       ^
@@ -994,21 +994,6 @@ w.yaml:4:12: `requirepass` cannot be set for a server that cachebench starts and
 }
 
 #[test]
-fn a_folder_for_the_nodes_of_a_cluster() {
-    refused(
-        r#"keys: { count: 10000 }
-phases: [ save: { keys: all } ]
-target: { embedded-cluster: { dir: data } }"#,
-        r#"
-w.yaml:3:31: `dir` has no effect, because every node of the cluster starts without data in its own folder; remove `dir`
-  |
-3 | target: { embedded-cluster: { dir: data } }
-  |                               ^^^
-"#,
-    );
-}
-
-#[test]
 fn an_unknown_policy() {
     refused(
         r#"keys: { count: 10000 }
@@ -1314,36 +1299,6 @@ w.yaml:13:43: `slots` is missing; write it, as in migrate-slots: { from: master 
 }
 
 #[test]
-fn events_after_the_end_of_their_phase() {
-    refused(
-        r#"keys: { count: 100 }
-phases: [ mix: { operations: get, for: 2s } ]
-target: embedded-cluster
-events:
-  - { phase: mix, at: 1999ms, kill: master 1 }
-  - { phase: mix, at: 2s, restart: master 1 }"#,
-        r#"
-w.yaml:6:23: the event must start before the end of `mix`, which lasts 2s; write an earlier time, or a longer `for` in `mix`
-  |
-6 |   - { phase: mix, at: 2s, restart: master 1 }
-  |                       ^^
-"#,
-    );
-    refused(
-        r#"keys: { count: 100 }
-application: { servers: 2 }
-phases: [ mix: { operations: get, for: 2s } ]
-events: [ { phase: mix, at: 5s, kill: cache } ]"#,
-        r#"
-w.yaml:4:29: the event must start before the end of `mix`, which lasts 2s; write an earlier time, or a longer `for` in `mix`
-  |
-4 | events: [ { phase: mix, at: 5s, kill: cache } ]
-  |                             ^^
-"#,
-    );
-}
-
-#[test]
 fn settings_that_a_cluster_of_server_programs_cannot_have() {
     refused(
         r#"keys: { count: 10000 }
@@ -1353,10 +1308,6 @@ events:
   - { phase: save, at: 1s, kill: master 4 }
   - { phase: save, at: 1s, partition: [master 1], for: 1s }"#,
         r#"
-w.yaml:3:56: `dir` has no effect, because every node of the cluster starts without data in its own folder; remove `dir`
-  |
-3 | t: { spawn: { program: redis-server, replicas: 1, dir: data } }
-  |                                                   ^^^
 w.yaml:5:34: `kill` is not possible on `master 4`; write the name of a node, from master 1 to master 3, or from replica 1 to replica 3
   |
 5 |   - { phase: save, at: 1s, kill: master 4 }
@@ -1836,8 +1787,8 @@ fn distributions_without_sense() {
             "w.yaml:3:31: unknown key `scattered`; known: exponent, range",
         ),
         (
-            "{ zipfian: { scattered: yes } }",
-            "w.yaml:3:43: `yes` is not true or false",
+            "{ zipfian: { scattered: yep } }",
+            "w.yaml:3:43: `yep` is not true or false",
         ),
         (
             "0..50, order: { zipfian: { range: 0..50 } }",
@@ -1845,6 +1796,46 @@ fn distributions_without_sense() {
         ),
     ] {
         assert_eq!(told_of_keys(keys), told);
+    }
+}
+
+#[test]
+fn operations_that_every_server_rejects_and_unclear_shares() {
+    for (operations, told) in [
+        (
+            "'SET {key}'",
+            "`SET` takes at least 2 arguments, but has 1 here; write the whole command, as in \"SET {key} {value}\"",
+        ),
+        ("'GET {keys}'", "`GET` takes 1 argument, but has 10 here"),
+        ("GETEX", "`GETEX` takes at least 1 argument, but has 0 here"),
+        ("'OBJECT FREQ'", "`OBJECT` takes 2 arguments, but has 1"),
+        (
+            "'HSET {key} a {value} b'",
+            "`HSET` takes 3 arguments and further pairs",
+        ),
+        (
+            "get, on_miss: 'SETEX {key} {value}'",
+            "`SETEX` takes 3 arguments",
+        ),
+        (
+            "{ get: 95%, set: 5 }",
+            "`5` is a weight, but other operations have percentages",
+        ),
+        ("{ get: 95%, set: 4% }", "add up to 99%"),
+        ("{ get: 0.5, set: 0.3, del: 0.1 }", "add up to 90%"),
+        (
+            "get, clients: 1,000",
+            "between braces, a comma ends a value",
+        ),
+        (
+            "hset, ttl: 1h",
+            "add `then: pexpire` to the settings of `hset`",
+        ),
+    ] {
+        let text =
+            format!("keys: {{ count: 9 }}\nphases: [ read: {{ operations: {operations} }} ]");
+        let found = first_lines(&text);
+        assert!(found.contains(told), "{operations}: {found}");
     }
 }
 

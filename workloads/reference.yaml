@@ -4,11 +4,12 @@
 #
 # This file shows every key. A comment that starts with (default) means that leaving the key out has the same effect as the line
 # shown. Units: counts 5000 10k 1M, sizes 100b 2mb 1gib, durations 500us 1200ms 30s 5m 1h, rates 50k/s, shares 95% or 0.95.
+# Also 1e6, 64 MB, 64Mi, 1h30m, 600/min, yes and no. Top-level keys that begin with x- are ignored and can hold anchors.
 # A key range is 0..5000 (the end is exclusive), all, or the name of a key space.
 #
 #   cachebench check workloads/reference.yaml
 #   cachebench run workloads/reference.yaml --set keys.count=20k      # any key can be set on the command line
-name: reference                 # (default: the file name) used for folders and titles
+name: reference                 # (default: the file name) any text, used for folders and titles
 question: ""                    # (default) the question that the workload answers, used as the title
 seed: 42                        # (default) the same seed gives the same requests
 
@@ -193,7 +194,7 @@ phases:
 
   # mix sends random operations with the given shares. It needs operations, and for or count.
   - mix:
-      operations: { get: 90%, set: 4%, exists: 3%, del: 3% }
+      operations: { get: 90%, set: 4%, exists: 3%, del: 3% }   # or weights: { get: 10, set: 1 }
       keys: { zipfian: { exponent: 0.99, range: all, scattered: false } }   # these are the defaults. scattered: true distributes the
                                 # hot keys over the range, in the same way in every phase
       for: 1s                   # duration. Or count: 100k. With both, the first limit counts

@@ -8,7 +8,7 @@ use super::exit_code::BadInput;
 use super::installed_workloads;
 use crate::targets;
 use crate::workload::plan::Plan;
-use crate::workload::{Overrides, limits, load_with_files};
+use crate::workload::{Overrides, limits, load_with_support};
 
 /// The workload overrides on the command line.
 #[derive(Debug, clap::Args)]
@@ -102,12 +102,12 @@ pub(super) fn read_plan(file: &Path, overrides: &Overrides) -> anyhow::Result<Pl
     let beside =
         |name: &str| read(&relative_to_workload(file, name)).map_err(|error| error.to_string());
     let name = file.display().to_string();
-    Ok(load_with_files(
+    Ok(load_with_support(
         &name,
         &text,
         overrides,
         &beside,
-        &targets::try_directive,
+        &targets::directive_support,
     )?)
 }
 

@@ -37,7 +37,7 @@ fn differs_from_lru(recording: &Recording, variant: &VariantRecord) -> bool {
 
 /// Returns the value of the configuration directive `name` for a variant. A variant's own directives override the
 /// server's configuration.
-fn directive<'a>(
+pub(super) fn directive<'a>(
     recording: &'a Recording,
     variant: &'a VariantRecord,
     name: &str,

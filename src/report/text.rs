@@ -115,10 +115,11 @@ fn environment(recording: &Recording, columns: usize) -> String {
         .max()
         .unwrap_or_default();
     let text = format!(
-        "{}: {}, {} clock; seed {}; {} of {}; {}, {} cores",
+        "{}: {}, {} clock{}; seed {}; {} of {}; {}, {} cores",
         server.target,
         server.product(),
         server.clock,
+        policy(recording).map_or_else(String::new, |policy| format!(", {}", strip_control(policy))),
         recording.plan.seed,
         counted(repetitions, "repetition"),
         counted(recording.variants.len(), "variant"),
@@ -128,6 +129,18 @@ fn environment(recording: &Recording, columns: usize) -> String {
     let parts = parts::describe(&recording.parts);
     let parts = parts.map_or_else(String::new, |parts| format!("; {}", strip_control(&parts)));
     format!("{DIM}{}{DIM:#}", wrap(&(text + &parts), "", columns))
+}
+
+/// The eviction policy of a run with a memory limit, unless the variants have their own, which their names tell.
+fn policy(recording: &Recording) -> Option<&str> {
+    const NAME: &str = "maxmemory-policy";
+    let variant = recording.variants.first()?;
+    let is_limited = variant
+        .repetitions
+        .iter()
+        .any(|one| one.maxmemory_bytes > 0);
+    let is_compared = variant.directives.iter().any(|one| one.name == NAME);
+    super::sampled_lru::directive(recording, variant, NAME).filter(|_| is_limited && !is_compared)
 }
 
 fn counted(count: usize, what: &str) -> String {

@@ -37,6 +37,7 @@ use crate::targets::memory_overhead::MemoryOverhead;
 use crate::targets::{ClusterControl, Info, RunningTarget, TargetError};
 use crate::traffic::rng::derive;
 use crate::traffic::{KeyNames, slot};
+use crate::workload::POLICY;
 use crate::workload::plan::{
     Action, Capacity, Client, CountingKey, Directive, KeySpace, Load, Operation, Phase, PhaseEnd,
     Plan, Target,
@@ -272,6 +273,7 @@ impl Run<'_> {
         self.look_at_clock(state, began_s);
         self.look_at_rate(state);
         self.look_at_memory(state);
+        self.look_at_policy(state);
         self.look_at_saves(state, &before);
         result.and(gathered)?;
         self.look_at_missed_events(state);
@@ -699,6 +701,24 @@ impl Run<'_> {
                 MemoryOverhead::of(&info),
             ));
         }
+    }
+
+    /// Warns if the server rejected writes because of an eviction policy that the workload did not choose.
+    fn look_at_policy(&mut self, state: &RepetitionState) {
+        let own = directives(self.plan, self.plan.variants.get(state.variant));
+        let mut phases = state.repetition.phases.iter();
+        if own.iter().any(|one| one.name == POLICY)
+            || !phases.any(|one| one.errors.contains_key("OOM"))
+        {
+            return;
+        }
+        let policy = self
+            .server
+            .as_ref()
+            .and_then(|server| server.configuration.get(POLICY));
+        let label = self.label(state.variant);
+        let told = warnings::unchosen_policy(&label, policy, &self.plan.target);
+        self.warn(warnings::about_keys(&label, told.into_iter().collect()));
     }
 
     /// Warns if the server could not track accesses to its keys because it was saving them in the background.

@@ -10,7 +10,7 @@ use crate::stats::format;
 use crate::targets::Info;
 use crate::targets::calibrate_maxmemory::Calibration;
 use crate::targets::memory_overhead::MemoryOverhead;
-use crate::workload::plan::{Directive, Load};
+use crate::workload::plan::{Directive, Load, Target};
 
 /// Warns that the server's counters in INFO were reset during the run.
 pub(super) fn counters_reset(variant: &str) -> String {
@@ -142,6 +142,30 @@ pub(super) fn about_keys(variant: &str, texts: Vec<String>) -> Vec<Warning> {
         warning
     };
     texts.into_iter().map(about).collect()
+}
+
+/// Warns that a full server rejected writes under its own eviction `policy`, which is none if the server does not tell it.
+pub(super) fn unchosen_policy(
+    variant: &str,
+    policy: Option<&String>,
+    target: &Target,
+) -> Option<String> {
+    let why = match policy.map(String::as_str) {
+        Some("noeviction") => "`noeviction`, evicts no keys".to_owned(),
+        Some(policy) if policy.starts_with("volatile-") => {
+            format!("`{policy}`, evicts only keys with a TTL")
+        }
+        Some(_) => return None,
+        None => "which it does not tell, may evict no keys".to_owned(),
+    };
+    let place = match target {
+        Target::Embedded { .. } => "target: { embedded: { maxmemory-policy: allkeys-lru } }",
+        _ => "compare: { maxmemory-policy: [allkeys-lru] }",
+    };
+    Some(format!(
+        "`{variant}`: the server was full and rejected writes (OOM). The workload sets no `maxmemory-policy`, and that of the server, \
+         {why}, so the results are not those of a cache that evicts. Choose a policy, as in `{place}`"
+    ))
 }
 
 /// Warns that the event `what` did not happen, because its phase ended before the time `at`. The event could have changed all

@@ -8,6 +8,7 @@ use std::time::Duration;
 use embedded_server::clock::VIRTUAL_EPOCH_US;
 use embedded_server::config::{ConfigError, directives};
 use embedded_server::{Clock, Config, Handle, Options, Server};
+use tempfile::TempDir;
 
 use super::admin_connection::Control;
 use super::child_process::wait_for_exit;
@@ -20,6 +21,8 @@ use crate::workload::plan::{ClockKind, Directive, Target};
 pub(super) struct Embedded {
     handle: Shared,
     clock: ClockKind,
+    /// The folder of the append-only file, if the directives name none. It is deleted after the server has stopped.
+    _folder: Option<TempDir>,
 }
 
 /// The embedded server, shared between the server under test and the thread that applies events.
@@ -58,6 +61,12 @@ impl Embedded {
         directives: &[Directive],
         timeout: Duration,
     ) -> Result<(Self, Access, Control), TargetError> {
+        let folder = folder_for_appending(directives)?;
+        let dir = folder.iter().map(|folder| Directive {
+            name: "dir".to_owned(),
+            value: folder.path().display().to_string(),
+        });
+        let directives = &dir.chain(directives.iter().cloned()).collect::<Vec<_>>();
         let options = Options {
             config: configuration(seed, directives)?,
             clock: match clock {
@@ -72,7 +81,15 @@ impl Embedded {
         let access = Access::plain(handle.addr(), timeout);
         let control = Control::open(&access)?;
         let handle = Arc::new(Mutex::new(handle));
-        Ok((Self { handle, clock }, access, control))
+        Ok((
+            Self {
+                handle,
+                clock,
+                _folder: folder,
+            },
+            access,
+            control,
+        ))
     }
 
     pub(super) fn switch(&self) -> ServerSwitch {
@@ -118,6 +135,20 @@ impl Embedded {
     pub(super) fn cpu_s(&self) -> Option<f64> {
         lock(&self.handle).cpu_time().map(|time| time.as_secs_f64())
     }
+}
+
+/// Creates a temporary folder if the server writes an append-only file and no directive says where. In the working directory, the
+/// next repetition would load that file.
+fn folder_for_appending(directives: &[Directive]) -> Result<Option<TempDir>, TargetError> {
+    let last = |name: &str| directives.iter().rfind(|one| one.name == name);
+    if last("dir").is_some() || last("appendonly").is_none_or(|one| one.value != "yes") {
+        return Ok(None);
+    }
+    let folder = tempfile::Builder::new().prefix("cachebench-").tempdir();
+    folder.map(Some).map_err(|source| TargetError::System {
+        doing: "creating a folder for the append-only file",
+        source,
+    })
 }
 
 /// Whether the server loads its data at startup, because `dir`, `dbfilename` or `appendonly` is set. Returns an error if the
@@ -186,6 +217,14 @@ fn invalid_directive(name: &str, value: &str, error: &ConfigError) -> String {
 ///
 /// A message if the directive is unknown, has no effect, or does not accept the value.
 pub fn try_directive(target: &Target, directive: &Directive) -> Result<(), String> {
+    directive_support(target, directive)?.map_or(Ok(()), Err)
+}
+
+/// Like [`try_directive`], but the message about a directive without effect is the result and no error.
+pub(crate) fn directive_support(
+    target: &Target,
+    directive: &Directive,
+) -> Result<Option<String>, String> {
     let Directive { name, value } = directive;
     let Some((_, known)) = directives::find(name) else {
         return Err(format!(
@@ -209,11 +248,11 @@ pub fn try_directive(target: &Target, directive: &Directive) -> Result<(), Strin
     // The default value is accepted even if the embedded server ignores the directive.
     let is_default = config.get(name) == Config::default().get(name);
     if has_effect || is_default {
-        return Ok(());
+        return Ok(None);
     }
-    Err(format!(
+    Ok(Some(format!(
         "`{name}` has no effect on the embedded server{how}; {ELSEWHERE}"
-    ))
+    )))
 }
 
 /// Advice in error messages about directives that the embedded server does not support.

@@ -39,6 +39,7 @@ use std::time::{Duration, Instant};
 
 pub use admin_connection::{Control, Info};
 pub use cluster_faults::{ClusterControl, Wait};
+pub(crate) use embedded::directive_support;
 pub use embedded::{ServerSwitch, try_directive};
 pub use error::TargetError;
 pub use free_memory::Room;

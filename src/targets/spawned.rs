@@ -151,7 +151,16 @@ impl Spawned {
 
     /// Returns the last lines of the server's log.
     fn log(&self) -> String {
-        let bytes = fs::read(self.folder.path().join(LOG)).unwrap_or_default();
+        let read = |name: &str| {
+            let path = Some(self.folder.path().join(name)).filter(|path| path.is_file());
+            path.and_then(|path| fs::read(path).ok())
+                .unwrap_or_default()
+        };
+        let configuration = String::from_utf8_lossy(&read(CONFIGURATION)).into_owned();
+        let logfile = configuration
+            .lines()
+            .find_map(|line| line.strip_prefix("logfile "));
+        let bytes = [logfile.map(read).unwrap_or_default(), read(LOG)].concat();
         let end = bytes
             .get(bytes.len().saturating_sub(LOG_BYTES)..)
             .unwrap_or_default();

@@ -1,14 +1,15 @@
 //! What each command of Redis and Valkey does, and which of its arguments are keys, as servers report it in their
 //! replies to COMMAND.
 //!
-//! `command_table.txt` has a line for every command of Redis 7.0, Redis 8.2 and Valkey 9.1: the name, its flags, and
-//! its key specifications in the format of [`KeySpec::parse`]. The three servers do not contradict each other. A test
-//! compares the file with the installed servers.
+//! `command_table.txt` has a line for every command of Redis 7.0, Redis 8.2 and Valkey 9.1: the name, its arity, its flags,
+//! and its key specifications in the format of [`KeySpec::parse`]. The servers differ only in arities, of which the file has
+//! the most permissive. A test compares the file with the installed servers.
 
 use std::collections::HashMap;
 use std::sync::LazyLock;
 
 use super::plan::{Argument, ArgumentPart};
+use super::words::counted;
 
 const TEXT: &str = include_str!("command_table.txt");
 
@@ -17,6 +18,8 @@ const TEXT: &str = include_str!("command_table.txt");
 pub(super) struct Command {
     /// The name of the command in lower case.
     pub(super) name: &'static str,
+    /// The number of words including the name. A negative number stands for at least that many.
+    arity: isize,
     flags: &'static str,
     keys: &'static str,
     has_subcommands: bool,
@@ -113,6 +116,22 @@ impl Command {
         self.flags.split(',').any(|one| one == flag)
     }
 
+    /// What the command takes, such as `2 arguments`, if every server rejects it with this number of `words`, which include its name.
+    pub(super) fn other_arity(self, words: usize) -> Option<String> {
+        let least = self.arity.unsigned_abs();
+        let arguments = counted(least.saturating_sub(1) as u64, "argument");
+        // These commands end with pairs, which their arity does not express.
+        let has_pairs = ["mset", "msetnx", "hset", "hmset"].contains(&self.name);
+        if self.arity > 0 {
+            (words != least).then_some(arguments)
+        } else if words < least {
+            Some(format!("at least {arguments}"))
+        } else {
+            let is_odd = has_pairs && !(words - least).is_multiple_of(2);
+            is_odd.then(|| format!("{arguments} and further pairs"))
+        }
+    }
+
     /// Whether the command can have keys among its arguments.
     pub(super) fn has_keys(self) -> bool {
         !self.keys.is_empty()
@@ -143,9 +162,11 @@ impl Command {
 fn rows() -> impl Iterator<Item = Command> {
     TEXT.lines().filter_map(|line| {
         let (name, rest) = line.split_once(' ')?;
+        let (arity, rest) = rest.split_once(' ')?;
         let (flags, keys) = rest.split_once(' ').unwrap_or((rest, ""));
         Some(Command {
             name,
+            arity: arity.parse().ok()?,
             flags,
             keys,
             has_subcommands: false,
@@ -359,5 +380,6 @@ mod tests {
             }
         }
         assert!(rows().count() > 400);
+        assert_eq!(rows().count(), TEXT.lines().count());
     }
 }

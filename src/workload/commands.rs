@@ -1,5 +1,6 @@
 //! The operations that a workload can use by name, and what common commands do to their keys.
 
+use super::command_table::{self, Command};
 use super::command_template;
 use super::plan::{Argument, ArgumentPart, Effect, Operation};
 
@@ -104,12 +105,28 @@ pub(super) fn names() -> Vec<&'static str> {
     NAMED.iter().map(|known| known.name).collect()
 }
 
-/// The operation with the given name, such as `get`. `keys` is the number of keys in a request of an operation with
+/// The operation with the given name, such as `get` or `GET`. `keys` is the number of keys in a request of an operation with
 /// several keys, such as `mget`.
 pub(super) fn operation(name: &str, keys: u32) -> Option<Operation> {
-    let known = NAMED.iter().find(|known| known.name == name)?;
+    let known = NAMED
+        .iter()
+        .find(|known| known.name.eq_ignore_ascii_case(name))?;
     let words = command_template::parse(known.send, keys).ok()?;
     Some(Operation::new(known.name, words, known.effect))
+}
+
+/// The error message for an operation that every server rejects, because its command has too few or too many arguments.
+pub(super) fn wrong_arity(operation: &Operation) -> Option<String> {
+    let words = command_table::arguments(&operation.words);
+    let words: Vec<_> = words.into_iter().map(|(_, word)| word).collect();
+    let command = Command::find(&words)?;
+    let (takes, found) = (command.other_arity(words.len())?, words.len() - 1);
+    let known = NAMED.iter().find(|known| known.name == command.name);
+    let example = known.map_or("HSET {key} field {value}", |known| known.send);
+    Some(format!(
+        "`{}` takes {takes}, but has {found} here; write the whole command, as in \"{example}\"",
+        operation.command()
+    ))
 }
 
 /// Commands that change the state of their connection, such as its database, its user or its transaction, or that make

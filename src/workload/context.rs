@@ -1,9 +1,10 @@
 //! What all checks of a workload file share: the list of problems, and the settings from the command line.
 
+use std::cell::RefCell;
 use std::path::PathBuf;
 
 use super::csv_files::CsvFiles;
-use super::directives::TryDirective;
+use super::directives::DirectiveSupport;
 use super::plan;
 use super::problem::{ProblemList, Span};
 use super::syntax::{Permission, Workload};
@@ -11,6 +12,8 @@ use super::syntax::{Permission, Workload};
 /// What the checks need besides the workload file.
 pub(super) struct Context<'a> {
     pub(super) problems: &'a ProblemList,
+    /// Warnings about settings that the run ignores or completes.
+    pub(super) warnings: RefCell<Vec<String>>,
     /// The CSV files that the workload names.
     pub(super) files: &'a CsvFiles<'a>,
     /// The start of the workload file, where missing settings are reported.
@@ -29,13 +32,18 @@ pub(super) struct Context<'a> {
     /// The permissions from the command line, which apply to `target`.
     pub(super) permissions: Vec<Permission>,
     /// Asks the embedded server whether it accepts a directive.
-    pub(super) try_directive: &'a TryDirective<'a>,
+    pub(super) try_directive: &'a DirectiveSupport<'a>,
 }
 
 impl Context<'_> {
     /// Reports a problem in the workload file.
     pub(super) fn report(&self, span: Span, message: impl Into<String>) {
         self.problems.report(span, message);
+    }
+
+    /// Adds a warning to the plan.
+    pub(super) fn warn(&self, message: impl Into<String>) {
+        self.warnings.borrow_mut().push(message.into());
     }
 
     /// Reports a list if `found`, its number of items, is above `most`. The result says whether the list is too long.

@@ -80,7 +80,7 @@ fn rows<A: FromText, B: FromText>(
     problems: &ProblemList,
 ) -> Vec<(A, B, Span)> {
     let separator = separator(text);
-    let mark = decimal_mark(text, separator);
+    let shown = shown_mark(text, separator);
     let (mut start, mut rows, mut places) = (0, Vec::new(), None);
     for line in text.split('\n') {
         let span = Span {
@@ -108,7 +108,7 @@ fn rows<A: FromText, B: FromText>(
             problems.report(span, message);
             break;
         }
-        match row(&cells, columns, places, mark) {
+        match row(&cells, columns, places, separator, shown) {
             Ok((first, second)) => rows.push((first, second, span)),
             Err(message) => problems.report(span, message),
         }
@@ -155,7 +155,8 @@ fn row<A: FromText, B: FromText>(
     cells: &StringRecord,
     columns: [&str; 2],
     places: Option<[usize; 2]>,
-    mark: Option<DecimalMark>,
+    separator: char,
+    shown: Option<DecimalMark>,
 ) -> Result<(A, B), String> {
     let places = places.or_else(|| (cells.len() == 2).then_some([0, 1]));
     let values = places.and_then(|[first, second]| Some((cells.get(first)?, cells.get(second)?)));
@@ -166,22 +167,28 @@ fn row<A: FromText, B: FromText>(
             columns[0], columns[1]
         ));
     };
-    let plain = |cell| with_decimal_point(cell, mark);
+    let plain = |cell: &str| with_decimal_point(cell, decimal_mark(cell, separator, shown));
     Ok((
         A::from_text(&plain(first)?)?,
         B::from_text(&plain(second)?)?,
     ))
 }
 
-/// The decimal mark of the numbers in a file. With semicolons between the columns, it is unknown unless a number shows it.
-fn decimal_mark(text: &str, separator: char) -> Option<DecimalMark> {
-    if separator == ',' {
-        return Some(DecimalMark::Point);
-    }
+/// The decimal mark that the numbers of a file show.
+fn shown_mark(text: &str, separator: char) -> Option<DecimalMark> {
     let lines = text.lines().filter(|line| !line.starts_with('#'));
     let cells = lines.flat_map(|line| line.split(separator));
-    let shown = DecimalMark::shown_by(cells.map(|cell| cell.trim_matches('"')));
-    shown.or((separator != ';').then_some(DecimalMark::Point))
+    DecimalMark::shown_by(cells.map(|cell| cell.trim_matches('"')))
+}
+
+/// The decimal mark of a `cell` with two readings, such as `1.200`. The result is none if the file does not decide it.
+fn decimal_mark(cell: &str, separator: char, shown: Option<DecimalMark>) -> Option<DecimalMark> {
+    match (separator, cell.contains(',')) {
+        (';', true) => Some(DecimalMark::Comma),
+        (';', false) => shown.filter(|mark| *mark == DecimalMark::Comma),
+        ('\t', true) => shown,
+        _ => shown.or(Some(DecimalMark::Point)),
+    }
 }
 
 #[cfg(test)]

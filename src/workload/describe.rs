@@ -3,14 +3,16 @@
 use std::fmt::Write;
 use std::time::Duration;
 
+use super::directives::{NO_EVICTION, POLICY};
 use super::plan::{
     Action, Application, Capacity, ClockKind, ClusterAction, Contents, Database, Directive, Event,
     Expectation, FanOut, FollowUpCondition, KeyDistribution, Load, Operation, Origin, Phase,
     PhaseEnd, Plan, PopularityShare, Rate, RateStep, ReadFrom, RecordedTrace, SizeDistribution,
     Space, Speed, Subscription, Target, Template, Threads, Ttl, Values,
 };
+use super::ttl::writes_without;
 use super::warnings;
-use super::words::{bytes, counted, time};
+use super::words::{bytes, counted, or_list, time};
 
 /// A description of the plan in several lines, without a final line break. It contains no password.
 pub fn describe(plan: &Plan) -> String {
@@ -45,6 +47,7 @@ pub fn describe(plan: &Plan) -> String {
         }
     }
     list("capacity", vec![capacity(&plan.capacity)]);
+    list("policy", policy(plan).into_iter().collect());
     if !plan.settle.is_zero() {
         list(
             "settle",
@@ -268,6 +271,26 @@ fn capacity(capacity: &Capacity) -> String {
     }
 }
 
+/// The eviction policies of a workload that limits the memory of its server.
+fn policy(plan: &Plan) -> Option<String> {
+    let mut variants = plan.variants.iter();
+    if !variants.any(|variant| warnings::is_limited(plan, variant)) {
+        return None;
+    }
+    let mut chosen = Vec::new();
+    for variant in &plan.variants {
+        let policy = warnings::directive(plan, variant, POLICY);
+        chosen.extend(policy.filter(|policy| !chosen.contains(policy)));
+    }
+    Some(match plan.target {
+        _ if !chosen.is_empty() => chosen.join(", "),
+        Target::Endpoint(_) => "as the server is configured".to_owned(),
+        _ => format!(
+            "{NO_EVICTION}, because the workload sets no {POLICY}: a full server evicts nothing and rejects writes"
+        ),
+    })
+}
+
 fn event(event: &Event, plan: &Plan) -> String {
     let phase = plan.phases.get(event.phase);
     let phase = phase.map_or("", |phase| phase.name.as_str());
@@ -322,6 +345,11 @@ fn load(load: &Load, spaces: &[Space]) -> String {
         let _ = write!(text, ", pipeline {}", load.pipeline);
     }
     text.push_str(&ttl(load.ttl));
+    let lasting = writes_without(load).into_iter().map(|one| &one.name);
+    let lasting: Vec<&String> = lasting.collect();
+    if !lasting.is_empty() {
+        let _ = write!(text, " (not for keys written by {})", or_list(&lasting));
+    }
     text.push_str(&follows(load));
     text.push_str(match load.read_from {
         ReadFrom::Masters => "",

@@ -332,7 +332,10 @@ fn metric_of_part(
     let mut operations = load.operations.iter();
     let mut spaces = names.plan.keys.spaces.iter();
     let measure = known_measure(rest.text);
-    let (metric, known) = if let Some(index) = operations.position(|one| one.name == name.text) {
+    let is_space = spaces.clone().any(|one| one.name == name.text);
+    let exact = operations.clone().position(|one| one.name == name.text);
+    let in_capitals = operations.position(|one| one.name.eq_ignore_ascii_case(name.text));
+    let (metric, known) = if let Some(index) = exact.or(in_capitals.filter(|_| !is_space)) {
         let measure = measure.filter(|one| one.is_latency() || *one == Measure::Operations);
         let metric = measure.map(|measure| Metric::Operation(phase, index, measure));
         (metric, OF_OPERATION.as_slice())

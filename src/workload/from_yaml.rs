@@ -293,7 +293,15 @@ impl<'a> Fields<'a> {
             .filter_map(|(key, _)| Some((key, key.text()?)))
         {
             if !known.contains(&found) {
-                self.problems.report(key.span, unknown("key", found, known));
+                let is_digits =
+                    !found.is_empty() && found.bytes().all(|byte| byte.is_ascii_digit());
+                let message = match is_digits {
+                    true => format!(
+                        "unknown key `{found}`; between braces, a comma ends a value: write numbers without one, as in 10000 or 0.5"
+                    ),
+                    false => unknown("key", found, known),
+                };
+                self.problems.report(key.span, message);
                 let meant = nearest(found, known).map(|known| (known, key.span));
                 self.misspelt.extend(meant);
             }
@@ -344,13 +352,13 @@ fn report_unexpected(node: &Node, expected: &str, problems: &ProblemList) {
 
 /// Reads a YAML node that consists of one of several words, such as `mix`, or of a map from such a word to its
 /// settings, as in `mix: { count: 5 }`. The result is the word with its settings; without settings it contains an empty
-/// map. `kind` is the name of such words in error messages, such as `phase`.
-pub(super) fn variant<'a>(
+/// map. The word can be in upper case. `kind` is the name of such words in error messages, such as `phase`.
+pub(super) fn variant<'a, 'k>(
     node: &'a Node,
     kind: &str,
-    known: &[&str],
+    known: &[&'k str],
     problems: &ProblemList,
-) -> Option<(&'a str, Cow<'a, Node>)> {
+) -> Option<(&'k str, Cow<'a, Node>)> {
     let (key, content) = match &node.content {
         Content::Scalar(_) => (node, None),
         Content::Map(entries) => match entries.as_slice() {
@@ -364,11 +372,11 @@ pub(super) fn variant<'a>(
             return unexpected(node, &format!("{} as the {kind}", or_list(known)), problems);
         }
     };
-    let word = key.text()?;
-    if !known.contains(&word) {
-        problems.report(key.span, unknown(kind, word, known));
+    let written = key.text()?;
+    let Some(word) = known.iter().find(|word| word.eq_ignore_ascii_case(written)) else {
+        problems.report(key.span, unknown(kind, written, known));
         return None;
-    }
+    };
     let content = match content {
         Some(content) if content.content != Content::Nothing => Cow::Borrowed(content),
         nothing => Cow::Owned(Node {

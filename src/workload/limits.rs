@@ -7,6 +7,8 @@ use std::time::Duration;
 pub const FILE_BYTES: usize = 1 << 20;
 /// The maximum number of keys, values, lists and maps in a workload file. Aliases count as often as they are used.
 pub const NODES: usize = 100_000;
+/// The maximum size of all values with an anchor in bytes. Each counts again for every alias that repeats it.
+pub(crate) const ALIASED_BYTES: usize = 16 << 20;
 /// The maximum nesting depth of lists and maps in a workload file.
 pub const DEPTH: usize = 32;
 /// The maximum number of keys in a workload.

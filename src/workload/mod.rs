@@ -34,6 +34,8 @@ mod rate;
 pub mod schema;
 mod syntax;
 mod target_url;
+#[cfg(test)]
+mod tests;
 mod ttl;
 mod warnings;
 pub mod words;
@@ -50,13 +52,16 @@ pub use quantity::{bytes, capacity, duration, rate, share};
 pub use warnings::warnings;
 pub(crate) use warnings::{directive, has_times};
 
+pub(crate) use directives::POLICY;
 pub(crate) use number::{DecimalMark, with_decimal_point};
 pub(crate) use quantity::{count, factor, number};
 
+use std::cell::RefCell;
 use std::path::Path;
 
 use context::Context;
 use csv_files::CsvFiles;
+use directives::DirectiveSupport;
 use from_yaml::{FromText, FromYaml};
 use plan::{Plan, Target};
 use problem::ProblemList;
@@ -110,8 +115,20 @@ pub fn load_with_files(
     read: &ReadFile<'_>,
     try_directive: &TryDirective<'_>,
 ) -> Result<Plan, Problems> {
+    let support = |target: &_, directive: &_| try_directive(target, directive).map(|()| None);
+    load_with_support(file, text, overrides, read, &support)
+}
+
+/// Like [`load_with_files`], but directives without effect on the embedded server get a warning where the results stay true.
+pub(crate) fn load_with_support(
+    file: &str,
+    text: &str,
+    overrides: &Overrides,
+    read: &ReadFile<'_>,
+    support: &DirectiveSupport<'_>,
+) -> Result<Plan, Problems> {
     let mut loader = Loader::new(file, text);
-    let plan = loader.plan(file, text, overrides, read, try_directive);
+    let plan = loader.plan(file, text, overrides, read, support);
     match plan {
         Some(plan) if loader.problems.count() == 0 => Ok(plan),
         _ => Err(Problems::new(
@@ -150,7 +167,7 @@ impl Loader {
         text: &str,
         overrides: &Overrides,
         read: &ReadFile<'_>,
-        try_directive: &TryDirective<'_>,
+        try_directive: &DirectiveSupport<'_>,
     ) -> Option<Plan> {
         let mut tree = self.tree(file, text)?;
         if tree.content == Content::Nothing {
@@ -168,6 +185,7 @@ impl Loader {
         let workload = Workload::from_yaml(&tree, &self.problems)?;
         let context = Context {
             problems: &self.problems,
+            warnings: RefCell::default(),
             files: &files,
             document: start_of(&tree),
             name: name_of(file),
@@ -191,7 +209,7 @@ impl Loader {
             self.warnings = workload.warnings;
             return Some(workload.tree);
         }
-        let tree = yaml::read(text, 0);
+        let tree = yaml::read(text, 0).map(without_extensions);
         tree.map_err(|problem| self.problems.add(problem)).ok()
     }
 
@@ -278,6 +296,16 @@ impl Loader {
         }
         permissions
     }
+}
+
+/// Removes the keys that are not for cachebench: `$schema` of JSON editors, and those that begin with `x-`, which hold anchors, as in
+/// the files of Docker Compose.
+fn without_extensions(mut tree: Node) -> Node {
+    if let Content::Map(entries) = &mut tree.content {
+        let is_extension = |key: &str| key.starts_with("x-") || key == "$schema";
+        entries.retain(|(key, _)| !key.text().is_some_and(is_extension));
+    }
+    tree
 }
 
 /// The position of the first key in a workload file. Missing settings are reported there.

@@ -15,7 +15,9 @@ const PREFIX: &str = "cachebench:";
 /// The text with which all keys of the workload `name` begin on a server that was already running.
 #[must_use]
 pub fn key_prefix(name: &str) -> String {
-    format!("{PREFIX}{name}:")
+    // With a colon, the prefix could be within that of another workload, and braces would be a hash tag.
+    let is_safe = |letter: char| letter.is_alphanumeric() || letter == '-';
+    format!("{PREFIX}{}:", name.replace(|letter| !is_safe(letter), "_"))
 }
 
 /// The reason why a plan cannot run on its target.

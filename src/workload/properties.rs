@@ -1,5 +1,7 @@
 //! Parses Java property files, which YCSB uses for its workloads.
 
+use std::collections::HashSet;
+
 use super::problem::Span;
 
 /// A property of a Java property file, with the positions of its name and its value.
@@ -11,12 +13,15 @@ pub(super) struct Property {
     pub(super) span: Span,
 }
 
-/// Whether `text` is a property file and not YAML: its first line that is not a comment contains `=` before any colon.
+/// Whether `text` is a property file and not YAML: its first line that is not a comment contains `=` before any colon. Java also
+/// reads `recordcount: 1000` and `recordcount 1000`, so a file with such a line is one too.
 pub(super) fn is_one(text: &str) -> bool {
     let says = |line: &&str| !line.is_empty() && !line.starts_with(['#', '!']);
-    let first = text.lines().map(str::trim).find(says);
+    let first = lines(text).map(|(_, line)| line.trim()).find(says);
     let sign = first.and_then(|line| line.chars().find(|letter| "=:[{\"'".contains(*letter)));
-    sign == Some('=')
+    let counts_records =
+        |(_, line): (usize, &str)| line.get(..end_of_name(line)) == Some("recordcount");
+    sign == Some('=') || lines(text).any(counts_records)
 }
 
 /// The properties in `text`, in the order of the file. If a property occurs twice, only the last one counts.
@@ -30,22 +35,33 @@ pub(super) fn read(text: &str) -> Vec<Property> {
         }
         let start = start + line.len() - shown.len();
         let mut property = property(start, shown);
-        while continues(&property.value) {
+        let mut goes_on = continues(&property.value);
+        while goes_on {
             property.value.pop();
             let Some((_, more)) = lines.next() else { break };
             property.value.push_str(more.trim_start());
+            goes_on = continues(more);
         }
         property.value = unescaped(property.value.trim_end());
-        list.retain(|earlier| earlier.name != property.name);
         list.push(property);
     }
+    let mut later = HashSet::new();
+    list.reverse();
+    list.retain(|property| later.insert(property.name.clone()));
+    list.reverse();
     list
 }
 
-/// The lines of `text`, each with the offset of its first byte.
+/// The lines of `text`, each with the offset of its first byte. As in Java, a carriage return alone ends a line too.
 fn lines(text: &str) -> impl Iterator<Item = (usize, &str)> {
     let mut next = 0;
-    text.split_inclusive('\n').map(move |line| {
+    let lines = text
+        .split_inclusive('\n')
+        .flat_map(|line| match line.ends_with("\r\n") {
+            true => line.split_inclusive('\n'),
+            false => line.split_inclusive('\r'),
+        });
+    lines.map(move |line| {
         let start = next;
         next += line.len();
         (start, line.trim_end_matches(['\n', '\r']))
@@ -147,6 +163,7 @@ mod tests {
     #[test]
     fn yaml_is_not_a_property_file() {
         assert!(is_one("# YCSB\n\nrecordcount=1000\n"));
+        assert!(is_one("workload: core\rrecordcount: 1000\r"));
         assert!(!is_one("name: a=b\n"));
         assert!(!is_one("\"a=b\": 5\n"));
         assert!(!is_one("# only = comments\n"));

@@ -530,6 +530,35 @@ scalar!(Weight, "weight", "How often something is chosen, relative to the weight
     "anyOf": [{ "type": "number", "minimum": 0 }, { "type": "string", "pattern": pattern!("%?") }]
 });
 
+/// The share of an operation, such as `95%` or `0.95`, or its weight, such as `19`. The numbers of the other operations decide.
+#[derive(Debug, Clone, Copy, Default, PartialEq)]
+pub(super) struct ShareOrWeight {
+    pub(super) number: f64,
+    pub(super) is_percentage: bool,
+}
+
+impl FromText for ShareOrWeight {
+    const EXPECTED: &'static str = "a share such as 95% or 0.95, or a weight such as 19";
+
+    fn from_text(text: &str) -> Result<Self, String> {
+        let is_percentage = text.ends_with('%');
+        let number = match is_percentage {
+            true => Fraction::from_text(text)?.0,
+            false => decimal(text)
+                .filter(|weight| *weight <= limits::REQUESTS as f64)
+                .ok_or_else(|| invalid::<Self>(text))?,
+        };
+        Ok(Self {
+            number,
+            is_percentage,
+        })
+    }
+}
+
+scalar!(ShareOrWeight, "share_or_weight", "A share (`95%`, `0.95`), or a weight relative to those of the other operations (`19`).", {
+    "anyOf": [{ "type": "number", "minimum": 0 }, { "type": "string", "pattern": pattern!("%?") }]
+});
+
 /// A decimal number such as `0.99`, which is not negative.
 #[derive(Debug, Clone, Copy, Default, PartialEq)]
 pub(super) struct Number(pub(super) f64);
@@ -682,6 +711,24 @@ scalar!(Name, "name", "A name: a letter, then letters, digits, `_` and `-`.", {
     "type": "string", "pattern": "^[A-Za-z][A-Za-z0-9_-]*$", "maxLength": 64
 });
 
+/// The name of a workload, such as `Black Friday 2026`. Folders and keys get a safe form of it.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(super) struct Title(pub(super) String);
+
+impl FromText for Title {
+    const EXPECTED: &'static str = "a name of 1 to 64 characters in one line";
+
+    fn from_text(text: &str) -> Result<Self, String> {
+        let fits = (1..=limits::NAME_CHARACTERS).contains(&text.chars().count());
+        match fits && !text.contains(char::is_control) {
+            true => Ok(Self(text.to_owned())),
+            false => Err(invalid::<Self>(text)),
+        }
+    }
+}
+
+scalar!(Title, "title", "A name in one line.", { "type": ["string", "number"], "minLength": 1, "maxLength": 64 });
+
 impl FromText for Template {
     const EXPECTED: &'static str = "a text with the number of the key, such as key-{i}, or user:{i:08} for at least eight digits";
 
@@ -769,7 +816,7 @@ impl FromText for CommandText {
 
 scalar!(CommandText, "command", "The name of an operation (`get`), or a command template (`HSET user:{key} field {value}`).", { "type": "string" });
 
-/// The value of a server directive, such as `allkeys-lru`. The server receives the text unchanged.
+/// The value of a server directive, such as `allkeys-lru`. [`directives`](super::directives) converts some to the form that servers read.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) struct DirectiveValue(pub(super) String);
 

@@ -14,6 +14,7 @@ pub fn workload() -> Value {
     let head = json!({
         "$schema": "http://json-schema.org/draft-07/schema#",
         "title": "cachebench workload",
+        "patternProperties": { "^(x-|\\$schema$)": { "description": "Ignored; a place for anchors." } },
         "definitions": definitions.0,
     });
     join([schema, head])

@@ -21,7 +21,7 @@ use super::plan::{
 };
 use super::quantity::{
     AsConfigured, CommandText, Count, DirectiveValue, Fraction, KeyRange, Name, Number, PerSecond,
-    PositiveDuration, Size, SlotRange, Weight, scalar,
+    PositiveDuration, ShareOrWeight, Size, SlotRange, Title, Weight, scalar,
 };
 use super::target_url::{MASTERS, Program, REPLICAS};
 use super::words;
@@ -29,9 +29,9 @@ use super::words;
 settings! {
     /// A workload: the server, the keys and values, the phases, and the conditions that the results must meet.
     Workload "workload", "a map with the settings of a workload, such as `keys` and `phases`" {
-        /// The short name of the workload, such as `session-cache`, which appears in file names and titles. The default
-        /// is the name of the file.
-        name: Name;
+        /// The short name of the workload, such as `Black Friday 2026`, which appears in titles. In the names of folders and keys,
+        /// `_` replaces spaces and special characters. The default is the name of the file.
+        name: Title;
         /// The question that the workload answers, in one sentence. Reports use it as their title.
         question: String = "";
         /// The seed of all random choices. With the same seed, a run sends the same requests.
@@ -306,7 +306,7 @@ settings! {
         /// exponent: 0.9 } }`.
         order: Distribution = "sequential";
         /// The requests: one operation or command (`get`, `"HSET user:{key} field {value}"`), or several with shares
-        /// that add up to 100% (`{ get: 95%, set: 5% }`). The default is `set` for `save` and `flood`, and `get` for
+        /// that add up to 100% (`{ get: 95%, set: 5% }`) or with weights (`{ get: 10, set: 1 }`). The default is `set` for `save` and `flood`, and `get` for
         /// `read`. A `mix` requires this setting.
         operations: Operations;
         /// The number of requests after which the phase ends. An operation that follows another one does not count.
@@ -325,7 +325,7 @@ settings! {
         /// a changing rate.
         rate: Rate = "closed";
         /// The time to live of written keys: `none`, a time such as `30s` or `30s ± 10%`, or a distribution such as `{
-        /// exponential: { mean: 5m } }`.
+        /// exponential: { mean: 5m } }`. `set` sends it itself; other writes need `then: pexpire`.
         ttl: Ttl = "none";
         /// What a client sends after a read that missed: `nothing`, or an operation such as `set`, as in the
         /// cache-aside pattern.
@@ -420,9 +420,9 @@ settings! {
 
     /// An operation with settings, such as its share of the requests.
     OperationSettings "operation_settings", "a map with `share` and other settings of an operation" {
-        /// The share of the phase's requests that use this operation, such as `5%`. It may be omitted if the phase has
+        /// The share of the phase's requests that use this operation, such as `5%`, or its weight. It may be omitted if the phase has
         /// a single operation.
-        share: Fraction;
+        share: ShareOrWeight;
         /// The command to send, such as `GET {key}`. It is required if the name is not that of a known operation.
         send: String;
         /// The number of keys that `{keys}` and `{pairs}` stand for in the command.
@@ -713,7 +713,7 @@ text_or_map! {
 
     /// The share of the requests that use an operation, or a map with more settings.
     OperationShare "sent", "a share such as 95% or 0.95, or a map with `share` and other settings of an operation":
-        Share(Fraction) | Settings(Box<OperationSettings>);
+        Share(ShareOrWeight) | Settings(Box<OperationSettings>);
 
     /// The length of a pause, or a map that also has its name.
     Pause "pause", "a duration such as 1200ms or 30s, or a map with `for` and optionally `name`":

@@ -1,4 +1,4 @@
-//! Times to live as they are written in a workload file.
+//! Times to live as they are written in a workload file, and the writes that set them.
 
 use std::time::Duration;
 
@@ -6,7 +6,7 @@ use super::from_yaml::{
     Content, FromText, FromYaml, Node, ProblemList, Value, choice, from_text, json, key, settings,
 };
 use super::json_schema::{Definitions, join};
-use super::plan::Ttl;
+use super::plan::{Argument, ArgumentPart, Effect, Load, Operation, Ttl};
 use super::quantity::{DURATION_PATTERN, Fraction, Number, scalar, within_limits};
 use super::words;
 
@@ -133,6 +133,45 @@ impl FromYaml for Ttl {
             { "type": "string", "pattern": DURATION_PATTERN.replace('$', "((±|\\+/?-) *[0-9.]+ *%?)?$") },
             definitions.of::<TtlDistribution>()
         ] })
+    }
+}
+
+/// The operations of a phase with a `ttl` whose keys get no time to live, neither from them nor from an operation that follows.
+pub(super) fn writes_without(load: &Load) -> Vec<&Operation> {
+    if load.ttl == Ttl::None || load.recorded.is_some() {
+        return Vec::new();
+    }
+    let lacks_one = |first: &&Operation| {
+        let next = |operation: &&Operation| load.operations.get(operation.follow?.operation);
+        let chain = std::iter::successors(Some(*first), next);
+        first.effect == Effect::Write && !chain.take(load.operations.len()).any(sets_one)
+    };
+    load.operations.iter().filter(lacks_one).collect()
+}
+
+/// Whether the command sets the time to live of the phase or one of its own, as `SET {key} {value} EX 60` does.
+fn sets_one(operation: &Operation) -> bool {
+    const WORDS: [&str; 6] = ["ex", "px", "setex", "psetex", "expire", "pexpire"];
+    let is_one = |word: &Argument| match word {
+        Argument::One(parts) => {
+            matches!(parts.as_slice(), [ArgumentPart::Text(text)] if WORDS.iter().any(|one| text.eq_ignore_ascii_case(one)))
+        }
+        _ => false,
+    };
+    operation.expires() || operation.expires_at_a_date() || operation.words.iter().any(is_one)
+}
+
+/// How the keys that `write` creates get the time to live of their phase, as the end of a message.
+pub(super) fn advice(write: &Operation) -> String {
+    let name = &write.name;
+    match write.keys() {
+        1 if write.share == 0.0 => {
+            format!("send PEXPIRE after it, as in on_miss: [{name}, pexpire]")
+        }
+        1 => format!(
+            "add `then: pexpire` to the settings of `{name}`, as in {name}: {{ share: 5%, then: pexpire }}"
+        ),
+        _ => format!("replace `{name}` by `set`"),
     }
 }
 

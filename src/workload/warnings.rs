@@ -1,12 +1,15 @@
 //! Warnings about workloads that are valid but give misleading results. Each warning says what to change.
 
+use std::collections::BTreeSet;
 use std::time::Duration;
 
+use super::command_table::Command;
 use super::directives::NO_EVICTION;
 use super::plan::{
     Action, Capacity, ClockKind, Directive, Load, Metric, Operand, Phase, Plan, SizeDistribution,
     Target, TraceFormat, Values, Variant,
 };
+use super::{commands, ttl, words};
 
 /// Slightly more than one tick of the LRU clock of Redis. A server cannot distinguish accesses within one tick.
 const TICK: Duration = Duration::from_millis(1100);
@@ -23,7 +26,32 @@ pub fn warnings(plan: &Plan) -> Vec<String> {
         sizes_are_unknown(plan),
     ];
     let advice = advice.into_iter().flatten();
+    let advice = advice.chain(plan.phases.iter().filter_map(keys_without_ttl));
+    let advice = advice.chain(unknown_commands(plan));
     plan.warning_notes().cloned().chain(advice).collect()
+}
+
+fn keys_without_ttl(phase: &Phase) -> Option<String> {
+    let write = *ttl::writes_without(phase.load()?).first()?;
+    Some(format!(
+        "the `ttl` of `{}` does not apply to the keys that `{}` writes, because its command has no time to live; if they should \
+         expire, {}",
+        phase.name,
+        write.name,
+        ttl::advice(write)
+    ))
+}
+
+/// A single word in capitals is sent as it is, because other servers have other commands. It is more often a misspelt operation.
+fn unknown_commands(plan: &Plan) -> BTreeSet<String> {
+    let words = plan.operations().filter(|one| one.words.len() == 1);
+    let unknown = words.filter(|one| Command::named(one.command()).is_none());
+    let warning = |name: &str| {
+        let meant = words::nearest(name, &commands::names());
+        let meant = meant.map_or(String::new(), |meant| format!("; did you mean `{meant}`?"));
+        format!("`{name}` is no command of Redis or Valkey, and is sent without a key{meant}")
+    };
+    unknown.map(|one| warning(one.command())).collect()
 }
 
 /// The value of the server directive `name` in a variant.
@@ -74,7 +102,7 @@ fn lru_without_ticks(plan: &Plan) -> Option<String> {
     None
 }
 
-fn is_limited(plan: &Plan, variant: &Variant) -> bool {
+pub(super) fn is_limited(plan: &Plan, variant: &Variant) -> bool {
     plan.capacity != Capacity::AsConfigured || directive(plan, variant, "maxmemory").is_some()
 }
 

@@ -8,8 +8,8 @@ use std::collections::{BTreeMap, HashSet};
 use granit_parser::{ErrorKind, Event, Parser, ScalarStyle, ScanError, StrInput, Tag};
 use serde_json::Value;
 
-use super::limits;
 use super::problem::{Problem, Span};
+use super::{limits, words};
 
 /// A YAML value and its position.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -73,6 +73,19 @@ impl Node {
         (nodes + 1, height.unwrap_or(0) + 1)
     }
 
+    /// The length of all texts in this tree.
+    fn bytes(&self) -> usize {
+        match &self.content {
+            Content::Nothing => 0,
+            Content::Scalar(text) => text.len(),
+            Content::List(items) => items.iter().map(Self::bytes).sum(),
+            Content::Map(entries) => entries
+                .iter()
+                .map(|(key, value)| key.bytes() + value.bytes())
+                .sum(),
+        }
+    }
+
     /// The text of the node, if it is a scalar.
     pub(super) fn text(&self) -> Option<&str> {
         match &self.content {
@@ -133,6 +146,7 @@ pub(super) fn read(text: &str, source: usize) -> Result<Node, Problem> {
         source,
         anchors: BTreeMap::new(),
         nodes: 0,
+        copied_bytes: 0,
     };
     reader.document()
 }
@@ -146,6 +160,8 @@ struct Reader<'a> {
     anchors: BTreeMap<usize, Node>,
     /// The number of nodes so far. The nodes of an anchor count again for each of its aliases.
     nodes: usize,
+    /// The length of all texts that were copied for anchors and aliases so far.
+    copied_bytes: usize,
 }
 
 type Start<'a> = (Event<'a>, granit_parser::Span);
@@ -194,6 +210,7 @@ impl<'a> Reader<'a> {
         };
         let node = Node { span, content };
         if anchor != 0 {
+            self.count_copy(&node, span)?;
             self.anchors.insert(anchor, node.clone());
         }
         Ok(node)
@@ -209,6 +226,7 @@ impl<'a> Reader<'a> {
         };
         let (nodes, height) = node.size();
         self.count(nodes, depth + height, alias)?;
+        self.count_copy(&node, alias)?;
         Ok(node)
     }
 
@@ -268,6 +286,19 @@ impl<'a> Reader<'a> {
             return Ok(());
         }
         Err(invalid(span, TOO_COMPLEX))
+    }
+
+    /// Adds the texts of a copied value to the copied bytes, and checks them against the limit.
+    fn count_copy(&mut self, node: &Node, span: Span) -> Result<(), Problem> {
+        self.copied_bytes += node.bytes();
+        if self.copied_bytes <= limits::ALIASED_BYTES {
+            return Ok(());
+        }
+        let message = format!(
+            "the aliases up to here repeat more than {} of text; use fewer aliases, or shorter values",
+            words::bytes(limits::ALIASED_BYTES as u64)
+        );
+        Err(invalid(span, &message))
     }
 
     fn span(&self, place: &granit_parser::Span) -> Span {
@@ -454,6 +485,15 @@ mod tests {
             );
             assert_eq!(problem.span.start, start, "{text}");
         }
+    }
+
+    #[test]
+    fn aliases_count_with_the_length_of_their_texts() {
+        let long = "x".repeat(limits::ALIASED_BYTES / 128);
+        let text = |aliases| format!("a: &a [{long}]\nb: [{}]", "*a,".repeat(aliases));
+        assert!(read(&text(127), 0).is_ok());
+        let message = read(&text(128), 0).unwrap_err().message;
+        assert!(message.contains("repeat more than 16mb"), "{message}");
     }
 
     #[test]

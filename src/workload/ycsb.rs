@@ -14,8 +14,8 @@ use std::ops::Range;
 use super::problem::{ProblemList, Span};
 use super::properties;
 use super::properties::Property;
-use super::words;
 use super::yaml::{Content, Node};
+use super::{quantity, words};
 
 /// The YCSB properties that cachebench supports.
 const MEANT: [&str; 29] = [
@@ -75,6 +75,9 @@ const PROPORTIONS: [(&str, f64, &str); 5] = [
     ("insertproportion", 0.0, "insert"),
     ("readmodifywriteproportion", 0.0, "read_modify_write"),
 ];
+
+/// The maximum number of unsupported properties that get a warning of their own.
+const NAMED_MAX: usize = 20;
 
 /// The command that adds a key to the sorted set `_indices`, which scans read.
 const INDEX: &str = "ZADD _indices {i} {key}";
@@ -148,11 +151,16 @@ impl Reader<'_> {
     }
 
     fn count(&mut self, name: &str, default: u64) -> u64 {
-        self.number(name, default, "a whole number")
+        let count = self.get(name).map(|one| quantity::count(&one.value));
+        match count {
+            Some(Ok(count)) => count,
+            _ => self.number(name, default, "a whole number"),
+        }
     }
 
     fn share(&mut self, name: &str, default: f64) -> f64 {
-        let share = self.number(name, default, "a number such as 0.95");
+        let share = self.get(name).and_then(|one| quantity::decimal(&one.value));
+        let share = share.unwrap_or_else(|| self.number(name, default, "a number such as 0.95"));
         if !(0.0..=f64::MAX).contains(&share) {
             let span = self.span(name);
             self.problems.report(
@@ -176,7 +184,10 @@ impl Reader<'_> {
     /// The value of a YCSB property that must be one of the `known` words.
     fn choice<'a>(&mut self, name: &str, default: &'a str, known: &[&'a str]) -> &'a str {
         let found = self.text(name, default).to_owned();
-        match known.iter().find(|known| **known == found) {
+        match known
+            .iter()
+            .find(|known| known.eq_ignore_ascii_case(&found))
+        {
             Some(known) => known,
             None => {
                 let span = self.span(name);
@@ -189,17 +200,22 @@ impl Reader<'_> {
 
     /// Warns about YCSB properties that cachebench does not support.
     fn warn_about_unknown(&mut self, file: &str, text: &str) {
-        for property in &self.list {
+        let is_known = |name: &str| MEANT.contains(&name) || ABOUT_YCSB.contains(&name);
+        let mut unknown = self.list.iter().filter(|one| !is_known(&one.name));
+        for property in unknown.by_ref().take(NAMED_MAX) {
             let name = property.name.as_str();
-            if MEANT.contains(&name) || ABOUT_YCSB.contains(&name) {
-                continue;
-            }
             let before = text.get(..property.name_span.start).unwrap_or_default();
             let line = before.matches('\n').count() + 1;
             let meant = words::nearest(name, &MEANT);
             let meant = meant.map_or(String::new(), |meant| format!("; did you mean `{meant}`?"));
             self.warnings.push(format!(
                 "{file}:{line}: the property `{name}` is not supported and has no effect{meant}"
+            ));
+        }
+        let more = unknown.count();
+        if more > 0 {
+            self.warnings.push(format!(
+                "{file}: more properties are not supported and have no effect ({more} of them)"
             ));
         }
     }
@@ -349,7 +365,8 @@ impl Reader<'_> {
             ("clients", self.clients()),
         ];
         settings.extend(self.extent());
-        if let Some(target) = self.get("target") {
+        // In YCSB, a target of 0 means no limit.
+        if let Some(target) = self.get("target").filter(|target| target.value != "0") {
             settings.push((
                 "rate",
                 Node::scalar(target.span, format!("{}/s", target.value)),

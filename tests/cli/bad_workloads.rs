@@ -69,6 +69,72 @@ fn files_may_begin_with_a_byte_order_mark() {
     );
 }
 
+/// One hundred writes on the server `target`.
+fn writes_on(target: &str) -> String {
+    format!("target: {target}\nkeys: {{ count: 100 }}\nphases: [ save ]\n")
+}
+
+#[test]
+fn a_directive_without_effect_is_refused_only_in_compare() {
+    let place = Place::with(&writes_on("{ embedded: { io-threads: 4 } }"));
+    Ending::of(&mut place.run()).must_be(0, &["`io-threads` has no effect"]);
+    let compared = ["--set", "compare.io-threads=[1, 4]"];
+    Ending::of(place.run().args(compared)).must_be(2, &["`io-threads` has no effect"]);
+    let invalid = ["--set", "target.embedded.io-threads=many"];
+    Ending::of(place.run().args(invalid)).must_be(2, &["`many`"]);
+}
+
+#[test]
+fn without_a_folder_each_repetition_gets_an_append_only_file_of_its_own() {
+    let place = Place::with(
+        "target: { embedded: { appendonly: yes, appendfsync: always } }\nkeys: { count: 100 }\nphases: [ read, save ]\nrepeat: 2\n\
+         expect: [ read.hits == 0, save.errors == 0 ]",
+    );
+    Ending::of(place.run().current_dir(place.folder())).must_be(0, &["temporary folder"]);
+    assert_eq!(place.recording().server.configuration["appendonly"], "yes");
+    assert!(!place.folder().join("appendonlydir").exists());
+}
+
+#[test]
+fn a_spawned_server_writes_its_logfile() {
+    if crate::common::program_or_skip("redis-server", "logfile of a spawned server").is_none() {
+        return;
+    }
+    let folder = tempfile::tempdir().unwrap();
+    let log = folder.path().join("server.log");
+    let target = format!(
+        "{{ spawn: {{ program: redis-server, logfile: {} }} }}",
+        log.display()
+    );
+    Ending::of(&mut Place::with(&writes_on(&target)).run()).must_be(0, &[]);
+    let log = std::fs::read_to_string(log).unwrap();
+    assert!(log.contains("Ready to accept connections"), "{log}");
+}
+
+#[test]
+fn a_policy_that_nobody_chose_is_named_if_it_rejects_writes() {
+    let place = Place::with(
+        "capacity: { bytes: 2mb }\nkeys: { count: 400 }\nvalues: { fixed: 10kb }\nphases: [ save ]",
+    );
+    let is_warned = |ending: &Ending| {
+        assert!(
+            ending.stdout.contains("clock, noeviction;"),
+            "{}",
+            ending.stdout
+        );
+        let warnings = place.recording().warnings;
+        warnings
+            .iter()
+            .any(|one| one.contains("sets no `maxmemory-policy`"))
+    };
+    assert!(is_warned(&Ending::of(&mut place.run())));
+    let chosen = [
+        "--set",
+        "target={ embedded: { maxmemory-policy: noeviction } }",
+    ];
+    assert!(!is_warned(&Ending::of(place.run().args(chosen))));
+}
+
 #[test]
 fn what_is_meant_to_be_good_is_good() {
     let place = Place::with(GOOD);

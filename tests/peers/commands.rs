@@ -28,7 +28,7 @@ fn the_table_of_commands_equals_the_replies_of_servers() {
         assert!(rows.len() > 300, "{}: {}", kind.name(), rows.len());
         let missing: Vec<String> = rows
             .iter()
-            .filter(|(name, row)| table.get(name.as_str()) != Some(&row.as_str()))
+            .filter(|(name, row)| !table.get(name.as_str()).is_some_and(|own| covers(own, row)))
             .map(|(name, row)| format!("{name} {row}"))
             .collect();
         assert!(
@@ -38,6 +38,15 @@ fn the_table_of_commands_equals_the_replies_of_servers() {
             missing.join("\n")
         );
     }
+}
+
+/// Whether the row `own` equals the row of a server, apart from an arity that allows more.
+fn covers(own: &str, told: &str) -> bool {
+    let [own, told] = [own, told].map(|row| {
+        let (arity, rest) = row.split_once(' ').expect("an arity");
+        (arity.parse::<i32>().expect("a number"), rest)
+    });
+    own.1 == told.1 && (own.0 == told.0 || own.0 < 0 && -own.0 <= told.0.abs())
 }
 
 /// Adds the table rows of a command and its subcommands to `rows`.
@@ -64,7 +73,7 @@ fn add_rows(command: &Value, rows: &mut Vec<(String, String)>) {
         flags.join(",")
     };
     let keys = list(&command[8]).iter().map(key_spec);
-    let row: Vec<String> = std::iter::once(flags).chain(keys).collect();
+    let row: Vec<String> = [text(&command[1]), flags].into_iter().chain(keys).collect();
     rows.push((text(&command[0]).to_lowercase(), row.join(" ")));
     list(&command[9]).iter().for_each(|one| add_rows(one, rows));
 }

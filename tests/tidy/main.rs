@@ -15,6 +15,7 @@ mod circles;
 mod directives;
 mod files;
 mod functions;
+mod limits;
 mod source;
 mod tree;
 

@@ -33,17 +33,17 @@ enum Nodes {
 }
 
 /// The events of the workload, sorted by phase and time. Events without a cluster are a problem, unless the target
-/// comes from the command line. In that case the run ignores the events, and the second result contains a warning.
+/// comes from the command line. In that case the run ignores the events, with a warning.
 pub(super) fn events(
     workload: &Workload,
     target: &Target,
     variants: &[Variant],
     phases: &[Phase],
     cx: &Context<'_>,
-) -> (Vec<Event>, Vec<String>) {
+) -> Vec<Event> {
     let (events, span) = match workload.events.get() {
         Some((events, span)) if !events.is_empty() => (events, span),
-        _ => return (Vec::new(), Vec::new()),
+        _ => return Vec::new(),
     };
     let nodes = match (target, target.cluster_size()) {
         (_, Some((masters, replicas))) => {
@@ -59,14 +59,15 @@ pub(super) fn events(
         _ if cx.target.is_some() => {
             let warning = "the run ignores the `events` of the workload, because they need a cluster; to run them, write --target \
                 embedded-cluster";
-            return (Vec::new(), vec![warning.to_owned()]);
+            cx.warn(warning);
+            return Vec::new();
         }
         _ => {
             cx.report(
                 span,
                 "`events` need a cluster; write target: embedded-cluster, or remove `events`",
             );
-            return (Vec::new(), Vec::new());
+            return Vec::new();
         }
     };
     let events = events.iter().filter_map(Spanned::get);
@@ -96,7 +97,7 @@ pub(super) fn events(
         );
         cx.report(span, message);
     }
-    (events, Vec::new())
+    events
 }
 
 /// Returns an event that moves slots back to the master that owned them at the start of the run, if one is missing.
@@ -124,7 +125,7 @@ fn missing_way_back(events: &[Event]) -> Option<String> {
     ))
 }
 
-/// The index of the phase in which an event happens. An event after the end of its phase is reported.
+/// The index of the phase in which an event happens. An event after the end of its phase gets a warning.
 pub(super) fn phase(event: &syntax::Event, phases: &[Phase], cx: &Context<'_>) -> Option<usize> {
     let (Name(name), span) = event.phase.get()?;
     let loads = phases.iter().filter(|phase| phase.load().is_some());
@@ -143,14 +144,14 @@ pub(super) fn phase(event: &syntax::Event, phases: &[Phase], cx: &Context<'_>) -
     let index = phases.iter().position(|phase| phase.name == *name)?;
     let load = phases.get(index).and_then(Phase::load);
     let length = load.and_then(|load| load.until.elapsed());
-    if let (Some((at, span)), Some(length)) = (event.at.get(), length)
+    if let (Some((at, _)), Some(length)) = (event.at.get(), length)
         && *at >= length
     {
-        let message = format!(
-            "the event must start before the end of `{name}`, which lasts {}; write an earlier time, or a longer `for` in `{name}`",
+        cx.warn(format!(
+            "the event at {} will not happen, because `{name}` ends after {}; write an earlier time, or a longer `for` in `{name}`",
+            words::time(*at),
             words::time(length)
-        );
-        cx.report(span, message);
+        ));
     }
     Some(index)
 }

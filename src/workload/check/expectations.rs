@@ -2,6 +2,7 @@
 
 use super::compare::parts_of_label;
 use crate::workload::context::Context;
+use crate::workload::directives::as_servers_read;
 use crate::workload::expression;
 use crate::workload::from_yaml::Spanned;
 use crate::workload::plan::{Expectation, Measure, Metric, Operand, Plan, Variant};
@@ -52,7 +53,10 @@ fn variants(name: &Spanned<String>, all: &[Variant], cx: &Context<'_>) -> Vec<us
         let mut directives = variant.directives.iter();
         variant.label == *name
             || parts_of_label(variant).any(|part| part == name)
-            || directives.any(|one| one.value == *name)
+            || directives.any(|one| {
+                let value = name.strip_prefix(one.name.as_str()).unwrap_or(name);
+                one.value == as_servers_read(&one.name, value.trim_start())
+            })
     };
     let found: Vec<usize> = (0..all.len())
         .filter(|index| has_name(&all[*index]))

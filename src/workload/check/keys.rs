@@ -147,10 +147,9 @@ fn spaces(
     values: &Values,
     cx: &Context<'_>,
 ) -> Keys {
-    cx.is_too_long(span, entries.len(), limits::SPACES, "key spaces");
+    let mut are_valid = !cx.is_too_long(span, entries.len(), limits::SPACES, "key spaces");
     let mut spaces: Vec<Space> = Vec::new();
-    let mut are_valid = true;
-    for entry in entries {
+    for entry in entries.iter().take(limits::SPACES) {
         let found = space(entry, &spaces, values, cx);
         are_valid &= found.as_ref().is_some_and(|(_, is_valid)| *is_valid);
         spaces.extend(found.map(|(space, _)| space));

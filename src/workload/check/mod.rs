@@ -17,6 +17,7 @@ mod order;
 mod phases;
 mod read_back;
 mod replay;
+mod shares;
 mod survival;
 mod target;
 mod values;
@@ -27,13 +28,13 @@ pub(crate) use target::cluster_conflicts;
 
 use super::context::Context;
 use super::plan::{self, Plan};
-use super::quantity::Name;
+use super::quantity::Title;
 use super::syntax::{Timeouts, Workload};
 
 /// Checks `workload` and returns its plan.
 pub(super) fn check(workload: &Workload, cx: &Context<'_>) -> Plan {
     let name = workload.name.get();
-    let name = name.map_or(cx.name.clone(), |(Name(name), _)| name.clone());
+    let name = name.map_or(cx.name.clone(), |(Title(name), _)| name.clone());
     let values = values::values(&workload.values, cx);
     let keys = keys::keys(workload, &values, cx);
     let phases = phases::phases(workload, &keys, &values, cx);
@@ -41,9 +42,9 @@ pub(super) fn check(workload: &Workload, cx: &Context<'_>) -> Plan {
     let target::Driven { target, directives } =
         target::target(&workload.target, &phases, application.is_some(), cx);
     let variants = compare::variants(&workload.compare, &target, application.as_deref(), cx);
-    let (events, notes) = match &application {
+    let events = match &application {
         None => events::events(workload, &target, &variants, &phases, cx),
-        Some(_) => (Vec::new(), Vec::new()),
+        Some(_) => Vec::new(),
     };
     let prefix = target::key_prefix(&target, &name);
     let (capacity, capacity_tolerance) = target::capacity(&workload.capacity, cx);
@@ -71,7 +72,7 @@ pub(super) fn check(workload: &Workload, cx: &Context<'_>) -> Plan {
         variants,
         repeat: workload.repeat.value().0 as u32,
         expect: Vec::new(),
-        notes,
+        notes: Vec::new(),
     };
     target::set_nominal_rate(&mut plan, workload);
     target::set_allow_evict(&mut plan, workload, cx);
@@ -82,11 +83,12 @@ pub(super) fn check(workload: &Workload, cx: &Context<'_>) -> Plan {
     application::check(&mut plan, workload, cx);
     client::check(&plan, workload, cx);
     compare::check_conflicts(&plan, workload, cx);
-    target::check_directives(&mut plan, workload, cx);
+    target::check_directives(&plan, workload, cx);
     if !cx.is_simulated {
         target::check_permissions(&plan, workload, cx);
     }
     target::check_cluster(&plan, workload, cx);
+    plan.notes.splice(..0, cx.warnings.take());
     plan
 }
 

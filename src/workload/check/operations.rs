@@ -1,15 +1,16 @@
 //! The operations of a phase: their commands, their shares, and the operations that follow them.
 
 use super::load::Named;
+use super::shares;
 use crate::workload::context::Context;
 use crate::workload::from_yaml::{Entries, FromText, Spanned};
 use crate::workload::plan::{
     Argument, Effect, FollowUp, FollowUpCondition, KeyChoice, Operation, Space, Ttl,
 };
 use crate::workload::problem::Span;
-use crate::workload::quantity::{CommandText, Count, Fraction, Name};
+use crate::workload::quantity::{CommandText, Count, Name, ShareOrWeight};
 use crate::workload::syntax::{self, Followers, OperationSettings, OperationShare, Operations};
-use crate::workload::{command_template, commands, limits, words};
+use crate::workload::{command_template, commands, limits, ttl, words};
 
 /// The default number of keys in a request of an operation with several keys, such as `mget`.
 const KEYS: u32 = 10;
@@ -110,6 +111,10 @@ impl Mix<'_> {
             self.report(span, message);
             return None;
         }
+        if let Some(message) = commands::wrong_arity(&operation) {
+            self.report(span, message);
+            return None;
+        }
         Some(operation)
     }
 
@@ -120,12 +125,17 @@ impl Mix<'_> {
             return;
         }
         let before = self.cx.problems.count();
+        let written: Vec<_> = entries
+            .iter()
+            .filter_map(|(_, one)| share_of(one))
+            .collect();
+        let are_weights = shares::are_weights(&written, self.cx);
         for (name, settings) in entries {
             self.add_entry(name, settings, count == 1);
         }
         // The sum of the shares is checked only if no operation was skipped.
         if self.cx.problems.count() == before {
-            self.check_sum(span);
+            self.scale_shares(are_weights, span);
         }
         for (index, (_, settings)) in entries.iter().enumerate() {
             if let Some((OperationShare::Settings(settings), _)) =
@@ -168,7 +178,8 @@ impl Mix<'_> {
         }
     }
 
-    fn share(&self, Fraction(share): Fraction, span: Span) -> f64 {
+    fn share(&self, written: ShareOrWeight, span: Span) -> f64 {
+        let share = written.number;
         if share == 0.0 {
             self.report(
                 span,
@@ -240,15 +251,22 @@ impl Mix<'_> {
         known
     }
 
-    fn check_sum(&self, span: Span) {
-        let sum: f64 = self.list.iter().map(|operation| operation.share).sum();
-        if (sum - 1.0).abs() > 1e-9 {
-            let percent = (sum * 1e8).round() / 1e6;
-            let message = format!(
-                "the shares of the operations add up to {percent}%; change them so that the sum is 100%"
-            );
-            self.report(span, message);
+    /// Makes the shares of the operations add up to 1.
+    fn scale_shares(&mut self, are_weights: bool, span: Span) {
+        let written = self.list.iter().map(|operation| operation.share);
+        let whole = match are_weights {
+            true => written.sum(),
+            false => shares::whole(written, "the operations", span, self.cx),
+        };
+        for operation in &mut self.list {
+            operation.share /= whole;
         }
+    }
+
+    /// The index of the operation called `text` among the first `count`. The name of a known operation can be in upper case.
+    fn position(&self, text: &str, count: usize) -> Option<usize> {
+        let index = |name: &str| self.list[..count].iter().position(|one| one.name == name);
+        index(text).or_else(|| index(&commands::operation(text, 1)?.name))
     }
 
     /// Lets other operations follow the operation at `index`, after a miss (`on_miss`) or after every reply (`then`).
@@ -313,9 +331,8 @@ impl Mix<'_> {
         // The list gets a copy of each operation, because the same operation may have other followers elsewhere.
         let first = self.list.len();
         for (text, span) in followers {
-            let known = self.list[..first].iter().find(|known| known.name == *text);
-            let operation = match known {
-                Some(known) => known.clone(),
+            let operation = match self.position(text, first) {
+                Some(known) => self.list[known].clone(),
                 None => self.operation(text, *span, 1)?,
             };
             self.push(Operation {
@@ -336,8 +353,7 @@ impl Mix<'_> {
 
     /// The index of the operation in `text`. If the phase does not have this operation yet, it is added.
     fn follower(&mut self, text: &str, span: Span) -> Option<usize> {
-        let known = self.list.iter().position(|known| known.name == text);
-        let index = match known {
+        let index = match self.position(text, self.list.len()) {
             Some(index) => index,
             None => {
                 let operation = self.operation(text, span, 1)?;
@@ -380,14 +396,23 @@ impl Mix<'_> {
                 self.report(span.unwrap_or_default(), message);
             }
             (Some(span), None) if self.has_ttl => {
+                let write = self.list.iter().find(|one| one.effect == Effect::Write);
+                let cure = write.map_or("add the operation `set`".to_owned(), ttl::advice);
                 let message = format!(
-                    "`ttl` has no effect, because no operation of `{name}` sets a time to live; remove `ttl`, or add the operation \
-                    `set`"
+                    "`ttl` has no effect, because no operation of `{name}` sets a time to live; remove `ttl`, or {cure}"
                 );
                 self.report(span, message);
             }
             _ => {}
         }
+    }
+}
+
+/// The share that the file gives to an operation, with its position.
+fn share_of(written: &Spanned<OperationShare>) -> Option<(&ShareOrWeight, Span)> {
+    match written.get()? {
+        (OperationShare::Share(share), span) => Some((share, span)),
+        (OperationShare::Settings(settings), _) => settings.share.get(),
     }
 }
 
@@ -398,7 +423,9 @@ pub(super) fn followers(written: &Spanned<Followers>) -> Option<(Vec<(&str, Span
     let followers: Vec<(&str, Span)> = followers
         .map(|(CommandText(text), span)| (text.as_str(), span))
         .collect();
-    let is_something = followers.iter().any(|(text, _)| *text != NOTHING);
+    let is_something = followers
+        .iter()
+        .any(|(text, _)| !text.eq_ignore_ascii_case(NOTHING));
     is_something.then_some((followers, span))
 }
 

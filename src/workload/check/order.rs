@@ -3,6 +3,7 @@
 use std::ops::Range;
 
 use super::keys::Keys;
+use super::shares;
 use crate::workload::context::Context;
 use crate::workload::from_yaml::Spanned;
 use crate::workload::plan::{KeyDistribution, PopularityShare};
@@ -151,28 +152,18 @@ fn pieces(
         return Vec::new();
     };
     let span = pieces.span().or(file.span()).unwrap_or(span);
-    let (of_keys, of_requests) = (rows.iter().map(|row| row.0), rows.iter().map(|row| row.1));
-    check_sum("keys", of_keys, span, cx);
-    check_sum("requests", of_requests, span, cx);
+    let all_keys = shares::whole(rows.iter().map(|row| row.0.0), "`keys`", span, cx);
+    let all_requests = shares::whole(rows.iter().map(|row| row.1.0), "`requests`", span, cx);
     let piece = |(Fraction(keys), Fraction(requests), span)| {
         if requests > 0.0 {
             check_has_keys(keys, count, span, cx);
         }
-        PopularityShare { keys, requests }
+        PopularityShare {
+            keys: keys / all_keys,
+            requests: requests / all_requests,
+        }
     };
     rows.into_iter().map(piece).collect()
-}
-
-/// Reports shares of keys or requests that do not add up to 100%.
-fn check_sum(name: &str, shares: impl Iterator<Item = Fraction>, span: Span, cx: &Context<'_>) {
-    let sum: f64 = shares.map(|Fraction(share)| share).sum();
-    if (sum - 1.0).abs() > 1e-6 {
-        let percent = (sum * 1e8).round() / 1e6;
-        let message = format!(
-            "the shares of `{name}` add up to {percent}%; change them so that the sum is 100%"
-        );
-        cx.report(span, message);
-    }
 }
 
 /// Reports a share of the keys that is so small that it contains no key.

@@ -43,9 +43,10 @@ pub(super) fn phases(
     cx: &Context<'_>,
 ) -> Vec<Phase> {
     let list = workload.phases.value_or(Vec::new);
-    let list = steps(&list, cx);
+    let mut list = steps(&list, cx);
     let span = workload.phases.span().unwrap_or_default();
     cx.is_too_long(span, list.len(), limits::PHASES, "phases");
+    list.truncate(limits::PHASES);
     let of_spaces = keys.spaces.iter().map(|space| largest(&space.values));
     let data = Data {
         keys,

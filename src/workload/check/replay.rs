@@ -149,11 +149,11 @@ fn speed(written: &Spanned<Speed>, format: &TraceFormat, cx: &Context<'_>) -> Sp
 
 fn operations(phase: &syntax::Replay, cx: &Context<'_>) -> Vec<Operation> {
     let follow = match phase.on_miss.get() {
-        Some((CommandText(command), _)) if command == "set" => Some(FollowUp {
+        Some((CommandText(command), _)) if command.eq_ignore_ascii_case("set") => Some(FollowUp {
             when: FollowUpCondition::Miss,
             operation: 1,
         }),
-        Some((CommandText(command), span)) if command != "nothing" => {
+        Some((CommandText(command), span)) if !command.eq_ignore_ascii_case("nothing") => {
             let known = ["nothing", "set"];
             cx.report(span, words::unknown("value of `on_miss`", command, &known));
             None

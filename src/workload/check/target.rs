@@ -140,7 +140,6 @@ fn target_of(map: &TargetMap, cx: &Context<'_>) -> plan::Target {
             };
         }
         TargetMap::EmbeddedCluster(settings) => {
-            check_node_files(&settings.directives, cx);
             return plan::Target::EmbeddedCluster {
                 masters: settings.masters.value().0 as u32,
                 replicas: settings.replicas.value().0 as u32,
@@ -150,19 +149,18 @@ fn target_of(map: &TargetMap, cx: &Context<'_>) -> plan::Target {
             return endpoint(settings, cx).map_or_else(unknown_server, plan::Target::Endpoint);
         }
         TargetMap::Spawn(Spawn::Program(program)) => Some(program),
-        TargetMap::Spawn(Spawn::Settings(settings)) => return spawned(settings, cx),
+        TargetMap::Spawn(Spawn::Settings(settings)) => return spawned(settings),
     };
     program.map_or_else(unknown_server, |program| program.clone().target())
 }
 
 /// A server program with settings. It becomes a cluster if the settings contain the number of nodes.
-fn spawned(settings: &SpawnSettings, cx: &Context<'_>) -> plan::Target {
+fn spawned(settings: &SpawnSettings) -> plan::Target {
     let program = settings.program.get();
     let target = program.map_or_else(unknown_server, |(program, _)| program.clone().target());
     if !settings.masters.is_written() && !settings.replicas.is_written() {
         return target;
     }
-    check_node_files(&settings.directives, cx);
     let count = |written: &Spanned<Count>, default| {
         let written = written.get();
         written.map_or(default, |(Count(count), _)| *count as u32)
@@ -218,19 +216,8 @@ fn checked_directives(
     }
     let directives = entries.iter();
     directives
-        .filter_map(|(name, value)| directives::directive(name, value, target, cx.problems))
+        .filter_map(|(name, value)| directives::directive(name, value, target, cx))
         .collect()
-}
-
-/// Reports the directives `dir` and `dbfilename`. They have no effect, because every node of a cluster that cachebench
-/// starts has its own folder without data.
-fn check_node_files(Entries(entries): &Entries<DirectiveValue>, cx: &Context<'_>) {
-    for (name, span) in entries.iter().filter_map(|(name, _)| name.get()) {
-        if ["dir", "dbfilename"].contains(&name.as_str()) {
-            cx.report(span, format!("`{name}` has no effect, because every node of the cluster starts without data in its \
-                own folder; remove `{name}`"));
-        }
-    }
 }
 
 /// The memory limit of the server. For a limit in keys, the second result is its tolerance, as a share from 0 to 1.
@@ -281,38 +268,20 @@ pub(super) fn key_prefix(target: &plan::Target, name: &str) -> String {
     }
 }
 
-/// Reports directives that the embedded server does not know or that have no effect there. Two variants that differ
-/// only in such a directive would have the same results, apart from noise. If the embedded server comes from the
-/// command line, the directives were written for another server, and the user gets only a warning.
-pub(super) fn check_directives(plan: &mut Plan, workload: &Workload, cx: &Context<'_>) {
+/// Reports directives that the embedded server does not accept, and warns about those that have no effect there. In `compare`,
+/// these are a problem too: the variants would have the same results, apart from noise. If the embedded server comes from the
+/// command line, the directives of the target were written for another server, and the user gets only warnings.
+pub(super) fn check_directives(plan: &Plan, workload: &Workload, cx: &Context<'_>) {
     if !plan.target.is_embedded() {
         return;
     }
-    let target = &plan.target;
-    let of_variants = plan.variants.iter().flat_map(|variant| &variant.directives);
-    let valid: Vec<&Directive> = plan.directives.iter().chain(of_variants).collect();
-    let is_set = |name: &str, value: Option<&str>| {
-        let mut valid = valid.iter();
-        valid.any(|one| one.name == name && value.is_none_or(|value| one.value == value))
-    };
-    if is_set("appendonly", Some("yes")) && !is_set("dir", None) {
-        let message = "`appendonly: yes` needs `dir`, the folder for the append-only file, because the speed depends on its disk; \
-                       write target: { embedded: { appendonly: yes, dir: data } }. The next run loads what this one has written";
-        cx.report(cx.target_span(workload), message.to_owned());
-    }
-    let refusal = |name: &str, value: &str| {
-        let mut valid = valid.iter();
-        // Directives with a problem that was already reported are not in the plan.
-        let is_it = |one: &&&Directive| one.name.eq_ignore_ascii_case(name) && one.value == value;
-        (cx.try_directive)(target, valid.find(is_it)?).err()
-    };
-    let compared = workload.compare.get().map(|(entries, _)| &entries.0);
-    for (name, values) in compared.into_iter().flatten() {
-        let (Some((name, span)), Some((values, _))) = (name.get(), values.get()) else {
-            continue;
-        };
-        let mut values = values.iter().filter_map(Spanned::get);
-        if let Some(message) = values.find_map(|(value, _)| refusal(name, &value.0)) {
+    let support = |directive: &Directive| (cx.try_directive)(&plan.target, directive);
+    let compared = || plan.variants.iter().flat_map(|variant| &variant.directives);
+    let written = workload.compare.get().map(|(entries, _)| &entries.0);
+    let written = written.into_iter().flatten();
+    for (name, span) in written.filter_map(|(name, _)| name.get()) {
+        let mut values = compared().filter(|one| one.name.eq_ignore_ascii_case(name));
+        if let Some(message) = values.find_map(|one| support(one).unwrap_or_else(Some)) {
             cx.report(span, message);
         }
     }
@@ -322,19 +291,23 @@ pub(super) fn check_directives(plan: &mut Plan, workload: &Workload, cx: &Contex
         }
         _ => None,
     };
-    let Some(Entries(written)) = written else {
-        let directives = plan.directives.iter();
-        let refusals = directives.filter_map(|one| refusal(&one.name, &one.value));
-        let refusals: Vec<String> = refusals.collect();
-        plan.notes.extend(refusals);
-        return;
-    };
-    for (name, value) in written {
-        if let (Some((name, span)), Some((value, _))) = (name.get(), value.get())
-            && let Some(message) = refusal(name, &value.0)
-        {
-            cx.report(span, message);
+    for directive in &plan.directives {
+        let names = written.iter().flat_map(|Entries(entries)| entries);
+        let mut names = names.filter_map(|(name, _)| name.get());
+        let place = names.find(|(name, _)| name.eq_ignore_ascii_case(&directive.name));
+        match (support(directive), place) {
+            (Ok(None), _) => {}
+            (Err(message), Some((_, span))) => cx.report(span, message),
+            (Ok(Some(message)) | Err(message), _) => cx.warn(message),
         }
+    }
+    let all = || plan.directives.iter().chain(compared());
+    let appends = all().any(|one| one.name == "appendonly" && one.value == "yes");
+    if appends && !all().any(|one| one.name == "dir") {
+        cx.warn(
+            "the append-only file is written to a temporary folder, whose disk decides the speed; to measure another disk, write \
+             target: { embedded: { appendonly: yes, dir: data } }. The next run then loads what this one has written",
+        );
     }
 }
 

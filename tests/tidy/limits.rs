@@ -1,0 +1,96 @@
+//! Checks that the figures in the manual's table of limits are those of the constants in the code.
+
+use crate::report;
+use crate::tree::{read, root};
+
+/// One line for each checked row of `docs/limits.md`: the constant, its file below `src/`, and the beginning of the row.
+const ROWS: &str = "\
+FILE_BYTES workload/limits.rs workload | size of the file, and of each CSV file that it names
+NODES workload/limits.rs workload | keys, values, lists and maps, counting each use of an alias
+ALIASED_BYTES workload/limits.rs workload | text that anchors and aliases repeat
+DEPTH workload/limits.rs workload | levels of lists and maps
+NAME_CHARACTERS workload/limits.rs workload | characters of a name
+KEYS workload/limits.rs workload | keys in all key spaces
+PROBED_KEYS workload/limits.rs workload | keys with `survival` or `read_back`
+SPACES workload/limits.rs workload | key spaces
+GROUPS workload/limits.rs workload | survival groups
+TEMPLATE_BYTES workload/limits.rs workload | length of a key name or command template
+VALUE_BYTES workload/limits.rs workload | size of a value
+MESSAGE_BYTES workload/limits.rs workload | size of a published message
+ROWS workload/limits.rs workload | rows of a CSV file with sizes or popularity
+CAPACITY_BYTES workload/limits.rs workload | `capacity` in bytes
+PHASES workload/limits.rs workload | phases
+VARIANTS workload/limits.rs workload | variants of `compare`
+REPEAT workload/limits.rs workload | repetitions
+EXPECTATIONS workload/limits.rs workload | expectations
+EVENTS workload/limits.rs workload | events
+DIRECTIVES workload/limits.rs workload | directives
+THREADS workload/limits.rs workload | threads
+MASTERS workload/limits.rs workload | masters of a cluster that cachebench starts
+REPLICAS workload/limits.rs workload | replicas of each master
+ATTEMPTS workload/limits.rs workload | attempts of a client
+REQUESTS workload/limits.rs phase | requests
+CLIENTS workload/limits.rs phase | clients, channels or subscribers
+PIPELINE workload/limits.rs phase | `pipeline`
+BYTES_IN_FLIGHT workload/limits.rs phase | values in flight: clients × pipeline × largest request
+OPERATIONS workload/limits.rs phase | operations
+KEYS_PER_REQUEST workload/limits.rs phase | keys or fields in a request
+RATE workload/limits.rs phase | requests per second in `rate`
+STEPS workload/limits.rs phase | steps of a rate
+EXPONENT workload/limits.rs phase | exponent of a Zipf distribution
+SPEED workload/limits.rs phase | `speed` of a replay, faster or slower
+COUNTED_MAX runner/key_statistics.rs phase | requests for which the popularity of keys is counted
+APPLICATION_SERVERS workload/limits.rs application | application servers
+DATABASE_CONNECTIONS workload/limits.rs application | database connections of each server
+PAGE_BYTES_MAX origin/page.rs application | size of a page
+WAITING_MAX origin/pool.rs application | requests that wait for the database
+LONGEST_LINE trace/decompress.rs trace | length of a line
+XZ_DICTIONARY_MAX trace/decompress.rs trace | dictionary of an xz file
+NODES_MAX loadgen/cluster/slot_map.rs cluster | nodes that the load generator knows
+REDIRECTIONS_MAX loadgen/cluster/redirect.rs cluster | redirections of a request
+SIZE_MAX_BYTES recording/read.rs recording | size of `recording.json`
+SIZE_MAX parts/place.rs `run --part` | parts
+KEYS_MAX simulate/mod.rs `simulate` | keys of a workload
+RECORDINGS_MAX cli/compare.rs `compare` | recordings
+RECORDINGS_MAX cli/merge.rs `merge` | recordings
+RECORDINGS_MAX cli/trend.rs `trend` | recordings
+TRAFFIC_FACTOR_MAX sizing/error.rs `plan` | `--traffic`
+KEYS_MAX capture/server.rs `capture` | sampled keys
+FILE_BYTES_MAX capture/monitor.rs `capture` | size of the recorded traffic
+INPUT_BYTES_MAX cli/redis_cli.rs `cli` | value from stdin
+INCLUDES_MAX ../embedded-server/src/config/file.rs `serve` | levels of `include`";
+
+#[test]
+fn the_table_of_limits_has_the_figures_of_the_code() {
+    let table = read(&root().join("docs/limits.md"));
+    report(ROWS.lines().filter_map(|line| {
+        let (name, rest) = line.split_once(' ').expect("a constant");
+        let (file, row) = rest.split_once(' ').expect("a file");
+        let code = constant(&read(&root().join("src").join(file)), name);
+        let manual = figure(&table, row);
+        (code.is_none() || code != manual).then(|| {
+            format!("{name} in {file} is {code:?}, but docs/limits.md has {manual:?} for `{row}`")
+        })
+    }));
+}
+
+/// The value of a constant that is a number, a product, a shift, or a range that ends with one of these.
+fn constant(source: &str, name: &str) -> Option<f64> {
+    let (_, rest) = source.split_once(&format!("const {name}:"))?;
+    let (_, value) = rest.split_once(';')?.0.rsplit_once('=')?;
+    let (factors, shift) = value.split_once("<<").unwrap_or((value, "0"));
+    let number = |text: &str| text.trim().replace('_', "").parse::<f64>().ok();
+    let product: Option<f64> = factors.split('*').map(number).product();
+    Some(product? * 2_f64.powi(shift.trim().parse().ok()?))
+}
+
+/// The figure in the row of the table that begins with `row`, such as `10,000` or `64 MiB`.
+fn figure(table: &str, row: &str) -> Option<f64> {
+    let (_, rest) = table.split_once(&format!("\n| {row} | "))?;
+    let (cell, _) = rest.split_once(" |")?;
+    let (digits, unit) = cell.split_once(' ').unwrap_or((cell, ""));
+    let power = ["", "KiB", "MiB", "GiB", "TiB"]
+        .iter()
+        .position(|known| *known == unit)?;
+    Some(digits.replace(',', "").parse::<f64>().ok()? * 1024_f64.powi(power as i32))
+}
