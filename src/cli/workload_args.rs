@@ -1,11 +1,10 @@
 //! The arguments that override parts of a workload, shared by the subcommands that read one.
 
-use std::fs::File;
-use std::io::Read;
 use std::path::{Path, PathBuf};
 
 use super::exit_code::BadInput;
 use super::installed_workloads;
+use crate::input::read_text;
 use crate::targets;
 use crate::workload::plan::Plan;
 use crate::workload::{Overrides, limits, load_with_support};
@@ -118,40 +117,7 @@ fn relative_to_workload(file: &Path, name: &str) -> PathBuf {
 }
 
 /// Reads a workload file, up to the size limit for workloads.
-fn read(file: &Path) -> anyhow::Result<String> {
-    let mut bytes = read_bytes(file).map_err(|error| {
-        BadInput(format!(
-            "cannot read {}: {error}; give the path of a readable file",
-            file.display()
-        ))
-    })?;
-    if bytes.len() > limits::FILE_BYTES {
-        let message = format!(
-            "{} is larger than {} bytes, the limit for a workload file and for each CSV file that a workload names; remove lines \
-             from this file",
-            file.display(),
-            limits::FILE_BYTES
-        );
-        return Err(BadInput(message).into());
-    }
-    // Editors on Windows write a byte order mark at the start of a file in UTF-8.
-    if bytes.starts_with(b"\xef\xbb\xbf") {
-        bytes.drain(..3);
-    }
-    String::from_utf8(bytes).map_err(|error| {
-        let at = error.utf8_error().valid_up_to();
-        BadInput(format!(
-            "{} is not a text file: byte {at} is not valid UTF-8; save the file as UTF-8",
-            file.display()
-        ))
-        .into()
-    })
-}
-
-fn read_bytes(file: &Path) -> std::io::Result<Vec<u8>> {
-    let mut bytes = Vec::new();
-    File::open(file)?
-        .take(limits::FILE_BYTES as u64 + 1)
-        .read_to_end(&mut bytes)?;
-    Ok(bytes)
+fn read(file: &Path) -> Result<String, BadInput> {
+    let kind = "a workload, or a CSV file that it names";
+    read_text(file, limits::FILE_BYTES, kind).map_err(|error| BadInput(error.to_string()))
 }

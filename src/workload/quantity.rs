@@ -438,7 +438,7 @@ impl FromText for Threads {
     const EXPECTED: &'static str = "a number of threads such as 2, or auto";
 
     fn from_text(text: &str) -> Result<Self, String> {
-        match (text, Count::from_text(text)) {
+        match (text.to_ascii_lowercase().as_str(), Count::from_text(text)) {
             ("auto", _) => Ok(Self::Auto),
             (_, Ok(Count(count))) if (1..=limits::THREADS).contains(&count) => {
                 Ok(Self::Fixed(count as u32))
@@ -460,7 +460,7 @@ impl FromText for Speed {
     const EXPECTED: &'static str = "a speed such as 10x, as_recorded or as_fast_as_possible";
 
     fn from_text(text: &str) -> Result<Self, String> {
-        match text {
+        match text.to_ascii_lowercase().as_str() {
             "as_recorded" => Ok(Self::Times(1.0)),
             "as_fast_as_possible" => Ok(Self::Unpaced),
             other => match other.strip_suffix(TIMES).and_then(decimal) {

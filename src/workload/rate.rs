@@ -39,7 +39,7 @@ impl FromText for Rate {
     const EXPECTED: &'static str = EXPECTED;
 
     fn from_text(text: &str) -> Result<Self, String> {
-        match text {
+        match text.to_ascii_lowercase().as_str() {
             "closed" => Ok(Self::Closed),
             _ => PerSecond::from_text(text).map(|PerSecond(rate)| Self::Constant(rate)),
         }

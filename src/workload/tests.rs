@@ -20,7 +20,8 @@ fn phases_as_typed() {
             "operations: { Get: { on_miss: [HSET, PEXPIRE] } }, ttl: 1s",
             "operations: { get: { on_miss: [hset, pexpire] } }, ttl: 1s",
         ),
-        ("on_miss: NOTHING, ttl: None", ""),
+        ("on_miss: NOTHING, ttl: None, keys: ALL, rate: Closed", ""),
+        ("keys: Zipfian", "keys: zipfian"),
         (
             "operations: { get: 3, set: 1 }",
             "operations: { get: 75%, set: 25% }",
@@ -81,6 +82,12 @@ fn settings_as_typed() {
         plan("", "target: { embedded: { save: 900 100 } }").directives[0].value,
         "900 100"
     );
+}
+
+#[test]
+fn an_empty_second_document_is_ignored() {
+    let text = "keys: { count: 100 }\nphases: [ read ]\n";
+    assert_eq!(parse(&format!("---\n{text}---\n")).unwrap(), plan("", ""));
 }
 
 #[test]

@@ -6,8 +6,8 @@ use std::time::Duration;
 use super::command_table::Command;
 use super::directives::NO_EVICTION;
 use super::plan::{
-    Action, Capacity, ClockKind, Directive, Load, Metric, Operand, Phase, Plan, SizeDistribution,
-    Target, TraceFormat, Values, Variant,
+    Action, Capacity, ClockKind, Directive, Load, Metric, Operand, Operation, Phase, Plan,
+    SizeDistribution, Target, TraceFormat, Values, Variant,
 };
 use super::{commands, ttl, words};
 
@@ -42,16 +42,18 @@ fn keys_without_ttl(phase: &Phase) -> Option<String> {
     ))
 }
 
-/// A single word in capitals is sent as it is, because other servers have other commands. It is more often a misspelt operation.
+/// Unknown commands are sent as they are, because other servers have other commands. Those of modules have a dot, as `JSON.GET` has.
 fn unknown_commands(plan: &Plan) -> BTreeSet<String> {
-    let words = plan.operations().filter(|one| one.words.len() == 1);
-    let unknown = words.filter(|one| Command::named(one.command()).is_none());
+    let names = plan.operations().map(Operation::command);
+    let unknown = names.filter(|name| !name.contains('.') && Command::named(name).is_none());
     let warning = |name: &str| {
         let meant = words::nearest(name, &commands::names());
         let meant = meant.map_or(String::new(), |meant| format!("; did you mean `{meant}`?"));
-        format!("`{name}` is no command of Redis or Valkey, and is sent without a key{meant}")
+        format!(
+            "`{name}` is no command of Redis or Valkey, so most servers answer it with an error{meant}"
+        )
     };
-    unknown.map(|one| warning(one.command())).collect()
+    unknown.map(warning).collect()
 }
 
 /// The value of the server directive `name` in a variant.

@@ -174,6 +174,12 @@ impl<'a> Reader<'a> {
         };
         match self.next()? {
             None => Ok(document),
+            // Templates of Helm and other tools end with `---`.
+            Some((Event::Scalar(text, style, ..), _))
+                if scalar(&text, style) == Content::Nothing && matches!(self.next(), Ok(None)) =>
+            {
+                Ok(document)
+            }
             Some((_, place)) => Err(invalid(
                 self.span(&place),
                 "a second YAML document starts here, but a workload has only one; move the second one to a file of its own, and \
@@ -324,6 +330,9 @@ impl<'a> Reader<'a> {
             );
         }
         let message = match error.kind() {
+            _ if has_bare_placeholder(self.text, span.start) => {
+                "between braces or brackets, a text with a placeholder needs quotes, as in { name: \"user:{i}\" }"
+            }
             ErrorKind::RecursionLimitExceeded => TOO_COMPLEX,
             ErrorKind::ExpectedFlowMappingSeparator => {
                 "a map in braces is not complete here; write a comma between its entries and } at its end"
@@ -375,6 +384,16 @@ fn merged_entries(value: Node) -> Result<Vec<(Node, Node)>, Problem> {
             "`<<` needs a map; write an alias of one, as in `<<: *name`",
         )),
     }
+}
+
+/// Whether the line around `position` has a placeholder such as `{i}` after an opening brace or bracket, and no quotes.
+fn has_bare_placeholder(text: &str, position: usize) -> bool {
+    let before = text.get(..position).unwrap_or_default();
+    let start = before.rfind('\n').map_or(0, |end| end + 1);
+    let line = text.get(start..).and_then(|rest| rest.lines().next());
+    let line = line.filter(|line| !line.contains(['"', '\'', '#']));
+    let inside = line.and_then(|line| line.split_once(['{', '[']));
+    inside.is_some_and(|(_, rest)| ["{i}", "{i:", "{key}"].iter().any(|one| rest.contains(one)))
 }
 
 /// Returns the position of the last no-break space before the error at `position`, in the same line or the one before.
@@ -475,6 +494,7 @@ mod tests {
             ("a: !include b", 12, "tags"),
             ("a: { <<: b }", 9, "needs a map"),
             ("a: [b", 3, "bracket"),
+            ("a: { b: c:{i} }", 9, "needs quotes"),
             ("a:\u{a0}b\nc: 1\n", 2, "no-break space"),
         ] {
             let problem = read(text, 0).unwrap_err();

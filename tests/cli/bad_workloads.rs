@@ -69,6 +69,28 @@ fn files_may_begin_with_a_byte_order_mark() {
     );
 }
 
+#[test]
+fn all_encodings_and_stdin_give_the_same_plan() {
+    let place = Place::with("");
+    let plan = |bytes: &[u8], name: &Path| {
+        std::fs::write(place.workload(), bytes).unwrap();
+        let stdin = std::fs::File::open(place.workload()).unwrap();
+        let ending = Ending::of(cachebench().arg("check").arg(name).stdin(stdin));
+        ending.must_be(0, &[]);
+        ending.stdout
+    };
+    let file = &place.workload();
+    let text = r#"{ "name": "größe", "keys": { "count": 10 }, "phases": ["save"] }"#;
+    let plain = plan(text.as_bytes(), file);
+    assert!(plain.starts_with("größe\n"), "{plain}");
+    let marked = format!("\u{feff}{text}");
+    let utf16: Vec<u8> = marked.encode_utf16().flat_map(u16::to_le_bytes).collect();
+    assert_eq!(plan(marked.as_bytes(), file), plain);
+    assert_eq!(plan(&utf16, file), plain);
+    let latin1 = b"# Gr\xf6\xdfe\nrecordcount=10\noperationcount=10\n";
+    assert!(plan(latin1, file).contains("user0 to user9"));
+}
+
 /// One hundred writes on the server `target`.
 fn writes_on(target: &str) -> String {
     format!("target: {target}\nkeys: {{ count: 100 }}\nphases: [ save ]\n")

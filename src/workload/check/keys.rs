@@ -123,7 +123,9 @@ impl Keys {
                 }
                 // The name may belong to a key space that is missing here because of a problem that was already
                 // reported.
-                if self.count.is_none() && !self.spaces.is_empty() {
+                if self.count.is_none() && !self.spaces.is_empty()
+                    || name.eq_ignore_ascii_case("all")
+                {
                     return all;
                 }
                 let spaces = self.spaces.iter().map(|space| space.name.as_str());

@@ -5,7 +5,7 @@ use std::ops::Range;
 use super::keys::Keys;
 use super::shares;
 use crate::workload::context::Context;
-use crate::workload::from_yaml::Spanned;
+use crate::workload::from_yaml::{FromYaml, Node, Spanned};
 use crate::workload::plan::{KeyDistribution, PopularityShare};
 use crate::workload::problem::Span;
 use crate::workload::quantity::{Fraction, KeyRange};
@@ -21,7 +21,9 @@ pub(super) struct Drawn {
 /// Determines which keys a phase requests, and how often, from its settings `keys` and `order`.
 pub(super) fn drawn(phase: &syntax::Load, keys: &Keys, cx: &Context<'_>) -> Drawn {
     let order = phase.order.get();
-    let (range, distribution) = match phase.keys.get() {
+    let in_capitals = distribution_in_capitals(&phase.keys, keys, cx);
+    let written = in_capitals.as_ref().unwrap_or(&phase.keys);
+    let (range, distribution) = match written.get() {
         Some((PhaseKeys::Drawn(distribution), span)) => {
             if let Some(span) = phase.order.span() {
                 let message = "`keys` already contains a distribution; remove `order`, or write only a range in `keys`, as in keys: 0..5000";
@@ -54,6 +56,24 @@ pub(super) fn drawn(phase: &syntax::Load, keys: &Keys, cx: &Context<'_>) -> Draw
         }),
         scattered: scattered.is_some_and(Spanned::value),
     }
+}
+
+/// The distribution that a word such as `Zipfian` stands for, if no key space has this name.
+fn distribution_in_capitals(
+    written: &Spanned<PhaseKeys>,
+    keys: &Keys,
+    cx: &Context<'_>,
+) -> Option<Spanned<PhaseKeys>> {
+    let (PhaseKeys::Range(KeyRange::Space(name)), span) = written.get()? else {
+        return None;
+    };
+    let word = name.to_ascii_lowercase();
+    if !Distribution::NAMES.contains(&word.as_str())
+        || keys.spaces.iter().any(|space| space.name == *name)
+    {
+        return None;
+    }
+    Spanned::from_yaml(&Node::scalar(span, word), cx.problems)
 }
 
 /// Converts a distribution of requests over `count` keys to the form of the plan. `count` is none if the number of keys
