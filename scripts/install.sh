@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Installs the program with its workloads, manual pages and shell completions in a folder such as /usr/local:
+# Installs the program with its manual pages and shell completions in a folder such as /usr/local:
 #
 #   scripts/install.sh target/release/cachebench /usr/local
 set -euo pipefail
@@ -12,6 +12,7 @@ share=$prefix/share
 
 install -D --strip "$program" "$prefix/bin/cachebench"
 mkdir -p "$share"/{cachebench,man/man1,bash-completion/completions,zsh/site-functions,fish/vendor_completions.d}
+# The program contains the examples. These copies are for reading, and for scripts that name them by their installed path.
 cp -r workloads "$share/cachebench"
 "$program" man --out "$share/man/man1"
 "$program" completions bash >"$share/bash-completion/completions/cachebench"

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Builds packages in target/package, each with the program, its workloads, manual pages and shell completions:
+# Builds packages in target/package, each with the program, its manual pages and shell completions:
 #
 #   cachebench-VERSION-MACHINE-linux.tar.gz
 #   cachebench_VERSION_ARCHITECTURE.deb         needs dpkg-deb

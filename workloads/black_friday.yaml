@@ -5,7 +5,7 @@
 # An ordinary minute of a shop: visitors read product pages, their own sessions and a few offers, at 7,000 requests per second. The
 # planner predicts from these requests what the sale needs:
 #
-#   cachebench plan workloads/black_friday.yaml --traffic 6x --database-limit 3k/s \
+#   cachebench plan black_friday.yaml --traffic 6x --database-limit 3k/s \
 #       --growth 'session:*=per_visitor' --growth 'item:*=same' --growth 'offer:*=flash'
 #
 # For your own shop, sample the keys of the production server instead. This only reads, at a low rate:

@@ -7,8 +7,8 @@
 # restarted without data and copies it from the new master. At the end every key is read, to find acknowledged writes that were
 # lost.
 #
-#   cachebench run workloads/cluster_failover.yaml
-#   cachebench run workloads/cluster_failover.yaml --target spawn:redis-server
+#   cachebench run cluster_failover.yaml
+#   cachebench run cluster_failover.yaml --target spawn:redis-server
 name: cluster_failover
 question: What do clients see when a master fails?
 seed: 42

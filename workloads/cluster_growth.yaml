@@ -8,7 +8,7 @@
 # of CPU time of the busiest one. It grows less than the number of masters, because some keys are more popular than others, and
 # because a node needs more CPU time per request when fewer requests arrive together.
 #
-#   cachebench run workloads/cluster_growth.yaml
+#   cachebench run cluster_growth.yaml
 name: cluster_growth
 question: How does the throughput of a cluster grow with the number of masters?
 seed: 42

@@ -8,8 +8,8 @@
 # redirected (ASK); this is rare if a slot has few keys. An atomic migration causes no ASK, but blocks writes for a moment at
 # the end. No request may fail and no write may be lost.
 #
-#   cachebench run workloads/cluster_reshard.yaml
-#   cachebench run workloads/cluster_reshard.yaml --target spawn:valkey-server      atomic migrations need Valkey 9.0 or Redis 8.4
+#   cachebench run cluster_reshard.yaml
+#   cachebench run cluster_reshard.yaml --target spawn:valkey-server      atomic migrations need Valkey 9.0 or Redis 8.4
 name: cluster_reshard
 question: What do clients see while hash slots move?
 seed: 42

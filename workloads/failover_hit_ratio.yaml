@@ -10,9 +10,9 @@
 # But half of the popular keys were read once from the replica before the failover, and these stay. So before a planned failover,
 # read popular keys from the replica, or leave so much memory free that nothing is evicted.
 #
-#   cachebench run workloads/failover_hit_ratio.yaml
-#   cachebench run workloads/failover_hit_ratio.yaml --target spawn:redis-server
-#   cachebench run workloads/failover_hit_ratio.yaml --target spawn:valkey-server
+#   cachebench run failover_hit_ratio.yaml
+#   cachebench run failover_hit_ratio.yaml --target spawn:redis-server
+#   cachebench run failover_hit_ratio.yaml --target spawn:valkey-server
 name: failover_hit_ratio
 question: What does a planned failover do to the hit ratio?
 seed: 42

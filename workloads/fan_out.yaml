@@ -6,8 +6,8 @@
 # gives 10,000 deliveries per second. Latency is measured from the scheduled time of each message, so it includes all delays.
 # The second phase repeats this with subscribers that receive all channels through a pattern.
 #
-#   cachebench run workloads/fan_out.yaml
-#   cachebench run workloads/fan_out.yaml --target spawn:redis-server
+#   cachebench run fan_out.yaml
+#   cachebench run fan_out.yaml --target spawn:redis-server
 name: fan_out
 question: How long does a message take to reach all of its subscribers?
 seed: 42

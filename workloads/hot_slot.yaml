@@ -6,7 +6,7 @@
 # reads the same keys with a uniform, a skewed and a strongly skewed distribution, and the summary shows the share of requests
 # for each node.
 #
-#   cachebench run workloads/hot_slot.yaml
+#   cachebench run hot_slot.yaml
 name: hot_slot
 question: How evenly is a skewed load distributed over the nodes of a cluster?
 seed: 42

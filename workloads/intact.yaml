@@ -5,8 +5,8 @@
 # Each value contains its key, its length and a checksum, and every value that is read is verified. Meanwhile keys are evicted
 # and expire, because there are twice as many as fit. Values are random bytes, and some are large.
 #
-#   cachebench run workloads/intact.yaml
-#   cachebench run workloads/intact.yaml --target spawn:valkey-server
+#   cachebench run intact.yaml
+#   cachebench run intact.yaml --target spawn:valkey-server
 name: intact
 question: Does a cache return exactly what was written to a key?
 seed: 42

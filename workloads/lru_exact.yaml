@@ -6,7 +6,7 @@
 # longest, with a pool of candidates from earlier samples. Exact LRU, which only the embedded server has, keeps every key that
 # was read, and evicts all keys that were saved and never read.
 #
-#   cachebench run workloads/lru_exact.yaml
+#   cachebench run lru_exact.yaml
 name: lru_exact
 question: How close is Redis's LRU to exact LRU?
 seed: 42

@@ -6,9 +6,9 @@
 # server has room for only 6,000. A good eviction policy removes the 4,000 keys that were saved and never read. The same
 # requests are sent with each policy, and the surviving keys show how well it chose.
 #
-#   cachebench run workloads/lru_flood.yaml
-#   cachebench run workloads/lru_flood.yaml --target spawn:redis-server
-#   cachebench run workloads/lru_flood.yaml --target spawn:valkey-server
+#   cachebench run lru_flood.yaml
+#   cachebench run lru_flood.yaml --target spawn:redis-server
+#   cachebench run lru_flood.yaml --target spawn:valkey-server
 name: lru_flood
 question: Which keys survive a flood of new keys?
 seed: 42

@@ -6,8 +6,8 @@
 # of lru_flood.yaml with 3, 5 (the default) and 10 samples. More samples keep more of the keys that were read, but take more CPU
 # time per eviction.
 #
-#   cachebench run workloads/lru_samples.yaml
-#   cachebench run workloads/lru_samples.yaml --target spawn:valkey-server
+#   cachebench run lru_samples.yaml
+#   cachebench run lru_samples.yaml --target spawn:valkey-server
 name: lru_samples
 question: How much do more samples improve Redis's LRU?
 seed: 42

@@ -6,8 +6,8 @@
 # LRU soon evicts the old pages; LFU keeps them until their access counters have decayed. The optimal hit ratio (Belady) shows
 # what a perfect cache of the same size would reach.
 #
-#   cachebench run workloads/moving_readers.yaml
-#   cachebench run workloads/moving_readers.yaml --set phases.replay.speed=as_fast_as_possible
+#   cachebench run moving_readers.yaml
+#   cachebench run moving_readers.yaml --set phases.replay.speed=as_fast_as_possible
 name: moving_readers
 question: How does a cache adapt when readers move to other keys?
 seed: 42

@@ -7,9 +7,9 @@
 #
 # Simulated caches answer this in a second, also with policies that Redis does not have:
 #
-#   cachebench simulate workloads/policies.yaml
-#   cachebench simulate workloads/policies.yaml --policy lru,s3-fifo,w-tinylfu,arc,belady --capacity 500,1000,2000,5000,10000
-#   cachebench run workloads/policies.yaml --target spawn:redis-server
+#   cachebench simulate policies.yaml
+#   cachebench simulate policies.yaml --policy lru,s3-fifo,w-tinylfu,arc,belady --capacity 500,1000,2000,5000,10000
+#   cachebench run policies.yaml --target spawn:redis-server
 #
 # For your own traffic, use a trace instead of this file: cachebench simulate TRACE --policy lru,s3-fifo,belady
 name: policies

@@ -7,8 +7,8 @@
 # Also 1e6, 64 MB, 64Mi, 1h30m, 600/min, yes and no. Top-level keys that begin with x- are ignored and can hold anchors.
 # A key range is 0..5000 (the end is exclusive), all, or the name of a key space.
 #
-#   cachebench check workloads/reference.yaml
-#   cachebench run workloads/reference.yaml --set keys.count=20k      # any key can be set on the command line
+#   cachebench check reference.yaml
+#   cachebench run reference.yaml --set keys.count=20k      # any key can be set on the command line
 name: reference                 # (default: the file name) any text, used for folders and titles
 question: ""                    # (default) the question that the workload answers, used as the title
 seed: 42                        # (default) the same seed gives the same requests
@@ -275,6 +275,8 @@ read_back: false                # default: true if there are events. After the l
 
 survival:                       # look up every key after the last phase. Default: only if an expectation needs it
   groups: { first: 0..1000, rest: 1000..10000 }       # named key ranges for expectations and plots. Default: none
+  csv: plain                    # (default) survival.csv has a row for each key, variant and repetition. gzip or zstd compress it, none
+                                # leaves it out
 
 compare: {}                     # (default) directives with several values. Every combination is a variant with a new server:
                                 #   maxmemory-policy: [allkeys-lru, allkeys-lfu]

@@ -8,8 +8,8 @@
 #
 # So let a crashed master without persistence wait for longer than a failover takes before it starts again.
 #
-#   cachebench run workloads/restart_empties_cache.yaml
-#   cachebench run workloads/restart_empties_cache.yaml --target spawn:redis-server
+#   cachebench run restart_empties_cache.yaml
+#   cachebench run restart_empties_cache.yaml --target spawn:redis-server
 name: restart_empties_cache
 question: Why is the cache empty after a master restarts, although it has a replica?
 seed: 42

@@ -6,8 +6,8 @@
 # are for sessions and 30% for pages, each with a Zipf distribution. Every policy gets the same five rounds of requests. The hit
 # ratios in the last round and the surviving keys show which data a policy favours.
 #
-#   cachebench run workloads/shared_cache.yaml
-#   cachebench run workloads/shared_cache.yaml --target spawn:redis-server
+#   cachebench run shared_cache.yaml
+#   cachebench run shared_cache.yaml --target spawn:redis-server
 name: shared_cache
 question: "Sessions and a catalogue share a cache: which of them loses, and under which policy?"
 seed: 42

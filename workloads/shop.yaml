@@ -8,8 +8,8 @@
 # is lost as a whole. A cluster of cache servers survives the loss of a node. A local cache in front of the cache server (near) is the
 # fastest, and the server tells it which pages have changed.
 #
-#   cachebench run workloads/shop.yaml
-#   cachebench run workloads/shop.yaml --set origin=spawn:postgres      on a PostgreSQL server, which cachebench starts
+#   cachebench run shop.yaml
+#   cachebench run shop.yaml --set origin=spawn:postgres      on a PostgreSQL server, which cachebench starts
 name: shop
 question: Where should a shop's cache stand?
 seed: 42

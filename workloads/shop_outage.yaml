@@ -6,7 +6,7 @@
 # node are missing until its replica takes over. Local caches do not notice anything, unless the cache server tells them which pages have
 # changed (near): then they must drop all pages when they lose the connection.
 #
-#   cachebench run workloads/shop_outage.yaml
+#   cachebench run shop_outage.yaml
 name: shop_outage
 question: What do users notice when the cache dies at the peak of a sale?
 seed: 42

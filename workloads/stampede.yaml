@@ -5,7 +5,7 @@
 # All requests go to a few pages with a short TTL. When one of them expires, every request misses it until the database has answered, and
 # each asks the database the same question: a cache stampede. With single flight, one request asks, and the others wait for its answer.
 #
-#   cachebench run workloads/stampede.yaml
+#   cachebench run stampede.yaml
 name: stampede
 question: What happens when a popular page expires?
 seed: 42

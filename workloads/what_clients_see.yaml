@@ -7,8 +7,8 @@
 # one never finds the new master. Before that, two more counters are incremented once each: for the first one, the first reply gets
 # lost, and for the other one, all replies. A library that sends the request again then increments the counter more than once.
 #
-#   cachebench run workloads/what_clients_see.yaml
-#   cachebench run workloads/what_clients_see.yaml --target spawn:redis-server
+#   cachebench run what_clients_see.yaml
+#   cachebench run what_clients_see.yaml --target spawn:redis-server
 name: what_clients_see
 question: What does my application notice when a cluster node dies?
 seed: 42

@@ -6,7 +6,7 @@
 # slower, because the server must evict keys first. With `noeviction`, writes fail. With `volatile-ttl`, the keys that would
 # expire first are evicted.
 #
-#   cachebench run workloads/write_flood.yaml
+#   cachebench run write_flood.yaml
 name: write_flood
 question: What happens to writes when the memory is full?
 seed: 42

@@ -6,7 +6,7 @@
 # maps it to a key with a hash function. So the many rare ranks are distributed evenly over all keys, and popular keys get a
 # smaller share of the requests. Both distributions are used on the same server, which has room for a tenth of the keys.
 #
-#   cachebench run workloads/zipf_definitions.yaml
+#   cachebench run zipf_definitions.yaml
 name: zipf_definitions
 question: How does YCSB's zipfian distribution change the hit ratio of a cache, compared with a real Zipf distribution?
 seed: 42

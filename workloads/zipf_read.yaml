@@ -7,8 +7,8 @@
 # rate without waiting for replies, because real users do not wait for each other. Latency is measured from the scheduled time
 # of a request.
 #
-#   cachebench run workloads/zipf_read.yaml
-#   cachebench run workloads/zipf_read.yaml --target spawn:valkey-server --set phases.mix.rate=20k/s
+#   cachebench run zipf_read.yaml
+#   cachebench run zipf_read.yaml --target spawn:valkey-server --set phases.mix.rate=20k/s
 name: zipf_read
 question: What hit ratio and latency does a cache reach when a few keys are very popular?
 seed: 42

@@ -18,7 +18,7 @@ const SCHEMA: &str = "cachebench.check/1";
 
 #[derive(Debug, clap::Args)]
 pub(super) struct Arguments {
-    /// The workload files to check
+    /// The workload files or examples to check
     #[arg(value_name = "WORKLOAD.yaml", required = true)]
     files: Vec<PathBuf>,
     #[command(flatten)]

@@ -65,7 +65,7 @@ pub(super) fn run(arguments: &Arguments) -> anyhow::Result<Exit> {
     whole.merged = merged;
     whole.expectations = expectations::verdicts(&whole.plan, &whole.variants);
     let folder = run::folder(arguments.out.as_deref(), &whole.plan.name);
-    run::save_and_report(&whole, &folder, &arguments.output)
+    run::save_and_report(&whole, &folder, &arguments.output, false)
 }
 
 /// Returns all recordings that the given ones consist of, or an error text if one is repeated. Each has its name.

@@ -6,12 +6,14 @@ mod check;
 mod cluster;
 mod compare;
 mod completions;
+mod examples;
 mod exit_code;
 mod form_cluster;
 mod gate;
 mod health;
-mod installed_workloads;
+mod init;
 mod live_lines;
+mod long_step;
 mod merge;
 mod metrics;
 mod open_files_limit;
@@ -36,6 +38,7 @@ mod steady_workload;
 mod terminal;
 mod trend;
 mod workload_args;
+mod workload_source;
 
 use std::ffi::OsString;
 
@@ -45,7 +48,7 @@ pub use exit_code::Exit;
 
 /// Benchmark Redis, Valkey and other caches that speak the Redis protocol: hit ratio, eviction, latency and memory
 #[derive(Debug, Parser)]
-#[command(name = "cachebench", version, arg_required_else_help = true, after_help = EXIT_CODES)]
+#[command(name = "cachebench", version, arg_required_else_help = true, before_help = FIRST_STEPS, after_help = EXIT_CODES)]
 struct Arguments {
     #[command(subcommand)]
     command: Command,
@@ -55,6 +58,10 @@ struct Arguments {
 enum Command {
     /// Run a workload and write a recording of the measurements, plots and a report
     Run(run::Arguments),
+    /// List the example workloads and the questions that they answer
+    Examples(examples::Arguments),
+    /// Write a copy of an example into the current folder, to edit it; overwrites nothing
+    Init(init::Arguments),
     /// Find errors in workload files and print what a run would do, without starting anything
     Check(check::Arguments),
     /// Write the report and the plots of an existing recording again
@@ -92,6 +99,12 @@ enum Command {
     Man(completions::Man),
 }
 
+const FIRST_STEPS: &str = "\
+Try, in any folder:
+  cachebench run lru_flood.yaml    which keys survive a flood of new keys?
+  cachebench examples              list the other examples
+  cachebench init                  write a workload to edit";
+
 const EXIT_CODES: &str = "\
 Exit codes:
   0    the command succeeded and all expectations were met
@@ -120,6 +133,8 @@ pub fn main(args: impl IntoIterator<Item = OsString>) -> Exit {
 fn dispatch(command: Command) -> anyhow::Result<Exit> {
     match command {
         Command::Run(arguments) => run::run(&arguments),
+        Command::Examples(arguments) => examples::run(&arguments),
+        Command::Init(arguments) => init::run(&arguments),
         Command::Check(arguments) => check::run(&arguments),
         Command::Report(arguments) => report::run(&arguments),
         Command::Compare(arguments) => compare::run(&arguments),

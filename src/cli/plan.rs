@@ -10,9 +10,11 @@ use anyhow::Context as _;
 use embedded_server::text::glob;
 
 use super::exit_code::BadInput;
+use super::long_step::LongStep;
 use super::output_format::Format;
-use super::simulate::{Known, is_workload, plan_of_trace, server_named};
+use super::simulate::{Known, plan_of_trace, server_named};
 use super::workload_args::read_plan;
+use super::workload_source::is_workload;
 use super::{Exit, plan_policy, run, steady_workload, terminal};
 use crate::capture::key_sizes::KeySizes;
 use crate::capture::{key_pattern, rdb};
@@ -38,7 +40,7 @@ const COLLECTIONS: &str = "The workload writes to hashes, lists or other collect
 
 #[derive(Debug, clap::Args)]
 pub(super) struct Arguments {
-    /// What is known of today's traffic: a trace, a workload (.yaml), the output of MONITOR, a dump.rdb, or the file that
+    /// What is known of today's traffic: a trace, a workload (.yaml) or example, the output of MONITOR, a dump.rdb, or the file that
     /// `cachebench capture` wrote
     #[arg(value_name = "SOURCE")]
     source: PathBuf,
@@ -156,6 +158,7 @@ pub(super) fn run(arguments: &Arguments) -> anyhow::Result<Exit> {
         replicas_per_master: arguments.replicas,
     };
     let growth = Growth::parse(&arguments.growth)?;
+    let step = LongStep::begin("analysing the traffic", false);
     let (source, requests) = source(arguments, request.traffic_factor, server, &growth)?;
     let mut answer = plan(&source, &request).map_err(|error| BadInput(error.to_string()))?;
     if let Some(requests) = requests {
@@ -164,6 +167,7 @@ pub(super) fn run(arguments: &Arguments) -> anyhow::Result<Exit> {
             answer.notes.push(COLLECTIONS.to_owned());
         }
     }
+    drop(step);
     let name = arguments
         .source
         .file_stem()

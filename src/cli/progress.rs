@@ -2,6 +2,7 @@
 
 use std::time::{Duration, Instant};
 
+use super::long_step::LongStep;
 use super::{progress_view, terminal};
 use crate::recording::model::PhaseRecord;
 use crate::runner;
@@ -10,9 +11,9 @@ use crate::stats::format;
 use crate::workload::plan::Plan;
 
 /// Minimum time between two updates of the live view.
-const REDRAW_INTERVAL: Duration = Duration::from_millis(200);
+pub(super) const REDRAW_INTERVAL: Duration = Duration::from_millis(200);
 /// Time between two progress lines in a log while a phase runs.
-const LOG_INTERVAL: Duration = Duration::from_secs(30);
+pub(super) const LOG_INTERVAL: Duration = Duration::from_secs(30);
 
 /// Prints the events of a run, such as the start of a phase.
 pub(super) struct Progress {
@@ -27,6 +28,8 @@ pub(super) struct Progress {
     extent: PhaseLength,
     /// A summary of each finished phase in the current repetition.
     ended: Vec<String>,
+    /// The step between phases that is running.
+    step: Option<LongStep>,
 }
 
 enum Style {
@@ -56,6 +59,7 @@ impl Progress {
             phase,
             extent: PhaseLength::Requests(0),
             ended: Vec::new(),
+            step: None,
         }
     }
 
@@ -70,6 +74,14 @@ impl Progress {
         };
     }
 
+    /// Returns `name` with the current repetition, if there are several.
+    fn title(&self, name: &str) -> String {
+        match self.runs > 1 && self.begun > 0 {
+            true => format!("{name}, {}", self.repetition),
+            false => name.to_owned(),
+        }
+    }
+
     fn phase_began(&mut self, name: &str, extent: PhaseLength) {
         (self.phase, self.extent) = (name.to_owned(), extent);
         self.draw(&runner::Progress::default(), true);
@@ -82,10 +94,7 @@ impl Progress {
         };
         if at_once || last.is_none_or(|last| last.elapsed() >= REDRAW_INTERVAL) {
             *last = Some(Instant::now());
-            let title = match self.runs > 1 && self.begun > 0 {
-                true => format!("{}, {}", self.phase, self.repetition),
-                false => self.phase.clone(),
-            };
+            let title = self.title(&self.phase);
             let columns = terminal::stderr_columns();
             terminal::show(&progress_view::lines(
                 &title,
@@ -153,18 +162,25 @@ impl Progress {
 }
 
 impl Observer for Progress {
+    fn on_step(&mut self, name: &str) {
+        // The step before must have erased its line before the next one draws.
+        self.step = None;
+        let is_quiet = matches!(self.style, Style::Silent);
+        self.step = Some(LongStep::begin(&self.title(name), is_quiet));
+    }
+
     fn on(&mut self, event: Event<'_>) {
+        if !matches!(event, Event::Warning(_)) {
+            self.step = None;
+        }
         match event {
             Event::Connected { server } => {
                 self.print_line(&format!("server: {}", server.product()))
             }
-            Event::Calibrating { keys } => self.phase_began(
-                &format!(
-                    "measuring the maxmemory that fits {} keys",
-                    format::count(keys)
-                ),
-                PhaseLength::Requests(0),
-            ),
+            Event::Calibrating { keys } => self.on_step(&format!(
+                "measuring the maxmemory that fits {} keys",
+                format::count(keys)
+            )),
             Event::Calibrated {
                 maxmemory_bytes,
                 fitting_keys,
@@ -175,9 +191,7 @@ impl Observer for Progress {
                     format::count(fitting_keys)
                 ));
             }
-            Event::StartingDatabase => {
-                self.phase_began("filling the database", PhaseLength::Requests(0));
-            }
+            Event::StartingDatabase => self.on_step("filling the database"),
             Event::DatabaseReady { name, page_s } => self.print_line(&format!(
                 "database: {name}, {} for a page",
                 format::seconds(page_s)
@@ -194,6 +208,7 @@ impl Observer for Progress {
 
 impl Drop for Progress {
     fn drop(&mut self) {
+        self.step = None;
         self.end_repetition();
         if let Style::Live(_) = self.style {
             terminal::show(&[]);

@@ -1,5 +1,7 @@
 //! Formats the live view of a running phase to the width of the terminal.
 
+use std::time::Duration;
+
 use crate::runner::{PhaseLength, Progress};
 use crate::stats::format;
 
@@ -25,6 +27,31 @@ pub(super) fn lines(
         lines.extend(grid(&figures(progress), room));
     }
     lines.iter().map(|line| truncate(line, room)).collect()
+}
+
+/// Returns the line for a step that is no phase: for a terminal with this number of `columns`, or else for a log.
+pub(super) fn step(
+    title: &str,
+    share: Option<f64>,
+    age: Duration,
+    columns: Option<usize>,
+) -> String {
+    let age = format!("{}s", age.as_secs());
+    let said = match share {
+        Some(share) => format!("{}%, {age}", (share * 100.0) as u32),
+        None => age,
+    };
+    let Some(columns) = columns else {
+        return format!("{title}: {said}");
+    };
+    let room = columns.saturating_sub(RIGHT_MARGIN).clamp(1, COLUMNS_MAX);
+    let for_title = room.saturating_sub(said.len() + 2);
+    let for_bar = for_title.saturating_sub(title.chars().count() + 2);
+    let line = match share {
+        Some(share) if for_bar >= BAR_WIDTH.0 => format!("{title} {} {said}", bar(share, for_bar)),
+        _ => format!("{}: {said}", truncate(title, for_title.max(1))),
+    };
+    truncate(&line, room)
 }
 
 /// Returns the title and the progress bar, on one line if they fit.
@@ -131,6 +158,25 @@ fn truncate(line: &str, room: usize) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_step_keeps_its_figures_on_a_narrow_terminal() {
+        let line = |columns| {
+            step(
+                "writing the report",
+                Some(0.5),
+                Duration::from_secs(7),
+                columns,
+            )
+        };
+        assert_eq!(line(None), "writing the report: 50%, 7s");
+        assert_eq!(line(Some(42)), "writing the report [=====     ] 50%, 7s");
+        let narrow = line(Some(20));
+        assert!(
+            narrow.ends_with(": 50%, 7s") && narrow.chars().count() == 17,
+            "{narrow}"
+        );
+    }
     use crate::runner::PhaseProgress;
 
     fn progress() -> Progress {

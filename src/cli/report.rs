@@ -3,12 +3,13 @@
 use std::path::{Path, PathBuf};
 
 use super::exit_code::BadInput;
+use super::long_step::LongStep;
 use super::output_format::Format;
 use super::{Exit, terminal};
 use crate::recording::model::Recording;
 use crate::recording::read;
 use crate::report;
-use crate::report::Figures;
+use crate::report::{Figures, ReportError};
 
 #[derive(Debug, clap::Args)]
 pub(super) struct Arguments {
@@ -31,15 +32,27 @@ pub(super) struct Output {
 
 /// Creates the report again. The recording is read first: if it is invalid, nothing is written.
 pub(super) fn run(arguments: &Arguments) -> anyhow::Result<Exit> {
-    let recording =
-        read::read(&arguments.recording).map_err(|error| BadInput(error.to_string()))?;
+    let recording = LongStep::run("reading the recording", false, || {
+        read::read(&arguments.recording)
+    })
+    .map_err(|error| BadInput(error.to_string()))?;
     let folder = arguments
         .out
         .clone()
         .unwrap_or_else(|| folder_of(&arguments.recording));
-    let files = report::write(&recording, &folder)?;
+    let files = write_report(&recording, &folder, false)?;
     arguments.output.print(&recording, &folder, &files)?;
     Ok(Exit::Done)
+}
+
+/// Writes the tables, the plots and the page of `recording`, and shows the progress.
+pub(super) fn write_report(
+    recording: &Recording,
+    folder: &Path,
+    is_quiet: bool,
+) -> Result<Vec<PathBuf>, ReportError> {
+    let step = LongStep::begin("writing the report", is_quiet);
+    report::write_with_progress(recording, folder, &mut |share| step.reached(share))
 }
 
 fn folder_of(recording: &Path) -> PathBuf {

@@ -4,17 +4,18 @@ use std::io::ErrorKind;
 use std::path::{Path, PathBuf};
 
 use super::exit_code::BadInput;
+use super::long_step::LongStep;
 use super::metrics::Metrics;
 use super::parts::PartArgs;
 use super::progress::Progress;
-use super::report::Output;
+use super::report::{Output, write_report};
 use super::workload_args::WorkloadArgs;
+use super::workload_source::example_note;
 use super::{Exit, exit_code, open_files_limit, parts, password, signals, terminal};
 use crate::recording::model::{Outcome, Recording};
 use crate::recording::read;
 use crate::recording::write;
 use crate::recording::write::{Saved, WriteError};
-use crate::report;
 use crate::report::text::wrap;
 use crate::runner;
 use crate::runner::{Event, Observer, RunError, StopFlag};
@@ -26,7 +27,7 @@ const REPORTS_FOLDER: &str = "reports";
 
 #[derive(Debug, clap::Args)]
 pub(super) struct Arguments {
-    /// The workload file
+    /// The workload file, or the name of an example; `cachebench examples` lists them
     #[arg(value_name = "WORKLOAD.yaml")]
     workload: PathBuf,
     #[command(flatten)]
@@ -52,6 +53,7 @@ pub(super) fn run(arguments: &Arguments) -> anyhow::Result<Exit> {
     open_files_limit::raise_open_files_limit(&plan)?;
     if !arguments.quiet {
         terminal::note(&wrap(&outline(&plan), "  ", terminal::columns()));
+        example_note(&arguments.workload).inspect(|note| terminal::note(note));
     }
     let interrupt = signals::on_signals();
     let mut meeting = match arguments.parts.join(&plan, arguments.quiet, &interrupt) {
@@ -70,7 +72,7 @@ pub(super) fn run(arguments: &Arguments) -> anyhow::Result<Exit> {
             }
             let folder = folder(arguments.out.as_deref(), &plan.name);
             let folder = parts::folder(meeting.as_ref(), folder);
-            let exit = save_and_report(&recording, &folder, &arguments.output)?;
+            let exit = save_and_report(&recording, &folder, &arguments.output, arguments.quiet)?;
             parts::advise_merge(meeting.as_ref(), &recording);
             Ok(exit)
         }
@@ -106,6 +108,10 @@ impl Observers {
 }
 
 impl Observer for Observers {
+    fn on_step(&mut self, name: &str) {
+        self.progress.on_step(name);
+    }
+
     fn on(&mut self, event: Event<'_>) {
         self.progress.on(event);
         if let Some(metrics) = &mut self.metrics {
@@ -132,8 +138,10 @@ pub(super) fn save_and_report(
     recording: &Recording,
     folder: &Path,
     output: &Output,
+    is_quiet: bool,
 ) -> anyhow::Result<Exit> {
     let folder = &folder_for(&recording.outcome, folder);
+    let saving = LongStep::begin("saving the recording", is_quiet);
     let saved = save(recording, folder)?;
     let folder = saved.path.parent().unwrap_or(folder);
     let exit = match &saved.instead {
@@ -141,7 +149,8 @@ pub(super) fn save_and_report(
         None => exit_of(recording),
     };
     let recording = read::read(&saved.path)?;
-    let drawn = report::write(&recording, folder);
+    drop(saving);
+    let drawn = write_report(&recording, folder, is_quiet);
     let files: Vec<PathBuf> = [saved.path.clone()]
         .into_iter()
         .chain(drawn.iter().flatten().cloned())

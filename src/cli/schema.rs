@@ -3,6 +3,8 @@
 use super::check::Findings;
 use super::cluster::ClusterStarted;
 use super::completions::Printed;
+use super::examples::Examples;
+use super::init::Copied;
 use super::output_format::Format;
 use super::{Exit, terminal};
 use crate::report::comparison::ComparisonFigures;
@@ -32,6 +34,10 @@ enum Of {
     Summary,
     /// JSON output of `cachebench check`
     Check,
+    /// JSON output of `cachebench examples`
+    Examples,
+    /// JSON output of `cachebench init`
+    Init,
     /// JSON output of `cachebench compare`
     Comparison,
     /// JSON output of `cachebench gate`
@@ -54,6 +60,8 @@ pub(super) fn run(arguments: &Arguments) -> anyhow::Result<Exit> {
         Of::Recording => recording::schema().to_value(),
         Of::Summary => schema_of::<Figures>().to_value(),
         Of::Check => schema_of::<Findings>().to_value(),
+        Of::Examples => schema_of::<Examples>().to_value(),
+        Of::Init => schema_of::<Copied>().to_value(),
         Of::Comparison => schema_of::<ComparisonFigures>().to_value(),
         Of::Gate => schema_of::<GateFigures>().to_value(),
         Of::Trend => schema_of::<TrendFigures>().to_value(),

@@ -5,8 +5,10 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 
 use super::exit_code::BadInput;
+use super::long_step::LongStep;
 use super::output_format::Format;
 use super::workload_args::read_plan;
+use super::workload_source::is_workload;
 use super::{Exit, run, terminal};
 use crate::recording::model::Recording;
 use crate::report;
@@ -20,7 +22,7 @@ use crate::workload::{self, Overrides, words};
 
 #[derive(Debug, clap::Args)]
 pub(super) struct Arguments {
-    /// A trace, possibly compressed, or a workload file (.yaml)
+    /// A trace, possibly compressed, a workload file (.yaml), or the name of an example
     #[arg(value_name = "TRACE|WORKLOAD.yaml")]
     source: PathBuf,
     /// Format of the trace [default: recognized by its content]
@@ -91,8 +93,8 @@ pub(super) fn run(arguments: &Arguments) -> anyhow::Result<Exit> {
         false => plan_of_trace(&arguments.source, arguments.trace_format)?,
     };
     let settings = arguments.settings(&mut plan, is_workload)?;
-    let recording = simulate::simulate(&plan, &settings, arguments.sample, run::own_command())
-        .map_err(BadInput::from)?;
+    let work = || simulate::simulate(&plan, &settings, arguments.sample, run::own_command());
+    let recording = LongStep::run("simulating", false, work).map_err(BadInput::from)?;
     save_and_print(&recording, arguments)
 }
 
@@ -100,7 +102,7 @@ fn save_and_print(recording: &Recording, arguments: &Arguments) -> anyhow::Resul
     let folder = run::folder(arguments.out.as_deref(), &recording.plan.name);
     let saved = run::save(recording, &folder)?;
     let folder = saved.path.parent().unwrap_or(&folder);
-    let files = report::write(recording, folder)?;
+    let files = super::report::write_report(recording, folder, false)?;
     let files: Vec<PathBuf> = [saved.path.clone()].into_iter().chain(files).collect();
     let simulation = Simulation::of(recording, &files);
     if arguments.format.is_json() {
@@ -117,12 +119,6 @@ fn save_and_print(recording: &Recording, arguments: &Arguments) -> anyhow::Resul
         ))?;
     }
     Ok(run::exit_of(recording))
-}
-
-pub(super) fn is_workload(source: &Path) -> bool {
-    let ending = source.extension().and_then(|ending| ending.to_str());
-    let is = |known: &&str| ending.is_some_and(|ending| ending.eq_ignore_ascii_case(known));
-    ["yaml", "yml", "properties"].iter().any(is)
 }
 
 /// Returns a plan that replays a trace, in which every miss is followed by a write. Without a `format`, the content of the trace

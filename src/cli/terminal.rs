@@ -107,6 +107,11 @@ pub(super) fn is_interactive() -> bool {
     io::stderr().is_terminal() && !is_dumb && std::env::var_os("CI").is_none()
 }
 
+/// Whether stdout is a pipe or a file.
+pub(super) fn is_result_piped() -> bool {
+    !io::stdout().is_terminal()
+}
+
 /// Returns the width in characters of the terminal to which stderr is connected, or 80 if there is none.
 pub(super) fn stderr_columns() -> usize {
     terminal_size::terminal_size_of(io::stderr()).map_or(80, |(width, _)| usize::from(width.0))

@@ -1,12 +1,14 @@
 //! The arguments that override parts of a workload, shared by the subcommands that read one.
 
+use std::cell::RefCell;
 use std::path::{Path, PathBuf};
 
 use super::exit_code::BadInput;
-use super::installed_workloads;
+use super::workload_source::WorkloadSource;
 use crate::input::read_text;
 use crate::targets;
-use crate::workload::plan::Plan;
+use crate::workload::examples::BuiltIn;
+use crate::workload::plan::{Action, Plan};
 use crate::workload::{Overrides, limits, load_with_support};
 
 /// The workload overrides on the command line.
@@ -82,21 +84,16 @@ impl WorkloadArgs {
     }
 }
 
-/// Reads and validates the workload in `file`, including the files that it refers to.
+/// Reads and validates the workload in `file`, or the example with this name, including the files that it refers to.
 ///
 /// # Errors
 ///
 /// As [`WorkloadArgs::load`].
 pub(super) fn read_plan(file: &Path, overrides: &Overrides) -> anyhow::Result<Plan> {
-    let file = &installed_workloads::find(file);
-    let names = installed_workloads::names();
-    if !file.exists() && !names.is_empty() {
-        let (file, names) = (file.display(), names.join(", "));
-        return Err(BadInput(format!(
-            "there is no workload {file}; give the path of a file, or one of these names: {names}"
-        ))
-        .into());
-    }
+    let file = &match WorkloadSource::find(file)? {
+        WorkloadSource::File(file) => file,
+        WorkloadSource::Example(example) => return Ok(read_example(example, overrides)?.0),
+    };
     let text = read(file)?;
     let beside =
         |name: &str| read(&relative_to_workload(file, name)).map_err(|error| error.to_string());
@@ -108,6 +105,47 @@ pub(super) fn read_plan(file: &Path, overrides: &Overrides) -> anyhow::Result<Pl
         &beside,
         &targets::directive_support,
     )?)
+}
+
+/// Returns the plan of an example, and the built-in files that it refers to. Other paths, as `--set` gives them, start at the
+/// current folder.
+///
+/// # Errors
+///
+/// As [`WorkloadArgs::load`].
+pub(super) fn read_example(
+    example: &BuiltIn,
+    overrides: &Overrides,
+) -> anyhow::Result<(Plan, Vec<&'static BuiltIn>)> {
+    let used = RefCell::new(Vec::new());
+    let built_in = |name: &Path| {
+        let file = example.beside(name)?;
+        if !used.borrow().contains(&file) {
+            used.borrow_mut().push(file);
+        }
+        Some(file)
+    };
+    let beside = |name: &str| match built_in(Path::new(name)) {
+        Some(file) => Ok(file.text.to_owned()),
+        None => read(Path::new(name)).map_err(|error| error.to_string()),
+    };
+    let name = example.path.rsplit('/').next().unwrap_or_default();
+    let mut plan = load_with_support(
+        name,
+        example.text,
+        overrides,
+        &beside,
+        &targets::directive_support,
+    )?;
+    for phase in &mut plan.phases {
+        if let Action::Load(load) = &mut phase.action
+            && let Some(recorded) = &mut load.recorded
+            && let Some(file) = built_in(&recorded.file)
+        {
+            recorded.file = file.location();
+        }
+    }
+    Ok((plan, used.take()))
 }
 
 /// Resolves a path written in a workload: a relative path starts at the workload's folder.

@@ -5,11 +5,14 @@ use std::io::{self, BufReader, BufWriter, Write};
 use std::os::unix::fs::MetadataExt as _;
 use std::path::{Path, PathBuf};
 
+use flate2::Compression;
+use flate2::write::GzEncoder;
 use serde::Deserialize;
 
 use super::csv::{lost_writes, survival, timeline};
 use super::model::{Outcome, Recording};
 use super::{hlog, latency, packed_columns};
+use crate::workload::plan::SurvivalCsv;
 
 /// The file name of a recording. All other result files can be created again from this file.
 pub const RECORDING_FILE: &str = "recording.json";
@@ -134,6 +137,15 @@ pub fn write_recording(recording: &Recording, folder: &Path) -> Result<PathBuf, 
 /// # Errors
 /// When a file cannot be written.
 pub fn write_tables(recording: &Recording, folder: &Path) -> Result<Vec<PathBuf>, WriteError> {
+    write_tables_with_progress(recording, folder, &mut |_| {})
+}
+
+/// Like [`write_tables`]. `progress` gets the share of `survival.csv` that is written, because only this table takes long.
+pub(crate) fn write_tables_with_progress(
+    recording: &Recording,
+    folder: &Path,
+    progress: &mut dyn FnMut(f64),
+) -> Result<Vec<PathBuf>, WriteError> {
     let repetitions = || {
         recording
             .variants
@@ -153,9 +165,7 @@ pub fn write_tables(recording: &Recording, folder: &Path) -> Result<Vec<PathBuf>
         })?);
     }
     if repetitions().any(|repetition| repetition.survival.is_some()) {
-        files.push(write_file(&folder.join("survival.csv"), |out| {
-            survival::write(recording, out)
-        })?);
+        files.extend(write_survival(recording, folder, progress)?);
     }
     let read_back = repetitions().filter_map(|repetition| repetition.read_back.as_ref());
     if read_back.map(|record| record.lost).any(|lost| lost > 0) {
@@ -164,6 +174,39 @@ pub fn write_tables(recording: &Recording, folder: &Path) -> Result<Vec<PathBuf>
         })?);
     }
     Ok(files)
+}
+
+/// Writes the survival table in the form that the plan asks for, if any. It replaces the table of an earlier run in every form.
+fn write_survival(
+    recording: &Recording,
+    folder: &Path,
+    progress: &mut dyn FnMut(f64),
+) -> Result<Option<PathBuf>, WriteError> {
+    let form = recording.plan.survival_csv();
+    let written = form.file_name().map(|name| {
+        write_file(&folder.join(name), |out| match form {
+            SurvivalCsv::Gzip => {
+                let mut out = GzEncoder::new(out, Compression::fast());
+                survival::write(recording, &mut out, progress)?;
+                out.try_finish()
+            }
+            SurvivalCsv::Zstd => {
+                let mut out = zstd::Encoder::new(out, 1)?;
+                survival::write(recording, &mut out, progress)?;
+                out.do_finish()
+            }
+            SurvivalCsv::Plain | SurvivalCsv::None => survival::write(recording, out, progress),
+        })
+    });
+    let written = written.transpose()?;
+    for (_, name) in SurvivalCsv::FILES
+        .iter()
+        .filter(|(other, _)| *other != form)
+    {
+        // Usually there is no such file.
+        let _ = fs::remove_file(folder.join(name));
+    }
+    Ok(written)
 }
 
 /// Writes a file atomically: first to a temporary file in the same folder, which is synced and then renamed.

@@ -38,7 +38,7 @@ use std::path::{Path, PathBuf};
 use crate::plot;
 use crate::plot::PlotError;
 use crate::recording::model::Recording;
-use crate::recording::write::{WriteError, write_file, write_tables};
+use crate::recording::write::{WriteError, write_file, write_tables_with_progress};
 
 pub use figures::Figures;
 
@@ -70,7 +70,16 @@ pub enum ReportError {
 /// # Errors
 /// When a file cannot be written. Files written before that are kept.
 pub fn write(recording: &Recording, folder: &Path) -> Result<Vec<PathBuf>, ReportError> {
-    let mut files = write_tables(recording, folder)?;
+    write_with_progress(recording, folder, &mut |_| {})
+}
+
+/// Like [`write`](fn@write). `progress` gets the share of the work that is done, if there is much of it.
+pub(crate) fn write_with_progress(
+    recording: &Recording,
+    folder: &Path,
+    progress: &mut dyn FnMut(f64),
+) -> Result<Vec<PathBuf>, ReportError> {
+    let mut files = write_tables_with_progress(recording, folder, progress)?;
     let plots = plot::all(recording)?;
     for plot in &plots {
         let path = folder.join("plots").join(format!("{}.svg", plot.name));

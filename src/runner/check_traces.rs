@@ -1,12 +1,11 @@
 //! Checks the traces of a plan before anything is started. It also computes their checksums, which show later whether
 //! two recordings used the same trace.
 
-use std::fs::File;
 use std::io::{self, Read as _};
 
 use xxhash_rust::xxh3::Xxh3;
 
-use super::traces::open;
+use super::traces::{self, open};
 use crate::trace;
 use crate::workload::plan::{Action, Load, Plan, RecordedTrace, Speed, TraceContent};
 use crate::workload::{limits, words};
@@ -126,7 +125,7 @@ fn wait(recorded: &RecordedTrace, (longest_ns, requests): (u64, u64)) -> Option<
 }
 
 fn content(recorded: &RecordedTrace) -> io::Result<TraceContent> {
-    let file = File::open(&recorded.file)?;
+    let file = traces::file(recorded).map_err(io::Error::other)?;
     let bytes = file.metadata()?.len();
     let (mut hash, mut buffer) = (Xxh3::new(), vec![0; 1 << 18]);
     let mut file = file.take(HASHED);

@@ -8,6 +8,10 @@ pub trait Observer {
     /// Handles an event. This method is called on the thread that called [`super::run`]. The load runs on other
     /// threads, so a slow observer does not slow it down.
     fn on(&mut self, event: Event<'_>);
+
+    /// Learns that a step outside the phases begins, such as `looking up the surviving keys`. It can take long with many keys,
+    /// and lasts until the next step or event.
+    fn on_step(&mut self, _name: &str) {}
 }
 
 /// An observer that ignores all events.

@@ -124,6 +124,7 @@ impl Run<'_> {
             false => self.run_as_part(&mut state),
         };
         let stop = result.err();
+        self.observer.on_step("cleaning up");
         self.note_written_keys(&mut state);
         let left = state.server.leave();
         self.warn(left);
@@ -280,6 +281,7 @@ impl Run<'_> {
         self.probe(state)?;
         self.read_back(state)?;
         self.all_parts_there(state)?;
+        self.observer.on_step("analysing the requests");
         self.analyse_requests(state);
         all_events_done(&state.repetition)?;
         match state.server.lost_nodes() {
@@ -565,6 +567,7 @@ impl Run<'_> {
         let Some(accesses) = state.known.accesses.take() else {
             return Ok(());
         };
+        self.observer.on_step("looking up the surviving keys");
         let present = state
             .server
             .present(self.interrupt)
@@ -591,6 +594,7 @@ impl Run<'_> {
         let Some(acked_writes) = state.known.acked_writes.take() else {
             return Ok(());
         };
+        self.observer.on_step("looking for lost writes");
         let keys = lost_writes::acknowledged_keys(&acked_writes);
         let found = self.stored(state, &Operation::get(), &keys)?;
         // A missing key may have been evicted. If the server evicted nothing, the write was lost. After a failover, the samples lack

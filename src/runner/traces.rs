@@ -2,10 +2,12 @@
 
 use std::collections::HashMap;
 use std::fs::{self, File};
+use std::io::{self, Seek as _, Write as _};
 
 use crate::loadgen::replay::key_uses;
 use crate::trace::{Trace, TraceError};
 use crate::traffic::belady::Use;
+use crate::workload::examples;
 use crate::workload::plan::RecordedTrace;
 
 /// Maximum number of requests to read in search of a timestamp that differs from the first.
@@ -21,6 +23,11 @@ pub fn open(recorded: &RecordedTrace) -> Result<Trace, String> {
 /// Opens the file of the trace that a phase replays, which may be compressed.
 pub fn file(recorded: &RecordedTrace) -> Result<File, String> {
     let name = recorded.file.display().to_string();
+    if let Some(built_in) = examples::at(&recorded.file) {
+        return unnamed_file(built_in.text).map_err(|error| {
+            format!("cannot copy the trace {name} to a temporary file: {error}; set TMPDIR to a writable folder")
+        });
+    }
     let refused = |error: std::io::Error| {
         format!(
             "cannot read the trace {name}: {error}; check the path (relative paths start at the workload's folder) and the file's \
@@ -40,6 +47,14 @@ pub fn file(recorded: &RecordedTrace) -> Result<File, String> {
         ));
     }
     File::open(&recorded.file).map_err(refused)
+}
+
+/// Returns a file with `text` that has no name, so that nothing is left behind even if the process is killed.
+fn unnamed_file(text: &str) -> io::Result<File> {
+    let mut file = tempfile::tempfile()?;
+    file.write_all(text.as_bytes())?;
+    file.rewind()?;
+    Ok(file)
 }
 
 /// Whether the requests of a trace have different timestamps. In some traces, all have the same.

@@ -17,6 +17,7 @@ mod context;
 mod csv_files;
 mod describe;
 mod directives;
+pub(crate) mod examples;
 mod expression;
 mod from_yaml;
 mod json_schema;

@@ -16,8 +16,8 @@ use super::json_schema::{Definitions, join, schema_of};
 use super::limits;
 use super::plan::{
     self, Balance, CachePlace, ClockKind, Effect, KeyChoice, LostReplies, OnWrite, Protocol, Rate,
-    ReadFrom, Resend, Speed, Subscription, Template, Threads, TimeUnit, TraceOperation, Ttl,
-    Verification,
+    ReadFrom, Resend, Speed, Subscription, SurvivalCsv, Template, Threads, TimeUnit,
+    TraceOperation, Ttl, Verification,
 };
 use super::quantity::{
     AsConfigured, CommandText, Count, DirectiveValue, Fraction, KeyRange, Name, Number, PerSecond,
@@ -451,10 +451,13 @@ settings! {
     }
 
     /// After the last phase, check for every key whether it is still present.
-    Survival "survival", "a map with `groups`, as in { groups: { old: 0..1000 } }" {
+    Survival "survival", "a map with `groups` or `csv`, as in { groups: { old: 0..1000 } }" {
         /// Survival groups: ranges of keys whose survival rates are reported under one name, as in `{ old: 0..1000,
         /// new: 1000..2000 }`. They may overlap.
         groups: Entries<KeyRange> = {}, items 0..=limits::GROUPS;
+        /// How `survival.csv` is written, which has a row for each key, variant and repetition: `plain`, compressed with `gzip` or
+        /// `zstd`, or `none` for no file.
+        csv: SurvivalCsv = "plain";
     }
 
     /// An action on cluster nodes during the run: `kill`, `restart`, `pause`, `partition`, `failover` or
@@ -818,6 +821,7 @@ plain_words! {
     Protocol: "protocol", "protocol";
     ReadFrom: "read_from", "value of `read_from`";
     Subscription: "subscribe", "value of `subscribe`";
+    SurvivalCsv: "survival_csv", "value of `csv`";
     LostReplies: "lost_replies", "value of `lost_replies`";
     Resend: "resend", "value of `resend`";
     TimeUnit: "time_unit", "time unit";

@@ -4,8 +4,8 @@
 #
 # YCSB's core workload A (update heavy), with records as in its Redis binding: a hash with ten fields of 100 bytes each.
 #
-#   cachebench run workloads/ycsb/workloada.yaml
-#   cachebench run workloads/ycsb/workloada.yaml --target spawn:redis-server --set phases.run.clients=50
+#   cachebench run ycsb/workloada.yaml
+#   cachebench run ycsb/workloada.yaml --target spawn:redis-server --set phases.run.clients=50
 name: workloada
 question: How fast is a session store in which half of the requests update a session?
 target: embedded

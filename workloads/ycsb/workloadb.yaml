@@ -4,8 +4,8 @@
 #
 # YCSB's core workload B (read mostly), with records as in its Redis binding: a hash with ten fields of 100 bytes each.
 #
-#   cachebench run workloads/ycsb/workloadb.yaml
-#   cachebench run workloads/ycsb/workloadb.yaml --target spawn:redis-server --set phases.run.clients=50
+#   cachebench run ycsb/workloadb.yaml
+#   cachebench run ycsb/workloadb.yaml --target spawn:redis-server --set phases.run.clients=50
 name: workloadb
 question: How fast are photos with tags, if 5% of the requests add a tag?
 target: embedded

@@ -4,8 +4,8 @@
 #
 # YCSB's core workload C (read only), with records as in its Redis binding: a hash with ten fields of 100 bytes each.
 #
-#   cachebench run workloads/ycsb/workloadc.yaml
-#   cachebench run workloads/ycsb/workloadc.yaml --target spawn:redis-server --set phases.run.clients=50
+#   cachebench run ycsb/workloadc.yaml
+#   cachebench run ycsb/workloadc.yaml --target spawn:redis-server --set phases.run.clients=50
 name: workloadc
 question: How fast is a cache of user profiles that is only read?
 target: embedded

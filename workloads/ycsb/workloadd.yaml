@@ -4,8 +4,8 @@
 #
 # YCSB's core workload D (read latest), with records as in its Redis binding: a hash with ten fields of 100 bytes each.
 #
-#   cachebench run workloads/ycsb/workloadd.yaml
-#   cachebench run workloads/ycsb/workloadd.yaml --target spawn:redis-server --set phases.run.clients=50
+#   cachebench run ycsb/workloadd.yaml
+#   cachebench run ycsb/workloadd.yaml --target spawn:redis-server --set phases.run.clients=50
 name: workloadd
 question: How fast are the newest posts, if 5% of the requests add one?
 target: embedded

@@ -5,8 +5,8 @@
 # YCSB's core workload E (short ranges), with records as in its Redis binding: a hash with ten fields of 100 bytes each. A scan
 # reads up to 100 keys from the index. (YCSB's binding then also reads each of these records, as in workload C.)
 #
-#   cachebench run workloads/ycsb/workloade.yaml
-#   cachebench run workloads/ycsb/workloade.yaml --target spawn:redis-server --set phases.run.clients=50
+#   cachebench run ycsb/workloade.yaml
+#   cachebench run ycsb/workloade.yaml --target spawn:redis-server --set phases.run.clients=50
 name: workloade
 question: How fast is listing the messages of a conversation, if 5% of the requests add one?
 target: embedded

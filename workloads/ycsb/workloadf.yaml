@@ -4,8 +4,8 @@
 #
 # YCSB's core workload F (read-modify-write), with records as in its Redis binding: a hash with ten fields of 100 bytes each.
 #
-#   cachebench run workloads/ycsb/workloadf.yaml
-#   cachebench run workloads/ycsb/workloadf.yaml --target spawn:redis-server --set phases.run.clients=50
+#   cachebench run ycsb/workloadf.yaml
+#   cachebench run ycsb/workloadf.yaml --target spawn:redis-server --set phases.run.clients=50
 name: workloadf
 question: How fast is reading a record, changing a field and writing it back?
 target: embedded

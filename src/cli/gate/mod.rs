@@ -11,6 +11,7 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use super::exit_code::BadInput;
+use super::long_step::LongStep;
 use super::open_files_limit::raise_open_files_limit;
 use super::progress::Progress;
 use super::workload_args::WorkloadArgs;
@@ -29,7 +30,7 @@ use crate::workload::plan::{Expectation, Plan};
 
 #[derive(Debug, clap::Args)]
 pub(super) struct Arguments {
-    /// A workload to run, or an existing recording
+    /// A workload or example to run, or an existing recording
     #[arg(value_name = "WORKLOAD.yaml|RECORDING")]
     subject: PathBuf,
     #[command(flatten)]
@@ -363,12 +364,14 @@ fn write_verdict(
             .to_string_lossy()
             .into_owned();
     }
+    let step = LongStep::begin("writing the results", arguments.quiet);
     let kept = arguments.output.keep(
         &mut figures,
         result.recording.as_ref(),
         result.folder.as_deref(),
         arguments.strict,
     );
+    drop(step);
     arguments.output.print(&figures, kept.folder.as_deref())?;
     if let Some(failure) = kept.failure {
         return Err(failure);

@@ -78,6 +78,7 @@ pub(super) fn check(workload: &Workload, cx: &Context<'_>) -> Plan {
     target::set_allow_evict(&mut plan, workload, cx);
     plan.expect = expectations::expectations(&workload.expect, &plan, cx);
     plan.survival.probe |= plan.expect.iter().any(needs_survival);
+    survival::choose_csv(&mut plan, workload);
     survival::check_key_count(&plan, workload, cx);
     read_back::decide(&mut plan, workload, cx);
     application::check(&mut plan, workload, cx);

@@ -4,7 +4,7 @@ use super::keys::Keys;
 use crate::workload::context::Context;
 use crate::workload::from_yaml::{Entries, FromText, Spanned};
 use crate::workload::limits;
-use crate::workload::plan::{Group, Plan, Survival};
+use crate::workload::plan::{Choice, Group, Plan, Survival};
 use crate::workload::quantity::{KeyRange, Name};
 use crate::workload::syntax::{self, Workload};
 
@@ -64,6 +64,14 @@ fn group(
     };
     cx.report(name_span, message);
     None
+}
+
+/// Adds the form of `survival.csv` to the plan, if the workload names one.
+pub(super) fn choose_csv(plan: &mut Plan, workload: &Workload) {
+    let written = workload.survival.get();
+    if let Some((form, _)) = written.and_then(|(survival, _)| survival.csv.get()) {
+        plan.choose(Choice::SurvivalCsv(*form));
+    }
 }
 
 /// Reports a survival check of too many keys, because the run stores data about each key.

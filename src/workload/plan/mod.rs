@@ -12,6 +12,7 @@ mod load;
 mod metric;
 mod old_versions;
 mod operation;
+mod survival_csv;
 mod target;
 
 use std::ops::Range;
@@ -39,6 +40,7 @@ pub use metric::{Better, Measure, Metric, Unit};
 pub use operation::{
     Argument, ArgumentPart, CountingKey, Effect, FollowUp, FollowUpCondition, KeyChoice, Operation,
 };
+pub(crate) use survival_csv::SurvivalCsv;
 pub use target::{
     Address, Authority, ClockKind, Directive, Endpoint, Identity, Protocol, Target, Tls,
     TlsSettings, Verification,
