@@ -8,8 +8,9 @@ use serde::Serialize;
 use super::exit_code::BadInput;
 use super::output_format::Format;
 use super::workload_args::WorkloadArgs;
-use super::{Exit, exit_code, terminal};
+use super::{Exit, exit_code, resources, run, terminal};
 use crate::runner::look;
+use crate::runner::needs::Needs;
 use crate::workload::plan::Plan;
 use crate::workload::{Problems, describe, warnings};
 
@@ -43,6 +44,8 @@ struct Finding {
     file: String,
     /// The plan, if the file is valid.
     plan: Option<Plan>,
+    /// The memory and the disk space that a run needs, if the file is valid.
+    needs: Option<Needs>,
     /// All errors in the file; empty if it is valid.
     problems: Vec<String>,
     /// Suggestions for improving the workload.
@@ -76,7 +79,12 @@ type Checked = (Plan, Vec<String>);
 
 fn with_traces(plan: Plan) -> anyhow::Result<Checked> {
     let look = look(&plan).map_err(BadInput)?;
-    let advice = warnings(&plan).into_iter().chain(look.remarks).collect();
+    let too_large = resources::warnings(&plan, &Needs::of(&plan), Path::new(run::REPORTS_FOLDER));
+    let advice = warnings(&plan)
+        .into_iter()
+        .chain(look.remarks)
+        .chain(too_large)
+        .collect();
     Ok((plan, advice))
 }
 
@@ -85,6 +93,7 @@ fn print_result(index: usize, loaded: &anyhow::Result<Checked>) -> anyhow::Resul
         Ok((plan, advice)) => {
             let gap = if index == 0 { "" } else { "\n" };
             terminal::result(&format!("{gap}{}", describe(plan)))?;
+            terminal::result(&resources::describe(plan, &Needs::of(plan)))?;
             advice.iter().for_each(|advice| terminal::warning(advice));
         }
         Err(error) => terminal::error(error),
@@ -107,6 +116,7 @@ fn finding(file: &Path, loaded: anyhow::Result<Checked>) -> Finding {
     Finding {
         file: file.display().to_string(),
         advice,
+        needs: plan.as_ref().map(Needs::of),
         plan,
         problems,
     }

@@ -29,6 +29,7 @@ mod redis_cli;
 mod redis_cli_reply;
 mod redis_cli_session;
 mod report;
+mod resources;
 mod run;
 mod schema;
 mod serve;

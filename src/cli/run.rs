@@ -11,19 +11,20 @@ use super::progress::Progress;
 use super::report::{Output, write_report};
 use super::workload_args::WorkloadArgs;
 use super::workload_source::example_note;
-use super::{Exit, exit_code, open_files_limit, parts, password, signals, terminal};
+use super::{Exit, exit_code, open_files_limit, parts, password, resources, signals, terminal};
 use crate::recording::model::{Outcome, Recording};
 use crate::recording::read;
 use crate::recording::write;
 use crate::recording::write::{Saved, WriteError};
 use crate::report::text::wrap;
 use crate::runner;
+use crate::runner::needs::Needs;
 use crate::runner::{Event, Observer, RunError, StopFlag};
 use crate::workload::outline;
 use crate::workload::plan::Plan;
 
 /// Folder that contains the folders of all runs if `--out` is not given.
-const REPORTS_FOLDER: &str = "reports";
+pub(super) const REPORTS_FOLDER: &str = "reports";
 
 #[derive(Debug, clap::Args)]
 pub(super) struct Arguments {
@@ -54,6 +55,13 @@ pub(super) fn run(arguments: &Arguments) -> anyhow::Result<Exit> {
     if !arguments.quiet {
         terminal::note(&wrap(&outline(&plan), "  ", terminal::columns()));
         example_note(&arguments.workload).inspect(|note| terminal::note(note));
+        let folder = arguments
+            .out
+            .as_deref()
+            .unwrap_or(Path::new(REPORTS_FOLDER));
+        for warning in resources::warnings(&plan, &Needs::of(&plan), folder) {
+            terminal::warning(&warning);
+        }
     }
     let interrupt = signals::on_signals();
     let mut meeting = match arguments.parts.join(&plan, arguments.quiet, &interrupt) {
@@ -148,14 +156,24 @@ pub(super) fn save_and_report(
         Some(_) => Exit::CouldNot,
         None => exit_of(recording),
     };
-    let recording = read::read(&saved.path)?;
+    let stored = match read::read(&saved.path) {
+        // The run is over, and its results must not be lost to a limit for reading.
+        Err(error @ read::ReadError::TooLarge { .. }) => {
+            terminal::warning(&format!(
+                "other commands cannot read this recording: {error}"
+            ));
+            None
+        }
+        stored => Some(stored?),
+    };
+    let recording = stored.as_ref().unwrap_or(recording);
     drop(saving);
-    let drawn = write_report(&recording, folder, is_quiet);
+    let drawn = write_report(recording, folder, is_quiet);
     let files: Vec<PathBuf> = [saved.path.clone()]
         .into_iter()
         .chain(drawn.iter().flatten().cloned())
         .collect();
-    let printed = output.print(&recording, folder, &files);
+    let printed = output.print(recording, folder, &files);
     drawn?;
     exit_code::unless_reader_left(printed)?;
     if let Outcome::Failed(why) = &recording.outcome {

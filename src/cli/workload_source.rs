@@ -13,12 +13,15 @@ pub(super) enum WorkloadSource {
 }
 
 impl WorkloadSource {
-    /// Looks for the file `name`, then for `name.yaml` and `name.yml`, then for an example.
+    /// Looks for the file `name`, then for `name.yaml` and `name.yml`, then for an example. `-` is stdin.
     ///
     /// # Errors
     ///
     /// When there is none of them.
     pub(super) fn find(name: &Path) -> Result<Self, BadInput> {
+        if name == Path::new("-") {
+            return Ok(Self::File(name.to_owned()));
+        }
         let with_ending = |ending: &str| {
             let mut path = name.as_os_str().to_owned();
             path.push(ending);

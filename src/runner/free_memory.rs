@@ -94,7 +94,7 @@ pub(super) fn check_free_memory(
 }
 
 /// Returns the memory in bytes that the workload needs, or none if that is unknown.
-fn needed_bytes(plan: &Plan, page_bytes: Option<u64>) -> Option<u64> {
+pub(super) fn needed_bytes(plan: &Plan, page_bytes: Option<u64>) -> Option<u64> {
     let sizes = Sizes::of(&plan.keys, &plan.values, plan.seed)?;
     match page_bytes {
         None => sizes.needed_bytes(plan),

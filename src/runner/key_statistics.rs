@@ -14,12 +14,12 @@ use crate::workload::plan::{Effect, Load, Operation, RecordedTrace};
 const COUNTED_MAX: u64 = 1 << 27;
 /// Maximum number of requests in a phase for which the optimal hit ratio is computed. This takes one or two seconds and
 /// 32 MiB of memory.
-const FORESEEN_MAX: u64 = 1 << 23;
+pub(super) const FORESEEN_MAX: u64 = 1 << 23;
 /// Maximum number of requests of a trace that are analysed. If all of its keys are different, this takes up to 200 MiB.
-const RETRACED_MAX: u64 = 1 << 22;
+pub(super) const RETRACED_MAX: u64 = 1 << 22;
 /// Maximum number of keys in a workload for which requests per key are counted. Memory is only used for keys that occur
 /// in requests.
-const KEYS_MAX: u64 = 1 << 26;
+pub(super) const KEYS_MAX: u64 = 1 << 26;
 
 /// The measured hit ratio may exceed the computed optimum by this much, because with several connections the requests
 /// arrive in a slightly different order than computed here.

@@ -14,6 +14,7 @@ pub mod host;
 mod key_statistics;
 mod last_second;
 mod maxmemory;
+pub(crate) mod needs;
 mod observer;
 mod recovery;
 mod repetition;

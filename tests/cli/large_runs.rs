@@ -2,8 +2,9 @@
 
 use std::fs::{self, File};
 use std::io::read_to_string;
+use std::process::{Command, Stdio};
 
-use crate::tool::{Ending, Place, cachebench};
+use crate::tool::{Ending, Place, cachebench, through};
 
 fn tables(place: &Place) -> Vec<String> {
     let files = fs::read_dir(place.out()).expect("the results").flatten();
@@ -43,4 +44,58 @@ fn the_survival_table_is_compressed_or_left_out() {
         .arg("gate")
         .arg(place.out());
     Ending::of(gate.arg("--baseline").arg(baseline)).must_be(0, &[]);
+}
+
+/// Runs `command` and returns its peak resident memory in bytes, as the kernel has counted it.
+#[allow(clippy::zombie_processes, reason = "wait4 waits for it")]
+fn peak_memory(command: &mut Command) -> f64 {
+    let child = command.stdout(Stdio::null()).stderr(Stdio::null()).spawn();
+    let (process, mut status) = (child.expect("cachebench runs").id().cast_signed(), 0);
+    // SAFETY: `rusage` consists of integers, and wait4 writes only to `status` and `usage`.
+    let usage = unsafe {
+        let mut usage: libc::rusage = std::mem::zeroed();
+        libc::wait4(process, &raw mut status, 0, &raw mut usage);
+        usage
+    };
+    assert_eq!(status, 0);
+    usage.ru_maxrss as f64 * 1024.0
+}
+
+#[test]
+fn check_announces_the_memory_and_the_files_of_a_run() {
+    let place = Place::with(
+        "{ keys: { count: 200k }, values: { fixed: 8000b }, phases: [ save: { keys: 0..20000, pipeline: 8 } ], \
+         survival: { groups: { first: 0..50000 } } }",
+    );
+    let check = Ending::of(
+        cachebench()
+            .args(["check", "--output-format=json"])
+            .arg(place.workload()),
+    );
+    let check: serde_json::Value = serde_json::from_str(&check.stdout).unwrap();
+    let announced = |name: &str| check["files"][0]["needs"][name].as_f64().unwrap();
+
+    let memory = peak_memory(&mut place.run()) / announced("memory_bytes");
+    assert!((0.7..1.4).contains(&memory), "{memory}");
+    let table = fs::metadata(place.out().join("survival.csv"))
+        .unwrap()
+        .len();
+    let table = table as f64 / announced("survival_csv_bytes");
+    assert!((0.97..1.03).contains(&table), "{table}");
+}
+
+#[test]
+fn check_warns_of_a_run_that_does_not_fit_into_memory() {
+    let place =
+        Place::with("{ keys: { count: 100M }, phases: [ save: { keys: 0..10 } ], survival: {} }");
+    let mut limited = Command::new("sh");
+    limited.args(["-c", r#"ulimit -v 2621440 && exec "$@""#, "sh"]);
+    let check = Ending::of(&mut through(
+        limited,
+        cachebench().arg("check").arg(place.workload()),
+    ));
+    check.must_be(0, &["can get only 2.5", "remove `survival`"]);
+    for line in ["memory    about 14", "GiB for survival.csv"] {
+        assert!(check.stdout.contains(line), "{}", check.stdout);
+    }
 }

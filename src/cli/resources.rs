@@ -1,0 +1,122 @@
+//! Tells the user the memory and the disk space that a run needs, and warns if this machine has less.
+
+use std::ffi::CString;
+use std::fs;
+use std::mem::MaybeUninit;
+use std::os::unix::ffi::OsStrExt as _;
+use std::path::Path;
+
+use crate::recording::read::SIZE_MAX_BYTES;
+use crate::runner::needs::Needs;
+use crate::stats::format;
+use crate::workload::plan::{Plan, Target};
+
+/// Returns the lines `memory` and `disk`, which continue the description of a plan.
+pub(super) fn describe(plan: &Plan, needs: &Needs) -> String {
+    let is_external = matches!(plan.target, Target::Endpoint(_));
+    let server = needs.server_bytes.filter(|_| !is_external).unwrap_or(0);
+    let parts = [
+        (server, "the server's keys"),
+        (needs.survival_bytes, "survival"),
+    ];
+    let memory = with_parts(needs.memory_bytes, &parts);
+    let rest = match (needs.server_bytes, is_external) {
+        (Some(_), false) => String::new(),
+        (Some(bytes), true) => format!(", and {} on the server", about(bytes)),
+        (None, _) => ", plus the server's keys, whose size is not known before the run".to_owned(),
+    };
+    let table = plan.survival_csv().file_name().unwrap_or_default();
+    let disk = with_parts(needs.disk_bytes, &[(needs.survival_csv_bytes, table)]);
+    format!("  memory    {memory}{rest}\n  disk      {disk}")
+}
+
+/// Formats a size with those of its parts that are worth reducing.
+fn with_parts(all: u64, parts: &[(u64, &str)]) -> String {
+    let large = parts.iter().filter(|(bytes, _)| *bytes > all / 5);
+    let named = |(bytes, name): &(u64, &str)| format!("{} for {name}", size(*bytes));
+    match large.map(named).collect::<Vec<_>>().join(", ") {
+        parts if parts.is_empty() => about(all),
+        parts => format!("{} ({parts})", about(all)),
+    }
+}
+
+fn about(bytes: u64) -> String {
+    format!("about {}", size(bytes))
+}
+
+fn size(bytes: u64) -> String {
+    format::bytes(bytes as f64)
+}
+
+/// Returns a warning for each limit that the run would exceed if it wrote its results into `folder`. The run is not refused, because
+/// its needs are only estimated.
+pub(super) fn warnings(plan: &Plan, needs: &Needs, folder: &Path) -> Vec<String> {
+    let mut warnings = Vec::new();
+    if let Some(limit) = memory_limit().filter(|limit| needs.memory_bytes > *limit) {
+        let cure = match needs.survival_bytes > needs.memory_bytes / 5 {
+            true => "use fewer keys, or remove `survival` and the expectations that use it",
+            false => {
+                "use fewer or smaller keys, a lower `capacity`, or a server on another machine"
+            }
+        };
+        let (needed, limit) = (about(needs.memory_bytes), size(limit));
+        warnings.push(format!(
+            "the run needs {needed} of memory, but can get only {limit} here, and may be killed; {cure}"
+        ));
+    }
+    if let Some(free) = free_disk_bytes(folder).filter(|free| needs.disk_bytes > *free) {
+        let table = match needs.survival_csv_bytes > 0 {
+            true => ", or leave out the largest table with `survival: { csv: none }`",
+            false => "",
+        };
+        let (needed, free) = (about(needs.disk_bytes), size(free));
+        warnings.push(format!(
+            "the results need {needed} of disk space, but only {free} are free; choose another folder with --out{table}"
+        ));
+    }
+    if plan.survival.probe && needs.recording_bytes > SIZE_MAX_BYTES {
+        let (needed, limit) = (about(needs.recording_bytes), size(SIZE_MAX_BYTES));
+        warnings.push(format!(
+            "recording.json will have {needed}, but `report`, `compare` and `gate` read at most {limit}; to use them, run fewer keys, \
+             variants or repetitions"
+        ));
+    }
+    warnings
+}
+
+/// Returns the lowest of the machine's memory, the limit of a container or service, and `ulimit -v`.
+fn memory_limit() -> Option<u64> {
+    let text = |path: &Path| fs::read_to_string(path).unwrap_or_default();
+    let own_groups = text(Path::new("/proc/self/cgroup"));
+    let own_group = own_groups
+        .lines()
+        .find_map(|line| line.strip_prefix("0::/"));
+    let root = Path::new("/sys/fs/cgroup");
+    let groups = Path::new(own_group.unwrap_or_default()).ancestors();
+    let files = groups.map(|group| root.join(group).join("memory.max"));
+    let files = files.chain([root.join("memory/memory.limit_in_bytes")]);
+    let process = text(Path::new("/proc/self/limits"));
+    let address_space = process.lines().find_map(|line| {
+        let limits = line.strip_prefix("Max address space")?;
+        limits.split_whitespace().next()?.parse().ok()
+    });
+    files
+        .filter_map(|file| text(&file).trim().parse().ok())
+        .chain(address_space)
+        .chain([embedded_server::system::host::memory_bytes()])
+        .filter(|bytes| *bytes > 0)
+        .min()
+}
+
+/// Returns the free space of the file system on which `folder` is or will be created.
+fn free_disk_bytes(folder: &Path) -> Option<u64> {
+    let existing = folder.ancestors().find(|folder| folder.exists());
+    let path = CString::new(existing.unwrap_or(Path::new(".")).as_os_str().as_bytes()).ok()?;
+    let mut found = MaybeUninit::<libc::statvfs>::uninit();
+    // SAFETY: `path` ends with a zero byte. statvfs keeps neither pointer, and has filled `found` if it returns 0.
+    let found = unsafe {
+        (libc::statvfs(path.as_ptr(), found.as_mut_ptr()) == 0).then(|| found.assume_init())
+    }?;
+    // Some network file systems report no sizes.
+    (found.f_blocks > 0).then(|| (found.f_bavail as f64 * found.f_frsize as f64) as u64)
+}
