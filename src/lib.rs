@@ -29,3 +29,8 @@ pub mod targets;
 pub mod trace;
 pub mod traffic;
 pub mod workload;
+
+mod old_paths;
+
+#[doc(hidden)]
+pub use crate::old_paths::in_root::*;

@@ -128,3 +128,8 @@ pub use embed::inspect::{Look, LookError};
 pub use log::{Level, Log};
 pub use server::listen::BindError;
 pub use server::{Options, Server};
+
+mod old_paths;
+
+#[doc(hidden)]
+pub use crate::old_paths::in_root::*;

@@ -13,6 +13,9 @@ use crate::recording::model::{Recording, Repetition, VariantRecord};
 use crate::workload::objectives::{Tolerance, ToleranceKind};
 use crate::workload::plan::{Action, ClockKind, Load, Plan, Target};
 
+#[doc(hidden)]
+pub use crate::old_paths::in_gate_exact::*;
+
 /// Differences between two metrics up to this value are ignored, because sums have rounding errors.
 const ROUNDING: f64 = 1e-9;
 

@@ -22,6 +22,9 @@ pub use ab_result::{CacheFigures, Contested, Replayed};
 use crate::recording::model::Recording;
 use crate::workload::plan::Expectation;
 
+#[doc(hidden)]
+pub use crate::old_paths::in_gate::*;
+
 /// Adds `objectives` from the command line to the expectations of `recording`, and evaluates all of them.
 pub fn demand(recording: &mut Recording, objectives: &[Expectation]) {
     recording.plan.expect.extend_from_slice(objectives);

@@ -43,6 +43,9 @@ pub use canvas::PlotError;
 
 use crate::recording::model::Recording;
 
+#[doc(hidden)]
+pub use crate::old_paths::in_plot::*;
+
 /// A finished plot.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Plot {

@@ -4,6 +4,9 @@
 //! at any time. [`model`] defines the content, [`latency`], [`packed_columns`] and [`lost_writes`] encode histograms
 //! and data per key, and [`read`] and [`write`] access files.
 
+#[doc(hidden)]
+pub use crate::old_paths::in_recording::*;
+
 pub mod application;
 mod csv;
 #[cfg(test)]

@@ -9,6 +9,9 @@ use serde::{Deserialize, Serialize};
 use super::application::ApplicationRecord;
 use crate::workload::plan::{Directive, Measure, Metric, Plan};
 
+#[doc(hidden)]
+pub use crate::old_paths::in_recording_model::*;
+
 /// The schema version that this program writes.
 pub const SCHEMA: &str = "cachebench.recording/1";
 

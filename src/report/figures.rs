@@ -20,6 +20,9 @@ use crate::recording::model::{
 };
 use crate::stats::{Summary, percentile_s, pool};
 
+#[doc(hidden)]
+pub use crate::old_paths::in_report_figures::*;
+
 /// The name and version of the report's JSON format.
 pub const SCHEMA: &str = "cachebench.summary/1";
 

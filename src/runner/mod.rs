@@ -48,6 +48,9 @@ use crate::workload::plan::{Capacity, Plan};
 use repetition::End;
 use warnings::Warning;
 
+#[doc(hidden)]
+pub use crate::old_paths::in_runner::*;
+
 /// Why a run gives no recording. Each message says what the user can do.
 #[derive(Debug, thiserror::Error)]
 pub enum RunError {

@@ -16,3 +16,6 @@ pub mod welch;
 
 pub use histograms::{percentile_s, pool};
 pub use summary::Summary;
+
+#[doc(hidden)]
+pub use crate::old_paths::in_stats::*;

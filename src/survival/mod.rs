@@ -19,6 +19,9 @@ use crate::workload::plan::Group;
 
 use buckets::buckets;
 
+#[doc(hidden)]
+pub use crate::old_paths::in_survival::*;
+
 /// Used instead of the rank by last access for a key that was never accessed.
 const NEVER: u32 = u32::MAX;
 

@@ -29,6 +29,9 @@ pub use monitor::ttl_option;
 pub use operation::Kind;
 pub use recognize::recognize;
 
+#[doc(hidden)]
+pub use crate::old_paths::in_trace::*;
+
 /// A request in a trace. It borrows from the trace's reader until the next request is read.
 #[derive(Debug, Clone, Copy, PartialEq)]
 pub struct Request<'a> {

@@ -44,6 +44,9 @@ pub use values::ValueGenerator;
 
 use crate::workload::plan::{KeyDistribution, Operation, PopularityShare};
 
+#[doc(hidden)]
+pub use crate::old_paths::in_traffic::*;
+
 /// Draws the keys for the requests of one worker.
 #[derive(Debug, Clone)]
 pub struct Keys {

@@ -3,6 +3,9 @@
 use std::ops::RangeInclusive;
 use std::time::Duration;
 
+#[doc(hidden)]
+pub use crate::old_paths::in_workload_limits::*;
+
 /// The maximum size of a workload file in bytes.
 pub const FILE_BYTES: usize = 1 << 20;
 /// The maximum number of keys, values, lists and maps in a workload file. Aliases count as often as they are used.

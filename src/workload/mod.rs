@@ -70,6 +70,9 @@ use quantity::Name;
 use syntax::{Permission, Workload};
 use yaml::{Content, Node};
 
+#[doc(hidden)]
+pub use crate::old_paths::in_workload::*;
+
 /// Parses the text of a workload file. Error messages call the file `workload.yaml`.
 ///
 /// # Errors

@@ -18,5 +18,6 @@ mod judging;
 mod large_runs;
 mod metrics;
 mod mishaps;
+mod old_paths;
 mod redis_cli;
 mod tool;

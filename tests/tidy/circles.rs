@@ -6,7 +6,7 @@ use std::iter::successors;
 use crate::arrows::from_root;
 use crate::report;
 use crate::source::Source;
-use crate::tree::{Module, modules_of};
+use crate::tree::{Module, is_within, modules_of};
 
 /// The source folders, each with the number of files in its largest circle of imports. The number must not grow; if a
 /// circle has become smaller, lower the number.
@@ -54,6 +54,7 @@ fn uses_of_files(modules: &[Module]) -> Graph {
             let of_child = || from_root(&module.path, &format!("self::{path}"));
             from_root(&module.path, &path).or_else(of_child)
         });
+        let absolute = absolute.filter(|path| !is_within(path, "old_paths"));
         let files = absolute.map(|path| file_of(&path, &names).to_owned());
         files.filter(|file| *file != module.path).collect()
     };

@@ -13,7 +13,8 @@ pub(crate) struct Module {
     pub(crate) text: String,
 }
 
-/// Returns the source files of the crate in `folder`, without test files.
+/// Returns the source files of the crate in `folder`, without test files, and without `old_paths.rs`, which only re-exports items of
+/// all modules.
 pub(crate) fn modules_of(folder: &str) -> Vec<Module> {
     let folder = root().join(folder);
     let files = files_below(&folder)
@@ -26,7 +27,7 @@ pub(crate) fn modules_of(folder: &str) -> Vec<Module> {
             file,
         })
         .collect();
-    modules.retain(|module| !module.path.ends_with("tests"));
+    modules.retain(|module| !module.path.ends_with("tests") && module.path != "old_paths");
     assert!(
         !modules.is_empty(),
         "{} has no source files",

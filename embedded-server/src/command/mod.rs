@@ -61,10 +61,17 @@ mod typed_value;
 use std::collections::HashMap;
 use std::sync::OnceLock;
 
-use crate::command_info::table;
 use crate::resp::Arguments;
-use crate::server::context::{Context, Handler};
 use error::Handlers;
+
+#[doc(hidden)]
+pub use crate::old_paths::in_command::*;
+// Public as old paths. A private import would hide those of `old_paths`.
+#[doc(hidden)]
+pub use crate::{
+    command_info::table,
+    server::context::{Context, Handler},
+};
 
 /// The handlers of all commands, grouped like the files of this folder.
 const GROUPS: &[Handlers] = &[

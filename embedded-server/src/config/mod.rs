@@ -21,6 +21,9 @@ use crate::keyspace::Settings;
 use crate::keyspace::event_classes::Events;
 use crate::types::Limits;
 
+#[doc(hidden)]
+pub use crate::old_paths::in_config::*;
+
 /// The largest output buffer of a client whose class has no hard limit, in bytes.
 pub const REPLY_BYTES_MAX: usize = 1 << 30;
 

@@ -14,10 +14,16 @@ use crate::resp::Reply;
 use crate::server::blocking::{Unblocked, Waiting};
 use crate::server::client::{Client, Close};
 use crate::server::context::Context;
-use crate::server::replication_state::{Master, Position, ReplicaState, Wait};
+use crate::server::replication_state::{Position, Wait};
 use crate::server::{Server, hexadecimal};
 
 pub use failover::{FailoverError, Request as FailoverRequest};
+
+#[doc(hidden)]
+pub use crate::old_paths::in_replication::*;
+// Public as old paths. A private import would hide those of `old_paths`.
+#[doc(hidden)]
+pub use crate::server::replication_state::{Master, ReplicaState};
 
 /// A client blocked by WAIT. Its reply is the number of replicas that have acknowledged `offset`.
 struct Copied {

@@ -26,6 +26,9 @@ pub use set::{Member, Set};
 pub use sorted_set::{LexBound, ScoreBound, SortedSet};
 pub use stream::{Stream, StreamId};
 
+#[doc(hidden)]
+pub use crate::old_paths::in_types::*;
+
 /// A value that is not a string. Strings are stored with their key, and all other values in an allocation of their own.
 #[derive(Debug, Clone)]
 pub enum Value {

@@ -10,6 +10,7 @@ mod limits;
 mod listening;
 mod messages;
 mod migrate;
+mod old_paths;
 mod protocol;
 mod resets;
 mod saving;

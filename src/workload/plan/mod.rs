@@ -46,6 +46,9 @@ pub use target::{
     TlsSettings, Verification,
 };
 
+#[doc(hidden)]
+pub use crate::old_paths::in_workload_plan::*;
+
 /// Everything that a run needs to know about its workload.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct Plan {

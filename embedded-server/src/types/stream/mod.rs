@@ -14,6 +14,9 @@ use eviction::alloc_size::heap_bytes;
 use std::collections::BTreeMap;
 use std::ops::RangeInclusive;
 
+#[doc(hidden)]
+pub use crate::old_paths::in_types_stream::*;
+
 /// Estimated memory of a block in the B-tree in bytes: its share of a tree node.
 const BLOCK_BYTES: usize = 48;
 /// Estimated memory in bytes of a consumer group in the B-tree of all groups of a stream.
