@@ -67,6 +67,7 @@ system_packages() {
     has redis-server || missing+=(redis-server)
     has redis-benchmark || missing+=(redis-tools)
     has_postgres || missing+=(postgresql)
+    has pgbouncer || [ -x /usr/sbin/pgbouncer ] || missing+=(pgbouncer)
     has chromium || has google-chrome || missing+=(chromium)
     python3 -c 'import venv, ensurepip' 2>/dev/null || missing+=(python3-venv)
     [ ${#missing[@]} -gt 0 ] || return 0
@@ -81,6 +82,7 @@ system_packages() {
         echo "installed ${missing[*]}"
         case " ${missing[*]} " in *" redis-server "*) forget_service redis-server ;; esac
         case " ${missing[*]} " in *" postgresql "*) forget_service postgresql ;; esac
+        case " ${missing[*]} " in *" pgbouncer "*) forget_service pgbouncer ;; esac
     fi
 }
 

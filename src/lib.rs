@@ -15,6 +15,7 @@ pub mod cli;
 pub mod gate;
 mod input;
 pub mod loadgen;
+mod mask;
 pub mod origin;
 pub mod parts;
 pub mod plot;
@@ -28,6 +29,7 @@ pub mod survival;
 pub mod targets;
 pub mod trace;
 pub mod traffic;
+mod url;
 pub mod workload;
 
 mod old_paths;

@@ -282,15 +282,15 @@ phases: [ save ]"#,
         r#"
 w.yaml:1:67: `A-B` is not the name of an environment variable; write one such as CACHE_PASSWORD
   |
-1 | nt: { url: redis://ann:secret@host, password_env: A-B, client_name: my tool } }
+1 | point: { url: redis://ann:***@host, password_env: A-B, client_name: my tool } }
   |                                                   ^^^
 w.yaml:1:67: `url` contains a password although `password_env` names another one; remove the password from `url`, or remove `password_env`
   |
-1 | nt: { url: redis://ann:secret@host, password_env: A-B, client_name: my tool } }
+1 | point: { url: redis://ann:***@host, password_env: A-B, client_name: my tool } }
   |                                                   ^^^
 w.yaml:1:85: `my tool` is not a valid client name; use ASCII characters without spaces
   |
-1 | /ann:secret@host, password_env: A-B, client_name: my tool } }
+1 | s://ann:***@host, password_env: A-B, client_name: my tool } }
   |                                                   ^^^^^^^
 "#,
     );
@@ -987,7 +987,7 @@ w.yaml:3:43: `port` cannot be set for a server that cachebench starts and connec
   |                                           ^^^^
 w.yaml:4:12: `requirepass` cannot be set for a server that cachebench starts and connects to; remove `requirepass`, or start the server yourself and write its address, as in target: redis://127.0.0.1:6379
   |
-4 | compare: { requirepass: [a, b] }
+4 | compare: { requirepass: *** }
   |            ^^^^^^^^^^^
 "#,
     );

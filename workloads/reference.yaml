@@ -85,7 +85,7 @@ client: plain
 #     embedded: { page_time: 4ms, connections: 2 }    (default) time of a query, and connections of each application server
 #     spawn: { program: postgres, page_time: 4ms, connections: 2 }
 #     postgres:                   a database of your own
-#       url: postgres://reader@host:5432/shop
+#       url: postgres://reader@host:5432/shop    or any other address that psql accepts
 #       password_env: SHOP_PASSWORD
 #       query: SELECT * FROM products WHERE id = $1
 #       update: UPDATE products SET price = price + 1 WHERE id = $1

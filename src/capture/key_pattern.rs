@@ -1,9 +1,10 @@
 //! Replaces key names by patterns such as `session:*`, because names can contain personal data.
 //!
-//! Numbers, hashes and other identifiers become `*`. Words stay only if they describe at least [`KEYS_MIN`] different keys of the
-//! sample, since a rare word may be the name of a person.
+//! Numbers, hashes, e-mail addresses and other identifiers become `*`. Words stay only if they describe at least [`KEYS_MIN`]
+//! different keys of the sample, since a rare word may be the name of a person. So may one of many words in the same place.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::ops::Range;
 
 /// Number of bytes of a key name that are looked at. The rest of a longer name becomes `*`.
 pub(super) const NAME_BYTES_MAX: usize = 200;
@@ -17,11 +18,16 @@ const WORD_LETTERS_MAX: usize = 20;
 const HEX_MIN: usize = 8;
 /// Minimum length of a hexadecimal identifier that contains a digit, such as `a716` in a UUID.
 const HEX_WITH_NUMBER_MIN: usize = 4;
+/// Maximum number of different words that follow the same start of a name. More are taken for data, such as names of users.
+const WORDS_MAX: usize = 20;
+/// Among too many words, one stays if at least one in this number of keys has it.
+const COMMON_WORD_IN: usize = 4;
 
 /// Returns the pattern of each name. Names may be cut after 200 bytes.
 #[must_use]
 pub fn patterns(names: &[Vec<u8>]) -> Vec<String> {
-    let detailed: Vec<_> = names.iter().map(|name| masked(name)).collect();
+    let mut detailed: Vec<_> = names.iter().map(|name| masked(name)).collect();
+    mask_varying_words(&mut detailed);
     let short: Vec<_> = detailed.iter().map(|pattern| first_word(pattern)).collect();
     let (common, common_short) = (frequent(names, &detailed), frequent(names, &short));
     let chosen = detailed.iter().zip(&short).map(|(detailed, short)| {
@@ -34,6 +40,71 @@ pub fn patterns(names: &[Vec<u8>]) -> Vec<String> {
         }
     });
     chosen.collect()
+}
+
+/// Replaces the words that vary as data does, such as the users in `inbox:jane:*`, who have many keys each.
+fn mask_varying_words(patterns: &mut [String]) {
+    // Each round looks at one more word of every pattern that has one.
+    let mut open: Vec<(&mut String, usize)> = patterns.iter_mut().map(|one| (one, 0)).collect();
+    loop {
+        open.retain(|(pattern, done)| next_word(pattern, *done).is_some());
+        if open.is_empty() {
+            return;
+        }
+        let mut counts = BTreeMap::<String, BTreeMap<String, usize>>::new();
+        for (pattern, done) in &open {
+            let word = next_word(pattern, *done).unwrap_or_default();
+            let words = counts.entry(pattern[..word.start].to_owned()).or_default();
+            *words.entry(pattern[word].to_owned()).or_default() += 1;
+        }
+        counts.retain(|start, words| match start.is_empty() {
+            // A server can have many namespaces, and rare ones are not stored anyway.
+            true => words.values().filter(|keys| **keys >= KEYS_MIN).count() > PATTERNS_MAX,
+            false => words.len() > WORDS_MAX,
+        });
+        for words in counts.values_mut() {
+            let all: usize = words.values().sum();
+            words.retain(|_, keys| *keys * COMMON_WORD_IN < all);
+        }
+        for (pattern, done) in &mut open {
+            let word = next_word(pattern, *done).unwrap_or_default();
+            let varying = counts.get(&pattern[..word.start]);
+            *done = word.end;
+            if varying.is_some_and(|words| words.contains_key(&pattern[word.clone()])) {
+                // What follows up to the next `:` or `/` belongs to the same name, as in `jane.doe`.
+                let rest = pattern[word.end..].find([':', '/', '|', '}']);
+                let end = rest.map_or(pattern.len(), |length| word.end + length);
+                pattern.replace_range(word.start..end, "*");
+                *done = word.start + 1;
+            }
+        }
+    }
+}
+
+/// The place of the first word of a pattern after byte `done`.
+fn next_word(pattern: &str, done: usize) -> Option<Range<usize>> {
+    let is_letter = |letter: char| letter.is_ascii_alphabetic();
+    let start = done + pattern.get(done..)?.find(is_letter)?;
+    let length = pattern[start..].find(|letter| !is_letter(letter));
+    Some(start..length.map_or(pattern.len(), |length| start + length))
+}
+
+/// Replaces each e-mail address, also a percent-encoded one, by a digit, which counts as an identifier.
+fn without_addresses(name: &[u8], is_cut: bool) -> Vec<u8> {
+    let is_in_address =
+        |byte: &u8| byte.is_ascii_alphanumeric() || !byte.is_ascii() || b"._-+'%@".contains(byte);
+    let mut parts = name
+        .chunk_by(|a, b| is_in_address(a) && is_in_address(b))
+        .peekable();
+    let mut rest = Vec::with_capacity(name.len());
+    while let Some(part) = parts.next() {
+        let has_at =
+            part.len() > 1 && part.contains(&b'@') || part.windows(3).any(|code| code == b"%40");
+        // The `@` may have been cut off.
+        let may_be_start = is_cut && parts.peek().is_none() && part.iter().all(is_in_address);
+        rest.extend_from_slice(if has_at || may_be_start { b"0" } else { part });
+    }
+    rest
 }
 
 /// Returns the patterns that describe enough different names, and of these the most frequent.
@@ -58,7 +129,7 @@ fn masked(name: &[u8]) -> String {
         Some(head) if name.len() > NAME_BYTES_MAX => (head, true),
         _ => (name, false),
     };
-    for part in head.chunk_by(|a, b| is_word(a) && is_word(b)) {
+    for part in without_addresses(head, is_cut).chunk_by(|a, b| is_word(a) && is_word(b)) {
         match part {
             [byte] if !is_word(byte) => separator.push(printable(*byte)),
             word => {
@@ -134,10 +205,13 @@ mod tests {
             ("", ""),
             ("a\u{1b}[b", "a?[b"),
             ("name:Jürgen", "name:*"),
+            ("cart:jane.doe+x@example.com:7", "cart:*"),
+            ("jane_doe@example.com:profile", "*:profile"),
+            ("/login?user=jane%40example.com", "/login?user=*"),
         ] {
             assert_eq!(masked(name.as_bytes()), pattern, "{name}");
         }
-        assert_eq!(masked(&b"ab:".repeat(300)).len(), NAME_BYTES_MAX + 1);
+        assert_eq!(masked(&b"ab:".repeat(300)).len(), NAME_BYTES_MAX - 1);
     }
 
     #[test]
@@ -159,17 +233,40 @@ mod tests {
         );
     }
 
+    /// One of 676 words.
+    fn word(number: usize) -> String {
+        let letter = |number: usize| char::from(b'a' + (number % 26) as u8);
+        format!("x{}{}", letter(number), letter(number / 26))
+    }
+
+    fn stored(count: usize, name: impl Fn(usize) -> String) -> Vec<String> {
+        let names: Vec<_> = (0..count).map(|number| name(number).into_bytes()).collect();
+        let all: BTreeSet<_> = patterns(&names).into_iter().collect();
+        all.into_iter().collect()
+    }
+
+    #[test]
+    fn people_with_many_keys_are_not_stored() {
+        let inbox = |number| format!("inbox:{}.doe:mail:{number}", word(number % 30));
+        assert_eq!(stored(900, inbox), ["inbox:*:mail:*"]);
+        assert_eq!(
+            stored(90, |number| format!("jane@example.com:mail:{number}")),
+            ["*:mail:*"]
+        );
+        assert_eq!(
+            stored(3000, |number| format!(
+                "{}:cart:{number}",
+                word(number % 200)
+            )),
+            ["*:cart:*"]
+        );
+        let fields = |number: usize| format!("user:{number}:{}", ["cart", "name"][number % 2]);
+        assert_eq!(stored(90, fields), ["user:*:cart", "user:*:name"]);
+    }
+
     #[test]
     fn the_number_of_patterns_is_limited() {
-        let word = |number: usize| char::from(b'a' + (number % 26) as u8);
-        let name = |number| {
-            let (first, second) = (word(number), word(number / 26));
-            format!("{first}{second}:{}", number / 676)
-        };
-        let names: Vec<_> = (0..676 * 12)
-            .map(|number| name(number).into_bytes())
-            .collect();
-        let all: BTreeSet<_> = patterns(&names).into_iter().collect();
-        assert!((100..=201).contains(&all.len()), "{}", all.len());
+        let name = |number| format!("{}:{}:{number}", word(number % 50), word(number / 50 % 10));
+        assert_eq!(stored(6000, name).len(), PATTERNS_MAX + 40);
     }
 }

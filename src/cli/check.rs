@@ -103,7 +103,7 @@ fn print_result(index: usize, loaded: &anyhow::Result<Checked>) -> anyhow::Resul
 
 fn finding(file: &Path, loaded: anyhow::Result<Checked>) -> Finding {
     let (plan, advice, problems) = match loaded {
-        Ok((plan, advice)) => (Some(plan), advice, Vec::new()),
+        Ok((plan, advice)) => (Some(plan.masked()), advice, Vec::new()),
         Err(error) => (
             None,
             Vec::new(),

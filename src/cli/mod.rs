@@ -117,11 +117,12 @@ Exit codes:
 
 /// Runs the command line `args` (program name first) and returns the exit code.
 pub fn main(args: impl IntoIterator<Item = OsString>) -> Exit {
+    let args: Vec<OsString> = args.into_iter().collect();
+    password::remember(&args);
     match Arguments::try_parse_from(program_name::with_subcommand(args)) {
         Ok(arguments) => end(dispatch(arguments.command)),
         Err(usage) => {
-            // If the help text cannot be printed, the error message could not be printed either.
-            let _ = usage.print();
+            terminal::usage(&usage);
             if usage.use_stderr() {
                 Exit::BadInput
             } else {

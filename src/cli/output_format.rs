@@ -36,6 +36,6 @@ impl Format {
                 "cannot format the result as JSON: {error}; use --output-format text instead"
             )
         })?;
-        Ok(terminal::result(&text)?)
+        Ok(terminal::result(&crate::mask::in_json(&text))?)
     }
 }

@@ -202,7 +202,7 @@ fn source(
 ) -> anyhow::Result<(Source, Option<Plan>)> {
     let path = &arguments.source;
     if path.to_string_lossy().contains("://") {
-        let url = run::without_password(&path.to_string_lossy());
+        let url = path.display();
         let message = format!(
             "{url} is a server; sample it with `cachebench capture {url} --out keys.json`, then use keys.json as the source"
         );

@@ -132,6 +132,10 @@ fn execute(
         || redis_cli_reply::is_text(words)
         || !arguments.no_raw && !io::stdout().is_terminal();
     let text = |reply: &Value| match is_raw {
+        true if !arguments.raw && io::stdout().is_terminal() => {
+            let text = redis_cli_reply::raw(reply);
+            crate::mask::for_terminal(&String::from_utf8_lossy(&text)).into_bytes()
+        }
         true => redis_cli_reply::raw(reply),
         false => redis_cli_reply::formatted(reply).into_bytes(),
     };

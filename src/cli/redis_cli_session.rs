@@ -66,6 +66,7 @@ pub(super) fn connect(arguments: &ServerArgs, host: &str, port: u16) -> anyhow::
     connection.set_read_timeout(Some(REPLY_TIMEOUT))?;
     let password = arguments.password.clone();
     if let Some(password) = password.or_else(|| std::env::var(PASSWORD).ok()) {
+        crate::mask::remember(&password);
         let mut login = redis::cmd("AUTH");
         login.arg(&arguments.user).arg(password);
         // As in redis-cli, the command is tried without a login, because the server may need none.

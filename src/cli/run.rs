@@ -287,47 +287,15 @@ fn folder_name(name: &str) -> String {
 
 /// Returns the command line of this process without passwords. The report shows it, so that the run can be repeated.
 pub(super) fn own_command() -> Vec<String> {
-    let words = std::env::args_os()
-        .skip(1)
-        .map(|word| without_password(&word.to_string_lossy()));
-    ["cachebench".to_owned()].into_iter().chain(words).collect()
-}
-
-/// Removes the password from an argument if it is a URL such as `redis://user:password@host`.
-pub(super) fn without_password(word: &str) -> String {
-    let Some((scheme, rest)) = word.split_once("://") else {
-        return word.to_owned();
-    };
-    let authority = rest.split(['/', '?', '#']).next().unwrap_or(rest);
-    // A password may contain @, so the last one separates it from the host.
-    let Some((credentials, host)) = authority.rsplit_once('@') else {
-        return word.to_owned();
-    };
-    let user = credentials.split(':').next().unwrap_or_default();
-    let after = rest.get(authority.len()..).unwrap_or_default();
-    format!("{scheme}://{user}@{host}{after}")
+    let words = std::env::args_os().skip(1);
+    let words = words.map(|word| word.to_string_lossy().into_owned());
+    let words: Vec<_> = ["cachebench".to_owned()].into_iter().chain(words).collect();
+    crate::mask::arguments(&words)
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
-
-    #[test]
-    fn passwords_are_left_out_of_the_command() {
-        let cases = [
-            ("redis://ada:secret@host:6379/0", "redis://ada@host:6379/0"),
-            ("redis://:se@cret@host", "redis://@host"),
-            (
-                "--target=redis://:secret@host/1",
-                "--target=redis://@host/1",
-            ),
-            ("redis://host:6379/0?a=b@c", "redis://host:6379/0?a=b@c"),
-            ("workloads/lru_flood.yaml", "workloads/lru_flood.yaml"),
-        ];
-        for (word, expected) in cases {
-            assert_eq!(without_password(word), expected);
-        }
-    }
 
     #[test]
     fn special_characters_in_a_name_are_replaced() {

@@ -145,6 +145,7 @@ fn settings(words: &[String]) -> anyhow::Result<Settings> {
 /// Applies `defaults`, written as arguments, then the configuration file, and then the arguments.
 fn settings_with(defaults: &str, words: &[String]) -> anyhow::Result<Settings> {
     let defaults: Vec<String> = defaults.split_whitespace().map(str::to_owned).collect();
+    crate::mask::remember_in_arguments(&defaults);
     let mut config = Config::default();
     let unknown = config
         .apply_arguments(&defaults)
@@ -164,6 +165,7 @@ fn settings_with(defaults: &str, words: &[String]) -> anyhow::Result<Settings> {
         } else {
             read_file(Path::new(source))?
         };
+        crate::mask::remember_in_file(&text);
         let unknown = settings
             .config
             .apply_text(&text, &mut included)
@@ -199,7 +201,10 @@ fn included(path: &str) -> Result<Vec<(String, String)>, String> {
     let read = |file: PathBuf| {
         let name = file.display().to_string();
         match std::fs::read_to_string(&file) {
-            Ok(text) => Ok((name, text)),
+            Ok(text) => {
+                crate::mask::remember_in_file(&text);
+                Ok((name, text))
+            }
             Err(error) => Err(format!("{name}: {error}")),
         }
     };

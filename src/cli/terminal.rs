@@ -1,11 +1,14 @@
 //! Prints results to stdout, and progress, warnings and errors to stderr. The crate `anstream` removes colours if
 //! NO_COLOR is set or the output is not a terminal.
+//!
+//! All text passes through [`mask`] here, so that no caller has to think of passwords and control characters.
 
 use std::io::{self, IsTerminal, Write};
 
 use anstyle::{AnsiColor, Style};
 
 use super::live_lines;
+use crate::mask;
 use crate::workload::Problems;
 
 const ERROR: Style = AnsiColor::Red.on_default().bold();
@@ -14,7 +17,7 @@ const WARNING: Style = AnsiColor::Yellow.on_default().bold();
 /// Prints a result and a newline to stdout. The error of a closed pipe is passed on, and `main` ignores it.
 pub(super) fn result(text: &str) -> io::Result<()> {
     let mut out = anstream::stdout().lock();
-    writeln!(out, "{text}")?;
+    writeln!(out, "{}", mask::for_terminal(&mask::result(text)))?;
     out.flush()
 }
 
@@ -36,6 +39,19 @@ pub(super) fn prompt(text: &str) -> io::Result<()> {
 /// Prints a line to stderr, above the live view if there is one. Errors are ignored, because there is no other place to
 /// report them.
 pub(super) fn note(text: &str) {
+    write_note(&unstyled(text));
+}
+
+/// A text for stderr, in which even a colour would have come from a server or a file.
+fn unstyled(text: &str) -> String {
+    let lines: Vec<String> = mask::message(text)
+        .split('\n')
+        .map(mask::one_line)
+        .collect();
+    mask::for_terminal(&lines.join("\n"))
+}
+
+fn write_note(text: &str) {
     live_lines::print_above(stderr_columns(), || {
         let _ = writeln!(anstream::stderr().lock(), "{text}");
     });
@@ -43,23 +59,38 @@ pub(super) fn note(text: &str) {
 
 /// Shows a live view, whose lines are redrawn in place. Call this only for an interactive terminal.
 pub(super) fn show(lines: &[String]) {
-    live_lines::show(lines, stderr_columns());
+    let safe = |line: &String| mask::one_line(&mask::result(line));
+    let lines: Vec<String> = lines.iter().map(safe).collect();
+    live_lines::show(&lines, stderr_columns());
 }
 
 /// Prints a warning to stderr. Its text should say what the user can do about it.
 pub(super) fn warning(text: &str) {
-    note(&format!("{WARNING}warning:{WARNING:#} {text}"));
+    let text = unstyled(&mask::lines(text));
+    write_note(&format!("{WARNING}warning:{WARNING:#} {text}"));
 }
 
 /// Prints an error with its causes to stderr. Every problem of a workload is printed as an error of its own.
 pub(super) fn error(error: &anyhow::Error) {
-    let write = |text: &str| note(&format!("{ERROR}error:{ERROR:#} {text}"));
+    let write = |text: &str| write_note(&format!("{ERROR}error:{ERROR:#} {}", unstyled(text)));
     match error.downcast_ref::<Problems>() {
         Some(problems) => {
             problems.texts().for_each(|text| write(&text));
             annotate(problems);
         }
-        None => write(&with_causes(error)),
+        None => write(&mask::lines(&with_causes(error))),
+    }
+}
+
+/// Prints clap's help, or its error about the arguments, which quotes them.
+pub(super) fn usage(usage: &clap::Error) {
+    let plain = usage.render().to_string();
+    let safe = unstyled(&plain);
+    if usage.use_stderr() && safe != plain {
+        write_note(safe.trim_end());
+    } else {
+        // If the help text cannot be printed, the error message could not be printed either.
+        let _ = usage.print();
     }
 }
 
@@ -78,8 +109,12 @@ fn with_causes(error: &anyhow::Error) -> String {
 fn annotate(problems: &Problems) {
     if std::env::var_os("GITHUB_ACTIONS").is_some_and(|value| value == "true") {
         for (file, line, column, message) in problems.in_files() {
-            let (file, message) = (escaped(file, &[',', ':']), escaped(message, &[]));
-            note(&format!(
+            let safe = |text| unstyled(&mask::one_line(text));
+            let (file, message) = (
+                escaped(&safe(file), &[',', ':']),
+                escaped(&safe(message), &[]),
+            );
+            write_note(&format!(
                 "::error file={file},line={line},col={column}::{message}"
             ));
         }

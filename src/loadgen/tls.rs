@@ -1,6 +1,8 @@
 //! TLS connections. Without the feature `tls`, using them gives an error message.
 
 #[cfg(feature = "tls")]
+pub(crate) use with::trusted_certificates;
+#[cfg(feature = "tls")]
 pub use with::{Blocking, Connector, Encrypted};
 #[cfg(not(feature = "tls"))]
 pub use without::{Blocking, Connector, Encrypted};
@@ -144,6 +146,14 @@ mod with {
             })
         }
 
+        /// The connector with other rules for the server's certificate.
+        pub(crate) fn verified_by(mut self, verifier: Arc<dyn ServerCertVerifier>) -> Self {
+            let mut config = ClientConfig::clone(self.connector.config());
+            config.dangerous().set_certificate_verifier(verifier);
+            self.connector = TlsConnector::from(Arc::new(config));
+            self
+        }
+
         /// Encrypts a blocking connection to the host of this connector. The handshake takes place when the first bytes
         /// are sent.
         ///
@@ -206,13 +216,19 @@ mod with {
         }
     }
 
+    /// The certificates of `authority`.
+    pub(crate) fn trusted_certificates(
+        authority: &Authority,
+    ) -> Result<Vec<CertificateDer<'static>>, LoadError> {
+        match authority {
+            Authority::File(file) => certificates(file),
+            Authority::System => Ok(system_certificates()),
+        }
+    }
+
     fn authorities(authority: &Authority) -> Result<RootCertStore, LoadError> {
         let mut roots = RootCertStore::empty();
-        let trusted = match authority {
-            Authority::File(file) => certificates(file)?,
-            Authority::System => system_certificates(),
-        };
-        roots.add_parsable_certificates(trusted);
+        roots.add_parsable_certificates(trusted_certificates(authority)?);
         if roots.is_empty() {
             return Err(LoadError::Identity(
                 "no trusted certificate was found; give the certificate authority that signed the server's certificate, as in \

@@ -16,7 +16,8 @@ pub enum OriginError {
     /// The database rejected a query or an update.
     #[error("{0}")]
     Query(String),
-    /// The query returned no row for a key.
+    /// The query returned no row for a key. A page without rows is cached like any other, so this is only the text of a
+    /// warning.
     #[error(
         "the database has no row for key {0}; insert the missing rows, or change `keys` so that only existing keys are requested"
     )]

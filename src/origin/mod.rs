@@ -18,6 +18,7 @@ use std::time::Duration;
 pub use error::OriginError;
 pub use page::Page;
 pub use pool::{Answer, Pool};
+pub(crate) use postgres::use_environment;
 
 use crate::loadgen::StopFlag;
 use crate::workload::plan::{self, Database, KeySpace};
@@ -102,12 +103,7 @@ impl Origin {
             } => {
                 let database = Arc::new(Postgres::own(url, password, query, update, keys)?);
                 let mut session = database.open()?;
-                let (page_time, page_bytes) = shop::measure_pages(&mut session, keys.count)?;
-                let calibration = Calibration {
-                    page_time,
-                    page_bytes,
-                    planned: None,
-                };
+                let calibration = shop::measure_pages(&mut session, keys.count)?;
                 let source = Source::Postgres(database);
                 (source, session.name()?, calibration, None)
             }
@@ -140,7 +136,7 @@ impl Origin {
         self.calibration.page_bytes as u64
     }
 
-    /// A warning for the user if queries for pages take much longer or shorter than planned.
+    /// A warning for the user if queries for pages take much longer or shorter than planned, or find no rows.
     #[must_use]
     pub fn warning(&self) -> Option<String> {
         self.calibration.warning()
@@ -227,10 +223,9 @@ mod tests {
     }
 
     #[test]
-    fn a_missing_row_is_an_error_that_names_the_key() {
+    fn a_missing_row_is_an_empty_page() {
         let pool = shop(1).pool().unwrap();
-        let error = run(pool.page(100)).result.unwrap_err().to_string();
-        assert!(error.contains("100"), "{error}");
-        assert!(run(pool.update(100)).result.is_err());
+        assert_eq!(*run(pool.page(100)).result.unwrap().body, *b"[]");
+        assert_eq!(run(pool.update(100)).result, Ok(None));
     }
 }

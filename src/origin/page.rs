@@ -1,4 +1,4 @@
-//! The page of a key: the columns of a database row as a JSON object.
+//! The page of a key: the result of its query as JSON.
 
 use std::sync::Arc;
 
@@ -8,10 +8,10 @@ pub(super) const PAGE_BYTES_MAX: usize = 16 << 20;
 /// The page of a key, as an application server sends it to a user.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Page {
-    /// The number in the column `version`, which every update of the row increments. It is absent if the query has no
-    /// such column.
+    /// The number in the column `version`, which every update of the row increments. Of several rows, it is the
+    /// highest. It is absent if the result has no such column, or no row.
     pub version: Option<u64>,
-    /// A JSON object with the columns of the row.
+    /// A JSON object with the columns of the row. For no row or several, it is an array of such objects.
     pub body: Arc<[u8]>,
 }
 
@@ -26,18 +26,36 @@ pub(super) enum Column<'a> {
     Text(&'a str),
 }
 
-/// Writes the columns of a row into a page.
+impl Page {
+    /// Whether the query has found no row.
+    pub(super) fn is_empty(&self) -> bool {
+        *self.body == *b"[]"
+    }
+}
+
+/// Writes rows into a page.
 #[derive(Debug, Default)]
 pub(super) struct PageWriter {
     body: Vec<u8>,
+    rows: usize,
+    has_columns: bool,
     version: Option<u64>,
 }
 
 impl PageWriter {
-    /// Appends a column.
+    /// Begins the first or the next row.
+    pub(super) fn begin_row(&mut self) {
+        let start: &[u8] = if self.rows == 0 { b"[{" } else { b"},{" };
+        self.body.extend_from_slice(start);
+        self.rows += 1;
+        self.has_columns = false;
+    }
+
+    /// Appends a column to the row.
     pub(super) fn column(&mut self, name: &str, value: Column<'_>) {
-        self.body
-            .push(if self.body.is_empty() { b'{' } else { b',' });
+        if std::mem::replace(&mut self.has_columns, true) {
+            self.body.push(b',');
+        }
         self.text(name);
         self.body.push(b':');
         match value {
@@ -46,17 +64,26 @@ impl PageWriter {
             Column::Text(text) => self.text(text),
         }
         if let ("version", Column::Json(text) | Column::Text(text)) = (name, value) {
-            self.version = text.parse().ok();
+            self.version = self.version.max(text.parse().ok());
         }
+    }
+
+    /// The size of the page so far.
+    pub(super) fn bytes(&self) -> usize {
+        self.body.len()
     }
 
     /// Returns the page.
     pub(super) fn finish(mut self) -> Page {
-        let end: &[u8] = if self.body.is_empty() { b"{}" } else { b"}" };
-        self.body.extend_from_slice(end);
+        self.body.extend_from_slice(b"}]");
+        let body = match self.rows {
+            0 => b"[]",
+            1 => &self.body[1..self.body.len() - 1],
+            _ => self.body.as_slice(),
+        };
         Page {
             version: self.version,
-            body: self.body.into(),
+            body: body.into(),
         }
     }
 
@@ -73,6 +100,7 @@ mod tests {
     #[test]
     fn a_page_is_a_json_object_with_the_version_of_its_row() {
         let mut page = PageWriter::default();
+        page.begin_row();
         page.column("name", Column::Text("a \"b\"\n"));
         page.column("version", Column::Json("12"));
         page.column("gone", Column::Null);
@@ -82,6 +110,6 @@ mod tests {
             *page.body,
             *br#"{"name":"a \"b\"\n","version":12,"gone":null}"#
         );
-        assert_eq!(*PageWriter::default().finish().body, *b"{}");
+        assert_eq!(*PageWriter::default().finish().body, *b"[]");
     }
 }

@@ -84,10 +84,11 @@ impl Session for SqliteSession {
         let mut statement = self.0.prepare(shop::PAGE).map_err(failed)?;
         let names = column_names(&statement);
         let mut rows = statement.query([number(key)]).map_err(failed)?;
-        match rows.next().map_err(failed)? {
-            Some(row) => page(&names, row).map_err(failed),
-            None => Err(OriginError::NoRow(key.to_string())),
+        let mut page = PageWriter::default();
+        while let Some(row) = rows.next().map_err(failed)? {
+            append_row(&names, row, &mut page).map_err(failed)?;
         }
+        Ok(page.finish())
     }
 
     fn update(&mut self, key: u64) -> Result<Option<u64>, OriginError> {
@@ -95,7 +96,7 @@ impl Session for SqliteSession {
         let mut rows = statement.query([number(key)]).map_err(failed)?;
         let version = match rows.next().map_err(failed)? {
             Some(row) => row.get::<_, i64>(0).map_err(failed)?,
-            None => return Err(OriginError::NoRow(key.to_string())),
+            None => return Ok(None),
         };
         // SQLite commits at the end of the statement, which follows the last row.
         rows.next().map_err(failed)?;
@@ -166,8 +167,8 @@ fn column_names(statement: &Statement<'_>) -> Vec<String> {
     names.into_iter().map(str::to_owned).collect()
 }
 
-fn page(names: &[String], row: &Row<'_>) -> rusqlite::Result<Page> {
-    let mut page = PageWriter::default();
+fn append_row(names: &[String], row: &Row<'_>, page: &mut PageWriter) -> rusqlite::Result<()> {
+    page.begin_row();
     for (at, name) in names.iter().enumerate() {
         match row.get_ref(at)? {
             ValueRef::Null | ValueRef::Blob(_) => page.column(name, Column::Null),
@@ -178,7 +179,7 @@ fn page(names: &[String], row: &Row<'_>) -> rusqlite::Result<Page> {
             }
         }
     }
-    Ok(page.finish())
+    Ok(())
 }
 
 /// Converts a number for SQLite, whose integers are signed. No row has the number `i64::MAX`.

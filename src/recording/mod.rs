@@ -14,6 +14,7 @@ pub(crate) mod fixture;
 pub mod hlog;
 pub mod latency;
 pub mod lost_writes;
+mod masked;
 pub mod merge;
 pub mod model;
 pub mod packed_columns;

@@ -150,7 +150,8 @@ pub fn parse(text: &[u8], path: &Path) -> Result<Recording, ReadError> {
     let text = decoded.as_deref().map_or(text, str::as_bytes);
     let head: Head = serde_json::from_slice(text).map_err(|error| syntax(path, text, &error))?;
     check_schema(&head, path)?;
-    serde_json::from_slice(text).map_err(|error| syntax(path, text, &error))
+    let recording = serde_json::from_slice(text).map_err(|error| syntax(path, text, &error));
+    recording.map(Recording::without_passwords)
 }
 
 fn load(path: &Path) -> Result<Vec<u8>, ReadError> {

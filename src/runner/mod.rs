@@ -148,7 +148,8 @@ pub fn run_part(
         warnings: run.warnings,
         doubts: run.doubts,
         merged: Vec::new(),
-    })
+    }
+    .masked())
 }
 
 /// Why a run ended early.

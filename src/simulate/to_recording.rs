@@ -78,6 +78,7 @@ pub(super) fn recording(
         merged: Vec::new(),
         parts: Vec::new(),
     }
+    .masked()
 }
 
 /// Returns what a comparison with another recording must show: the server whose memory per key counts and the share of the keys

@@ -208,6 +208,13 @@ pub(super) fn rewrite_leases(access: &Access, control: &mut Control) {
 
 /// Records in the lease for CONFIG SET that a directive was changed from `before` to `now`.
 pub(super) fn note_change(access: &Access, name: &str, before: &str, now: &str) {
+    // Everybody who may read keys can read the lease, so it gets no password.
+    if [before, now]
+        .iter()
+        .any(|value| crate::mask::directive(name, value) != *value)
+    {
+        return;
+    }
     let noted = with(access, SETTINGS, |one| {
         one.changes.retain(|change| change.name != name);
         one.changes.push(Change {

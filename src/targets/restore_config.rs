@@ -44,6 +44,7 @@ pub(super) fn change(
     let Some(found) = control.configuration(name)?.remove(name) else {
         return control.configure(name, value);
     };
+    crate::mask::remember_in_directive(name, &found);
     // The original value is recorded before the change, because the server may apply a command whose reply is lost.
     let before = note(access, name, found);
     lease::note_change(access, name, &before, "");

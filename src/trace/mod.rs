@@ -374,6 +374,10 @@ impl SecondsSinceFirst {
 /// Returns the start of a text from a trace in quotes, for an error message.
 fn shown(bytes: &[u8]) -> String {
     const LONGEST: usize = 60;
+    // The line can be an AUTH command. It is masked before it is cut, and a password is recognized by what follows it.
+    let start = bytes.get(..20 * LONGEST).unwrap_or(bytes);
+    let masked = crate::mask::excerpt(&String::from_utf8_lossy(start));
+    let bytes = masked.as_bytes();
     let cut = bytes.get(..LONGEST).map_or("", |_| "…");
     format!(
         "`{}{cut}`",

@@ -16,6 +16,7 @@ use super::words::{bytes, counted, or_list, time};
 
 /// A description of the plan in several lines, without a final line break. It contains no password.
 pub fn describe(plan: &Plan) -> String {
+    let plan = &plan.clone().masked();
     let mut lines = vec![title(plan)];
     let mut list = |label: &str, texts: Vec<String>| {
         let labels = std::iter::once(label).chain(std::iter::repeat(""));
@@ -130,6 +131,7 @@ fn expectations(plan: &Plan) -> Vec<String> {
 
 /// A description of the plan in a single line. It contains no password.
 pub fn outline(plan: &Plan) -> String {
+    let plan = &plan.clone().masked();
     let phases: Vec<&str> = plan
         .phases
         .iter()

@@ -4,8 +4,10 @@
 use std::cell::RefCell;
 use std::collections::BTreeSet;
 use std::fmt;
+use std::ops::Range;
 
 use super::words::counted;
+use crate::mask;
 
 /// The maximum number of problems that are printed. For the others, only their number is printed.
 const SHOWN: usize = 20;
@@ -107,22 +109,73 @@ pub struct Source {
     pub is_file: bool,
 }
 
+impl Source {
+    /// The places of the passwords in the text.
+    fn passwords(&self) -> Vec<Range<usize>> {
+        let Some(path) = self.name.strip_prefix("--set ").filter(|_| !self.is_file) else {
+            return mask::in_file(&self.text);
+        };
+        // In `--set target.spawn.masterauth=VALUE`, only the path says that the value is a password.
+        let start = path.len() + 1;
+        let places = mask::in_file(&format!("{path}={}", self.text)).into_iter();
+        let places = places.filter(|at| at.end > start);
+        places
+            .map(|at| at.start.saturating_sub(start)..at.end - start)
+            .collect()
+    }
+}
+
+/// The message of a problem without the passwords that it quotes from `text`. It can quote just a piece of one, for
+/// example if YAML has split the password at a comma.
+fn masked_message(problem: &Problem, text: &str, passwords: &[Range<usize>]) -> String {
+    let Span { start, length, .. } = problem.span;
+    let end = start.saturating_add(length.max(1));
+    let touched = passwords
+        .iter()
+        .filter(|at| at.start < end && start < at.end);
+    let mut message = problem.message.clone();
+    for password in touched.take(SHOWN) {
+        let piece = text.get(password.start.max(start)..password.end.min(end));
+        let piece = piece.unwrap_or_default().trim_matches(['"', '\'']);
+        let whole = text.get(password.clone()).unwrap_or_default();
+        message = mask::message_without(&message, [whole, piece].into_iter()).into_owned();
+        if !piece.is_empty() && (start > password.start || end < password.end) {
+            message = message.replacen(&format!("`{piece}"), &format!("`{}", mask::MASK), 1);
+        }
+    }
+    message
+}
+
 /// All problems of a workload, in the order of the file.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Problems {
     sources: Vec<Source>,
+    /// The places of the passwords in each source.
+    passwords: Vec<Vec<Range<usize>>>,
     list: Vec<Problem>,
 }
 
 impl Problems {
-    /// Sorts the problems and removes repeated ones.
+    /// Sorts the problems, removes repeated ones, and masks the passwords in those that are shown.
     pub fn new(sources: Vec<Source>, mut list: Vec<Problem>) -> Self {
         list.sort_by_key(|problem| problem.span);
         // Several settings can be derived from one YCSB property. A problem of this property is then reported several
         // times.
         let mut told = BTreeSet::new();
         list.retain(|problem| told.insert((problem.span, problem.message.clone())));
-        Self { sources, list }
+        let passwords: Vec<_> = sources.iter().map(Source::passwords).collect();
+        for problem in list.iter_mut().take(SHOWN) {
+            let index = problem.span.source;
+            if let (Some(source), Some(passwords)) = (sources.get(index), passwords.get(index)) {
+                problem.message = masked_message(problem, &source.text, passwords);
+            }
+            problem.message = mask::one_line(&problem.message);
+        }
+        Self {
+            sources,
+            passwords,
+            list,
+        }
     }
 
     /// The number of problems.
@@ -167,8 +220,34 @@ impl Problems {
         } else {
             source.name.clone()
         };
-        format!("{position}: {}{}", problem.message, line.excerpt())
+        let passwords = self.passwords.get(problem.span.source);
+        let passwords = passwords.map_or(&[][..], Vec::as_slice);
+        let start = masked_place(problem.span.start, passwords, false);
+        let end = problem.span.start.saturating_add(problem.span.length);
+        let span = Span {
+            start,
+            length: masked_place(end, passwords, true).saturating_sub(start),
+            ..problem.span
+        };
+        let excerpt = Line::of(&mask::at(&source.text, passwords), span).excerpt();
+        let position = mask::one_line(&position);
+        format!("{position}: {}{excerpt}", problem.message)
     }
+}
+
+/// Where byte `at` of a text is after its `passwords` have been masked. Within a password, it is the start or the end of
+/// the mask.
+fn masked_place(at: usize, passwords: &[Range<usize>], is_end: bool) -> usize {
+    let (mut place, mut done) = (0, 0);
+    for password in passwords.iter().take_while(|password| password.start < at) {
+        place += password.start - done;
+        if at < password.end && !is_end {
+            return place;
+        }
+        place += mask::MASK.len();
+        done = password.end;
+    }
+    place.saturating_add(at.saturating_sub(done))
 }
 
 impl fmt::Display for Problems {
@@ -314,6 +393,14 @@ mod tests {
     #[test]
     fn control_characters_never_reach_the_terminal() {
         assert!(!shown("a: \u{1b}[31m", 3, 1).contains('\u{1b}'));
+    }
+
+    #[test]
+    fn the_marker_follows_the_text_when_a_password_is_masked() {
+        assert_eq!(
+            shown("url: redis://:opensesame@h, a: b", 31, 1),
+            "w.yaml:1:32: no\n  |\n1 | url: redis://:***@h, a: b\n  |                         ^"
+        );
     }
 
     #[test]

@@ -1,6 +1,6 @@
 //! Parses targets that are written as a text: `embedded`, `embedded-cluster`, `spawn:PROGRAM`,
 //! `redis://[user:password@]host[:port][/database]`, `rediss://…[?ca=FILE]` for TLS, and
-//! `unix://[user:password@]/path[?db=database]`.
+//! `unix://[user:password@]/path[?db=database]`. As in client libraries, the query can also give `username`, `password` and `db`.
 
 use std::path::{Path, PathBuf};
 
@@ -14,6 +14,7 @@ use super::plan::{
 use super::problem::ProblemList;
 use super::quantity::scalar;
 use super::words;
+use crate::url::{self, TORN_PASSWORD, Url, decoded};
 
 /// The default port of Redis.
 const PORT: u16 = 6379;
@@ -62,6 +63,7 @@ impl FromText for Target {
                 let scheme = text.split_once("://").map(|(scheme, _)| scheme);
                 let host = text.rsplit_once('@').map(|(_, host)| host);
                 let shown = scheme.or(host).unwrap_or(text);
+                let shown = shown.split('?').next().unwrap_or(shown);
                 Err(words::unknown("target", shown, &KNOWN))
             }
         }
@@ -115,67 +117,61 @@ scalar!(
     { "type": "string" }
 );
 
-fn endpoint(url: &str) -> Result<Endpoint, String> {
-    let (scheme, rest) = url.split_once("://").unwrap_or_default();
-    if !["redis", "rediss", "unix"].contains(&scheme) {
+fn endpoint(text: &str) -> Result<Endpoint, String> {
+    let Some(url) =
+        Url::split(text).filter(|url| ["redis", "rediss", "unix"].contains(&url.scheme))
+    else {
         // The text is not shown, because it can contain a password.
         return Err(
             "the address must begin with redis://, rediss:// (for TLS) or unix://; write \
             redis://[user:password@]host[:port][/database] or unix:///path"
                 .to_owned(),
         );
+    };
+    if url.is_torn() {
+        return Err(TORN_PASSWORD.to_owned());
     }
-    // User and password end at the last @ before the first slash. A slash in the password must be percent-encoded.
-    let before_path = rest.find('/').unwrap_or(rest.len());
-    let (login, rest) = match rest.get(..before_path).and_then(|text| text.rfind('@')) {
-        Some(at) => (
-            rest.get(..at).unwrap_or_default(),
-            rest.get(at + 1..).unwrap_or_default(),
+    let (address, database) = match url.scheme {
+        "unix" => (socket(&url)?, 0),
+        _ => (
+            tcp(url.hosts)?,
+            database(url.path.strip_prefix('/').unwrap_or_default())?,
         ),
-        None => ("", rest),
     };
-    let (user, password) = login.split_once(':').unwrap_or((login, ""));
-    let (rest, tls) = match rest.split_once('?') {
-        _ if scheme != "rediss" => (rest, Tls::Off),
-        None => (rest, Tls::On(Box::default())),
-        Some((rest, query)) => (rest, Tls::On(Box::new(tls_settings(query)?))),
-    };
-    let (address, database) = if scheme == "unix" {
-        socket(rest)?
-    } else {
-        let (address, path) = rest.split_once('/').unwrap_or((rest, ""));
-        let (host, port) = host_and_port(address)?;
-        (Address::Tcp { host, port }, database(path)?)
-    };
-    Ok(Endpoint {
-        user: decoded(user)?,
-        password: decoded(password)?,
+    let mut endpoint = Endpoint {
+        user: decoded(url.user)?,
+        password: decoded(url.password)?,
         database,
-        tls,
         ..Endpoint::at(address)
-    })
+    };
+    apply_query(&url, &mut endpoint)?;
+    Ok(endpoint)
 }
 
-/// Parses the TLS settings in an address, such as `ca=ca.crt&server_name=cache.example.com`. Their names are those of the settings
-/// in `tls` of a workload.
-fn tls_settings(query: &str) -> Result<TlsSettings, String> {
+/// Applies the settings in an address, such as `db=3&ca=ca.crt`. Those for TLS have the names of the settings in `tls` of a
+/// workload.
+fn apply_query(url: &Url<'_>, endpoint: &mut Endpoint) -> Result<(), String> {
+    let has_tls = url.scheme == "rediss";
     let mut settings = TlsSettings::default();
     let (mut certificate, mut key) = (None, None);
-    for setting in query.split('&').filter(|setting| !setting.is_empty()) {
-        let (name, value) = setting.split_once('=').unwrap_or((setting, ""));
-        let value = decoded(value)?;
+    let mut follows_password = false;
+    for (name, written) in url.settings() {
+        let value = decoded(written)?;
         match name {
-            "ca" => settings.authority = Authority::File(value.into()),
-            "certificate" => certificate = Some(value.into()),
-            "key" => key = Some(value.into()),
-            "server_name" => settings.server_name = value,
-            "verify" if value == "none" => settings.verification = Verification::None,
-            _ => {
-                return Err(format!(
-                    "unknown TLS setting `{setting}`; known: ca=FILE, certificate=FILE, key=FILE, server_name=NAME, verify=none"
-                ));
+            "db" => endpoint.database = database(&value)?,
+            "username" | "user" => endpoint.user = value,
+            "password" => endpoint.password = value,
+            "ca" if has_tls => settings.authority = Authority::File(value.into()),
+            "certificate" if has_tls => certificate = Some(value.into()),
+            "key" if has_tls => key = Some(value.into()),
+            "server_name" if has_tls => settings.server_name = value,
+            "verify" if has_tls && value == "none" => settings.verification = Verification::None,
+            _ if follows_password => {
+                return Err("an unknown setting follows the password; correct it, or write `&` in the password as %26".to_owned());
             }
+            _ => return Err(unknown_setting(url.scheme, name, written)),
         }
+        follows_password = name == "password";
     }
     settings.identity = match (certificate, key) {
         (None, None) => Identity::None,
@@ -186,38 +182,45 @@ fn tls_settings(query: &str) -> Result<TlsSettings, String> {
             );
         }
     };
-    Ok(settings)
+    if has_tls {
+        endpoint.tls = Tls::On(Box::new(settings));
+    }
+    Ok(())
 }
 
-/// Parses the part after `unix://`: `/run/redis.sock` or `/run/redis.sock?db=3`.
-fn socket(text: &str) -> Result<(Address, u32), String> {
-    let (path, query) = text.split_once('?').unwrap_or((text, ""));
-    if !path.starts_with('/') || path.contains('\0') {
+fn unknown_setting(scheme: &str, name: &str, value: &str) -> String {
+    let setting = format!("{name}={}", crate::mask::directive(name, value));
+    match scheme {
+        "rediss" => format!(
+            "unknown TLS setting `{setting}`; known: ca=FILE, certificate=FILE, key=FILE, server_name=NAME, verify=none"
+        ),
+        "unix" => format!(
+            "unknown parameter `{setting}`; write the number of a database, as in unix:///run/redis.sock?db=3"
+        ),
+        _ => format!(
+            "unknown parameter `{setting}`; known: db, username, password; settings for TLS need rediss://"
+        ),
+    }
+}
+
+fn socket(url: &Url<'_>) -> Result<Address, String> {
+    let Url { hosts, path, .. } = url;
+    if !hosts.is_empty() || path.is_empty() || path.contains('\0') {
+        let shown = crate::mask::excerpt(&format!("unix://{hosts}{path}"));
         return Err(format!(
-            "`unix://{text}` is not an absolute path; write three slashes, as in unix:///run/redis.sock"
+            "`{shown}` is not an absolute path; write three slashes, as in unix:///run/redis.sock"
         ));
     }
-    let number = match query.split_once('=') {
-        None if query.is_empty() => 0,
-        Some(("db", number)) => database(number)?,
-        _ => {
-            return Err(format!(
-                "unknown parameter `{query}`; write the number of a database, as in unix:///run/redis.sock?db=3"
-            ));
-        }
-    };
-    Ok((Address::Unix(PathBuf::from(path)), number))
+    Ok(Address::Unix(PathBuf::from(path)))
 }
 
 /// Parses a host with or without a port, such as `localhost`, `10.0.0.1:6380` or `[::1]:6379`.
-fn host_and_port(address: &str) -> Result<(String, u16), String> {
-    let (host, rest) = match address
-        .strip_prefix('[')
-        .and_then(|rest| rest.split_once(']'))
-    {
-        Some(bracketed) => bracketed,
-        None => address.split_at(address.find(':').unwrap_or(address.len())),
-    };
+fn tcp(address: &str) -> Result<Address, String> {
+    let (host, port) = url::host_and_port(address).ok_or_else(|| {
+        format!(
+            "`{address}` is not a host with a port; write host:port, or an IPv6 address in brackets, as in [::1]:6379"
+        )
+    })?;
     if host.is_empty()
         || host
             .chars()
@@ -229,20 +232,16 @@ fn host_and_port(address: &str) -> Result<(String, u16), String> {
                 .to_owned(),
         );
     }
-    let port = match rest.strip_prefix(':') {
-        None if rest.is_empty() => PORT,
-        None => {
-            return Err(format!(
-                "`{address}` is not a host with a port; write host:port, or an IPv6 address in brackets, as in [::1]:6379"
-            ));
-        }
-        Some(port) => port
+    let port = match port {
+        "" if !address.ends_with(':') => PORT,
+        port => port
             .parse()
             .ok()
             .filter(|port| *port > 0)
-            .ok_or_else(|| WRONG_PORT.to_owned())?,
+            .ok_or(WRONG_PORT)?,
     };
-    Ok((host.to_owned(), port))
+    let host = host.to_owned();
+    Ok(Address::Tcp { host, port })
 }
 
 fn database(path: &str) -> Result<u32, String> {
@@ -250,35 +249,13 @@ fn database(path: &str) -> Result<u32, String> {
         return Ok(0);
     }
     if path.contains('@') {
-        // The text is not shown, because it is a part of the password.
-        return Err("a `/` in a password must be written as %2F".to_owned());
+        return Err(TORN_PASSWORD.to_owned());
     }
     let number = path.parse().ok().filter(|number| *number < DATABASES);
     number.ok_or_else(|| {
         format!(
             "`{path}` is not the number of a database; write one, as in redis://host:port/0 or unix:///path?db=0"
         )
-    })
-}
-
-/// Decodes percent-encoded characters, which a password with `@`, `:` or `/` needs.
-fn decoded(text: &str) -> Result<String, String> {
-    let mut bytes = Vec::with_capacity(text.len());
-    let mut rest = text.bytes();
-    while let Some(byte) = rest.next() {
-        if byte != b'%' {
-            bytes.push(byte);
-            continue;
-        }
-        let digits = [rest.next(), rest.next()]
-            .map(|digit| digit.and_then(|digit| char::from(digit).to_digit(16)));
-        let [Some(high), Some(low)] = digits else {
-            return Err("in an address, two hexadecimal digits must follow `%`; write %25 for the character `%`".to_owned());
-        };
-        bytes.push((high * 16 + low) as u8);
-    }
-    String::from_utf8(bytes).map_err(|_| {
-        "the address is not valid UTF-8; check the two digits after each `%`".to_owned()
     })
 }
 
@@ -329,6 +306,10 @@ mod tests {
         let (path, _, user, password, number) = endpoint_of("unix://ann:p%2Fw@/run/a@b.sock?db=3");
         assert_eq!((path.as_str(), number), ("/run/a@b.sock", 3));
         assert_eq!((user.as_str(), password.as_str()), ("ann", "p/w"));
+        assert_eq!(
+            endpoint_of("redis://host:1?db=2&username=ann&password=p@s%26"),
+            ("host".to_owned(), 1, "ann".to_owned(), "p@s&".to_owned(), 2)
+        );
     }
 
     #[test]

@@ -20,4 +20,5 @@ mod metrics;
 mod mishaps;
 mod old_paths;
 mod redis_cli;
+mod secrets;
 mod tool;

@@ -15,7 +15,9 @@ type Arrows = (&'static str, &'static [&'static str]);
 const ROOT: &[Arrows] = &[
     ("main", &["cli"]),
     ("input", &[]),
-    ("workload", &["input"]),
+    ("url", &[]),
+    ("mask", &["url"]),
+    ("workload", &["input", "url"]),
     ("traffic", &["workload"]),
     ("trace", &["input", "workload::plan"]),
     ("stats", &["recording::model", "workload::plan"]),
@@ -57,6 +59,7 @@ const ROOT: &[Arrows] = &[
             "loadgen::tls",
             "targets::child_process",
             "traffic",
+            "url",
             "workload::plan",
         ],
     ),
@@ -165,6 +168,7 @@ const ROOT: &[Arrows] = &[
             "capture",
             "gate",
             "input",
+            "origin",
             "parts",
             "plot",
             "recording",
@@ -469,7 +473,11 @@ fn forbidden_uses(module: &Module, arrows: &[Arrows]) -> Vec<String> {
         return Vec::new();
     };
     let is_allowed = |used: &str| {
-        is_within(used, room) || allowed.iter().any(|allowed| is_within(used, allowed))
+        // Any module may have to quote a server or a file.
+        let is_for_all = is_within(used, "mask") && room != "url";
+        is_for_all
+            || is_within(used, room)
+            || allowed.iter().any(|allowed| is_within(used, allowed))
     };
     // Macros and re-exports at the root of the crate belong to no module in the table, so every module may use them.
     let is_room = |used: &str| arrows.iter().any(|(room, _)| is_within(used, room));

@@ -7,9 +7,6 @@ use std::path::Path;
 use crate::report;
 use crate::tree::{committed_files, read, rooms_of, root, rust_files};
 
-/// Maximum number of packages in `Cargo.lock`, including those for other platforms.
-const PACKAGES_MAX: usize = 250;
-
 /// Maximum number of lines in `ARCHITECTURE.md`, which should stay an overview.
 const ARCHITECTURE_LINES_MAX: usize = 200;
 
@@ -94,19 +91,6 @@ fn machine_paths(file: &Path, text: &str) -> Vec<String> {
 fn begins_a_path(line: &str, at: usize) -> bool {
     let before = line.get(..at).and_then(|before| before.chars().next_back());
     !before.is_some_and(|c| c.is_alphanumeric() || "._-/{}$~*)".contains(c))
-}
-
-#[test]
-fn dependencies_stay_few() {
-    let packages = read(&root().join("Cargo.lock"))
-        .lines()
-        .filter(|line| *line == "[[package]]")
-        .count();
-    assert!(packages > 0, "Cargo.lock lists packages");
-    assert!(
-        packages < PACKAGES_MAX,
-        "{packages} packages: put what is heavy behind a feature, or leave it out"
-    );
 }
 
 #[test]

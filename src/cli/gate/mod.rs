@@ -212,6 +212,7 @@ const SAME_WORKLOAD: &str = "use the same workload file, --clients, --seed and -
 
 /// Returns an error if the baseline was recorded with another workload, because its metrics are not comparable.
 fn require_same_workload(baseline: &Recording, plan: &Plan) -> anyhow::Result<()> {
+    let plan = &plan.clone().masked();
     let differing: Vec<String> = comparable::plan_differences(&baseline.plan, plan)
         .into_iter()
         .filter(|one| one.aspect.makes_incomparable())
@@ -332,7 +333,10 @@ impl GateResult {
             Ok(contested) => self.contested = Some(contested),
             Err(error) if self.recording.is_none() => return Err(error),
             Err(RunError::Interrupted) => self.stopped = Some(Outcome::Interrupted),
-            Err(error) => self.stopped = Some(Outcome::Failed(error.to_string())),
+            Err(error) => {
+                let why = crate::mask::lines(&crate::mask::message(&error.to_string()));
+                self.stopped = Some(Outcome::Failed(why));
+            }
         }
         Ok(())
     }

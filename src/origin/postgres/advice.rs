@@ -10,6 +10,11 @@ use crate::origin::OriginError;
 pub(super) fn connection_error(address: &Address, failure: &Failure) -> OriginError {
     let name = address.name();
     OriginError::Connection(match failure {
+        Failure::Lost(_) if failure.is_timeout() => format!(
+            "the database at {name} does not answer within {:?}; check the address, or raise `connect_timeout` in it",
+            address.connect_limit
+        ),
+        Failure::NoPassword(user) => format!("the database at {name} {}", needs_password(user)),
         Failure::Lost(error) => {
             let advice = match error.kind() {
                 io::ErrorKind::Unsupported | io::ErrorKind::InvalidData => String::new(),
@@ -21,8 +26,7 @@ pub(super) fn connection_error(address: &Address, failure: &Failure) -> OriginEr
             let advice = match code.as_str() {
                 "28P01" => "check the user and the password",
                 "28000" => {
-                    "allow this user to log in from this machine in pg_hba.conf; if the server requires encryption, add \
-                     `?sslmode=require` to the address"
+                    "check the user and `sslmode` in the address, and that pg_hba.conf lets this user log in from this machine"
                 }
                 "3D000" => "create the database, or correct its name in the address",
                 "53300" => "lower `connections`, or raise max_connections on the server",
@@ -34,9 +38,22 @@ pub(super) fn connection_error(address: &Address, failure: &Failure) -> OriginEr
     })
 }
 
+fn needs_password(user: &str) -> String {
+    format!(
+        "asks for the password of the user `{user}`; put it into an environment variable and name that in `password_env`, or into \
+         PGPASSWORD, or into ~/.pgpass with the mode 0600"
+    )
+}
+
 /// Explains why the statement in the setting `setting` of the workload failed.
 pub(super) fn statement_error(setting: &str, failure: &Failure) -> OriginError {
     match failure {
+        Failure::NoPassword(user) => {
+            OriginError::Connection(format!("the database {}", needs_password(user)))
+        }
+        Failure::Lost(error) if error.kind() == io::ErrorKind::FileTooLarge => {
+            OriginError::Connection(format!("`{setting}` was cancelled: {error}"))
+        }
         Failure::Lost(error) => OriginError::Connection(format!(
             "the connection to the database was lost during `{setting}`: {error}; check whether the server is still running"
         )),

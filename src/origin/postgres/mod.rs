@@ -1,29 +1,36 @@
 //! PostgreSQL: a server that cachebench starts, or one that is already running.
+//!
+//! A pooler such as PgBouncer lends its sessions to the application too, so nothing may remain in one: settings last for
+//! one transaction, and statements are kept only in a session that ends with the connection.
 
 mod address;
 mod advice;
-mod scram;
+mod environment;
+mod login;
 mod server;
 mod shop_tables;
+mod tls;
 mod wire;
 
+use std::io;
 use std::sync::Arc;
 
-use super::page::{Column, Page, PageWriter};
+use fallible_iterator::FallibleIterator as _;
+use postgres_protocol::message::backend::DataRowBody;
+
+use super::page::{Column, PAGE_BYTES_MAX, Page, PageWriter};
 use super::{OriginError, Session, shop};
 use crate::traffic::KeyNames;
 use crate::workload::plan::KeySpace;
 use address::Address;
 use advice::{connection_error, statement_error};
+use environment::Environment;
+pub(crate) use environment::use_environment;
 pub(super) use server::Server;
-use wire::{Reader, Shape, Wire};
+use wire::{Statement, Wire};
 
 /// How long a statement may take, in milliseconds. After that the server cancels it.
 const STATEMENT_LIMIT_MS: u32 = 30_000;
-/// The name under which a connection prepares the query for pages.
-const PAGE: &str = "page";
-/// The name under which a connection prepares the statement for updates.
-const UPDATE: &str = "update";
 
 /// A PostgreSQL database with the statements that read and change the row of a key.
 #[derive(Debug)]
@@ -39,15 +46,19 @@ pub(super) struct Postgres {
 pub(super) struct PostgresSession {
     wire: Wire,
     database: Arc<Postgres>,
+    /// Limits the time of one transaction, and forbids writes in it unless the workload has an `update`.
+    limits: Statement,
     page: Prepared,
     update: Prepared,
 }
 
-/// A prepared statement.
+/// A statement of the workload.
 #[derive(Debug, Default)]
 struct Prepared {
+    /// The name of the setting in the workload, for messages.
+    setting: &'static str,
+    statement: Statement,
     parameter: Parameter,
-    columns: Vec<(String, u32)>,
 }
 
 /// What a statement gets for `$1`.
@@ -70,7 +81,8 @@ impl Postgres {
         keys: &KeySpace,
     ) -> Result<Self, OriginError> {
         Ok(Self {
-            address: Address::parse(url, password).map_err(OriginError::Setup)?,
+            address: Address::parse(url, password, Environment::of_process())
+                .map_err(OriginError::Setup)?,
             query: query.to_owned(),
             update: update.to_owned(),
             names: KeyNames::new(keys),
@@ -97,15 +109,10 @@ impl Postgres {
     /// Opens a connection to a database that may have no tables yet.
     pub(super) fn connect(self: &Arc<Self>) -> Result<PostgresSession, OriginError> {
         let fail = |failure| connection_error(&self.address, &failure);
-        let mut wire = Wire::open(&self.address).map_err(fail)?;
-        let access = if self.update.is_empty() { "on" } else { "off" };
-        let settings = format!(
-            "SET statement_timeout = {STATEMENT_LIMIT_MS}; SET default_transaction_read_only = {access}"
-        );
-        wire.run(&settings).map_err(fail)?;
         Ok(PostgresSession {
-            wire,
+            wire: login::open(&self.address).map_err(fail)?,
             database: Arc::clone(self),
+            limits: Statement::default(),
             page: Prepared::default(),
             update: Prepared::default(),
         })
@@ -128,9 +135,20 @@ impl PostgresSession {
 
     fn prepare(&mut self) -> Result<(), OriginError> {
         let database = Arc::clone(&self.database);
-        self.page = self.prepare_one(PAGE, "query", &database.query)?;
+        let is_own = self.wire.owns_session();
+        let is_own = is_own.map_err(|failure| connection_error(&database.address, &failure))?;
+        let name = |name| if is_own { name } else { "" };
+        let mut limits = format!(
+            "SELECT pg_catalog.set_config('statement_timeout', '{STATEMENT_LIMIT_MS}', true)"
+        );
+        if database.update.is_empty() {
+            limits.push_str(", pg_catalog.set_config('transaction_read_only', 'on', true)");
+        }
+        let limits = self.wire.prepare(name("limits"), &limits);
+        self.limits = limits.map_err(|failure| statement_error("set_config", &failure))?;
+        self.page = self.prepare_one(name("query"), "query", &database.query)?;
         if !database.update.is_empty() {
-            self.update = self.prepare_one(UPDATE, "update", &database.update)?;
+            self.update = self.prepare_one(name("update"), "update", &database.update)?;
         }
         Ok(())
     }
@@ -138,15 +156,13 @@ impl PostgresSession {
     /// Prepares the statement in the setting `setting` of the workload.
     fn prepare_one(
         &mut self,
-        name: &str,
-        setting: &str,
+        name: &'static str,
+        setting: &'static str,
         sql: &str,
     ) -> Result<Prepared, OriginError> {
-        let shape = self.wire.prepare(name, sql);
-        let Shape {
-            parameters,
-            columns,
-        } = shape.map_err(|failure| statement_error(setting, &failure))?;
+        let statement = self.wire.prepare(name, sql);
+        let statement = statement.map_err(|failure| statement_error(setting, &failure))?;
+        let parameters = &statement.shape.parameters;
         let parameter = match *parameters.as_slice() {
             // The types smallint, integer and bigint.
             [21 | 23 | 20] => Parameter::Number,
@@ -166,34 +182,45 @@ impl PostgresSession {
                 )));
             }
         };
-        Ok(Prepared { parameter, columns })
+        Ok(Prepared {
+            setting,
+            statement,
+            parameter,
+        })
     }
+}
 
-    fn argument(&self, parameter: Parameter, key: u64) -> String {
-        match parameter {
+impl Prepared {
+    /// Runs the statement for `key`, and returns all rows of its result as a page.
+    fn run(
+        &self,
+        wire: &mut Wire,
+        limits: &Statement,
+        names: &KeyNames,
+        key: u64,
+    ) -> Result<Page, OriginError> {
+        let argument = match self.parameter {
             Parameter::Number => key.to_string(),
             Parameter::Name => {
                 let mut name = Vec::new();
-                self.database.names.append(key, &mut name);
+                names.append(key, &mut name);
                 String::from_utf8_lossy(&name).into_owned()
             }
-        }
+        };
+        let mut page = PageWriter::default();
+        let columns = &self.statement.shape.columns;
+        let result = wire.execute(limits, &self.statement, &argument, |row| {
+            append_row(row, columns, &mut page)
+        });
+        result.map_err(|failure| statement_error(self.setting, &failure))?;
+        Ok(page.finish())
     }
 }
 
 impl Session for PostgresSession {
     fn page(&mut self, key: u64) -> Result<Page, OriginError> {
-        let argument = self.argument(self.page.parameter, key);
-        let mut page = None;
-        let columns = &self.page.columns;
-        let result = self.wire.execute(PAGE, &argument, |row| {
-            if page.is_none() {
-                page = Some(read_page(row, columns)?);
-            }
-            Some(())
-        });
-        result.map_err(|failure| statement_error("query", &failure))?;
-        page.ok_or(OriginError::NoRow(argument))
+        self.page
+            .run(&mut self.wire, &self.limits, &self.database.names, key)
     }
 
     fn update(&mut self, key: u64) -> Result<Option<u64>, OriginError> {
@@ -203,33 +230,34 @@ impl Session for PostgresSession {
                     .to_owned(),
             ));
         }
-        let argument = self.argument(self.update.parameter, key);
-        let mut version = None;
-        let columns = &self.update.columns;
-        let result = self.wire.execute(UPDATE, &argument, |row| {
-            version = read_page(row, columns)?.version;
-            Some(())
-        });
-        match result.map_err(|failure| statement_error("update", &failure))? {
-            0 => Err(OriginError::NoRow(argument)),
-            _ => Ok(version),
-        }
+        let returned = self
+            .update
+            .run(&mut self.wire, &self.limits, &self.database.names, key)?;
+        Ok(returned.version)
     }
 }
 
-fn read_page(row: &mut Reader<'_>, columns: &[(String, u32)]) -> Option<Page> {
-    let mut page = PageWriter::default();
-    row.number16()?;
+fn append_row(
+    row: &DataRowBody,
+    columns: &[(String, u32)],
+    page: &mut PageWriter,
+) -> io::Result<()> {
+    page.begin_row();
+    let mut ranges = row.ranges();
     for (name, kind) in columns {
-        match row.value()? {
+        match ranges
+            .next()?
+            .flatten()
+            .and_then(|range| row.buffer().get(range))
+        {
             None => page.column(name, Column::Null),
-            Some(value) => {
-                let text = String::from_utf8_lossy(value);
-                page.column(name, column(*kind, &text));
-            }
+            Some(value) => page.column(name, column(*kind, &String::from_utf8_lossy(value))),
         }
     }
-    Some(page.finish())
+    match page.bytes() > PAGE_BYTES_MAX {
+        true => Err(wire::too_large()),
+        false => Ok(()),
+    }
 }
 
 /// Converts the text of a value, whose type has the object id `kind`.

@@ -14,7 +14,8 @@ use std::process::{Command, Stdio};
 use tempfile::TempDir;
 
 use super::address::{Address, socket};
-use super::wire::{Failure, Wire};
+use super::advice::connection_error;
+use super::login;
 use crate::loadgen::StopFlag;
 use crate::origin::OriginError;
 use crate::targets::child_process::Process;
@@ -83,7 +84,7 @@ impl Server {
         })?;
         create_database(&programs.initdb, folder.path(), user)?;
         let mut server = Self {
-            process: launch(&programs.postgres, folder.path(), user)?,
+            process: launch(&programs.postgres, folder.path(), user, &[])?,
             programs,
             address: Address::local(folder.path(), USER, USER),
             folder,
@@ -97,26 +98,39 @@ impl Server {
         &self.address
     }
 
-    /// Stops the server and starts it again with the same data.
+    /// Another program of the server's installation.
+    #[cfg(all(test, feature = "tls"))]
+    pub(super) fn program(&self, name: &str) -> PathBuf {
+        self.programs.postgres.with_file_name(name)
+    }
+
+    /// Stops the server and starts it again with the same data, on `port` and with further settings.
     #[cfg(test)]
-    pub(super) fn restart(&mut self) {
+    pub(super) fn restart_at(&mut self, port: u16, settings: &[String]) {
+        self.address.servers[0].port = port;
+        let settings = [settings, &[format!("port={port}")]].concat();
         self.process.stop();
         let owner = fs::metadata(self.folder.path()).unwrap();
         let user = SystemUser {
             id: owner.uid(),
             group: owner.gid(),
         };
-        self.process = launch(&self.programs.postgres, self.folder.path(), Some(user)).unwrap();
+        self.process = launch(
+            &self.programs.postgres,
+            self.folder.path(),
+            Some(user),
+            &settings,
+        )
+        .unwrap();
         self.wait(&StopFlag::new()).unwrap();
     }
 
     /// Waits until the server accepts connections.
     fn wait(&mut self, stop: &StopFlag) -> Result<(), OriginError> {
         let address = &self.address;
-        let connect = || match Wire::open(address) {
-            Ok(_) => Ok(()),
-            Err(Failure::Lost(error)) => Err(error.to_string()),
-            Err(Failure::Server { message, .. }) => Err(message),
+        let connect = || {
+            let opened = login::open(address).map(drop);
+            opened.map_err(|failure| connection_error(address, &failure).to_string())
         };
         let ready = self.process.wait_until_ready(connect, || stop.is_stopped());
         ready.map_err(|why| match stop.is_stopped() {
@@ -268,13 +282,18 @@ fn launch(
     postgres: &Path,
     folder: &Path,
     user: Option<SystemUser>,
+    further_settings: &[String],
 ) -> Result<Process, OriginError> {
     let log = File::create(log_file(folder)).and_then(|log| Ok((log.try_clone()?, log)));
     let (errors, log) =
         log.map_err(|source| OriginError::system("creating the log of the database", &source))?;
     let mut command = command(postgres, folder, user);
     command.args(["-D", "data", "-k"]).arg(folder);
-    for setting in SETTINGS {
+    for setting in SETTINGS
+        .iter()
+        .copied()
+        .chain(further_settings.iter().map(String::as_str))
+    {
         command.args(["-c", setting]);
     }
     command.stdout(log).stderr(errors);

@@ -65,11 +65,18 @@ pub(super) struct Calibration {
     pub(super) page_bytes: usize,
     /// The time that the user wants, unless the database belongs to the user.
     pub(super) planned: Option<Duration>,
+    /// Whether any query has found a row.
+    pub(super) has_rows: bool,
 }
 
 impl Calibration {
-    /// A warning if the measured time differs much from the planned time.
+    /// A warning if the measured time differs much from the planned time, or if all pages were empty.
     pub(super) fn warning(&self) -> Option<String> {
+        if !self.has_rows {
+            return Some(
+                OriginError::NoRow("0, nor for the others that were tried".to_owned()).to_string(),
+            );
+        }
         let planned = self.planned?;
         let (measured, factor) = (self.page_time, factor(self.page_time, planned));
         let is_acceptable = (1.0 / ACCEPTABLE..=ACCEPTABLE).contains(&factor);
@@ -99,16 +106,15 @@ pub(super) fn build(
     let mut attempt = 1;
     loop {
         shop.review(rows, mean, stop)?;
-        let (page_time, page_bytes) = measure_pages(shop, rows.products())?;
-        let factor = factor(page_time, planned);
+        let measured = measure_pages(shop, rows.products())?;
+        let factor = factor(measured.page_time, planned);
         let next = limited(mean as f64 / factor);
         let is_good = (1.0 / GOOD..=GOOD).contains(&factor);
         if is_good || next == mean || attempt == ATTEMPTS {
             let planned = Some(planned);
             return Ok(Calibration {
-                page_time,
-                page_bytes,
                 planned,
+                ..measured
             });
         }
         mean = next;
@@ -121,14 +127,12 @@ fn factor(measured: Duration, planned: Duration) -> f64 {
     measured.as_secs_f64().max(1e-9) / planned.as_secs_f64().max(1e-9)
 }
 
-/// Queries the pages of keys from the whole range up to `keys`, and returns the median time and the size of the largest
-/// page in bytes. Keys without a row do not count.
+/// Queries the pages of keys from the whole range up to `keys`. Keys without a row count only if there are no others.
 pub(super) fn measure_pages(
     session: &mut impl Session,
     keys: u64,
-) -> Result<(Duration, usize), OriginError> {
-    let (mut times, mut largest) = (Vec::new(), 0);
-    let mut missing = None;
+) -> Result<Calibration, OriginError> {
+    let (mut times, mut times_of_empty, mut largest) = (Vec::new(), Vec::new(), 0);
     let mut key = 0;
     let start = Instant::now();
     for query in 0.. {
@@ -137,20 +141,22 @@ pub(super) fn measure_pages(
             break;
         }
         let began = Instant::now();
-        match session.page(key) {
-            Ok(page) => {
-                times.push(began.elapsed());
-                largest = largest.max(page.body.len());
-            }
-            Err(error @ OriginError::NoRow(_)) => missing = Some(error),
-            Err(error) => return Err(error),
+        let page = session.page(key)?;
+        largest = largest.max(page.body.len());
+        match page.is_empty() {
+            true => times_of_empty.push(began.elapsed()),
+            false => times.push(began.elapsed()),
         }
         // Steps of the golden ratio reach all parts of the range early.
         key = (key + keys / 1000 * 618 + 1) % keys.max(1);
     }
+    let has_rows = !times.is_empty();
+    let mut times = if has_rows { times } else { times_of_empty };
     times.sort_unstable();
-    match (times.get(times.len() / 2), missing) {
-        (Some(median), _) => Ok((*median, largest)),
-        (None, missing) => Err(missing.unwrap_or(OriginError::Stopped)),
-    }
+    Ok(Calibration {
+        page_time: times.get(times.len() / 2).copied().unwrap_or_default(),
+        page_bytes: largest,
+        planned: None,
+        has_rows,
+    })
 }

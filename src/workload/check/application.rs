@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use crate::url::libpq;
 use crate::workload::context::Context;
 use crate::workload::from_yaml::{FromYaml, Node, ProblemList, Spanned};
 use crate::workload::plan::{
@@ -162,17 +163,14 @@ fn postgres(written: &PostgresOrigin, cx: &Context<'_>) -> Origin {
         let message = "`update` changes rows of a database that other users may need; to permit it, write allow: [update]";
         cx.report(span, message);
     }
-    let (url, password) = without_password(&written.url.value());
+    // The password is kept apart, so that it is not recorded.
+    let (url, password) = libpq::without_password(&written.url.value()).unwrap_or_else(|message| {
+        cx.report(written.url.span().unwrap_or_default(), message);
+        Default::default()
+    });
     if let (Some(span), false) = (written.password_env.span(), password.is_empty()) {
         let message = "`url` contains a password although `password_env` names another one; remove one of them";
         cx.report(span, message);
-    }
-    if let Some((url, span)) = written.url.get()
-        && !["postgres://", "postgresql://"]
-            .iter()
-            .any(|scheme| url.starts_with(scheme))
-    {
-        cx.report(span, "the URL of the database must begin with postgres://, as in postgres://user@host:5432/shop");
     }
     Origin {
         database: Database::Postgres {
@@ -184,18 +182,6 @@ fn postgres(written: &PostgresOrigin, cx: &Context<'_>) -> Origin {
         },
         connections: written.connections.value().0 as u32,
     }
-}
-
-/// Separates the password from a URL, so that it is not recorded.
-fn without_password(url: &str) -> (String, String) {
-    let parts = url.split_once("://").and_then(|(scheme, rest)| {
-        let path = rest.find(['/', '?']).unwrap_or(rest.len());
-        let at = rest.get(..path)?.rfind('@')?;
-        let (login, host) = rest.split_at_checked(at)?;
-        let (user, password) = login.split_once(':')?;
-        Some((format!("{scheme}://{user}{host}"), password.to_owned()))
-    });
-    parts.unwrap_or_else(|| (url.to_owned(), String::new()))
 }
 
 /// The events of the workload, which happen to the application servers and to the shared cache.

@@ -52,8 +52,8 @@ pub(super) fn variants(
         }
         if !directives.is_empty() {
             let combined = variants.iter().flat_map(|variant| {
-                let directives = directives.iter();
-                directives.map(move |directive| with(variant, directive, application))
+                let directives = directives.iter().enumerate();
+                directives.map(move |(index, one)| with(variant, one, index, application))
             });
             variants = combined.collect();
         }
@@ -177,8 +177,18 @@ fn directives_of(
     Some(values.iter().filter_map(directive).collect())
 }
 
-fn with(variant: &Variant, directive: &Directive, application: Option<&Application>) -> Variant {
-    let part = part_of_label(directive);
+/// Adds to `variant` the directive with the value at `index` in its list.
+fn with(
+    variant: &Variant,
+    directive: &Directive,
+    index: usize,
+    application: Option<&Application>,
+) -> Variant {
+    let has_password = crate::mask::directive(&directive.name, &directive.value) != directive.value;
+    let part = match has_password {
+        true => format!("{} #{}", directive.name, index + 1),
+        false => part_of_label(directive),
+    };
     let label = match variant.label.as_str() {
         "" => part,
         before => format!("{before}{SEPARATOR}{part}"),

@@ -9,6 +9,7 @@ mod client;
 mod cluster_event;
 mod keys;
 mod load;
+mod masked;
 mod metric;
 mod old_versions;
 mod operation;

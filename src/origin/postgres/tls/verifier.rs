@@ -1,0 +1,198 @@
+//! Decides whether the certificate of a PostgreSQL server is accepted.
+
+use std::io;
+
+use tokio_rustls::rustls::client::danger::{
+    HandshakeSignatureValid, ServerCertVerified, ServerCertVerifier,
+};
+use tokio_rustls::rustls::client::{verify_server_cert_signed_by_trust_anchor, verify_server_name};
+use tokio_rustls::rustls::crypto::{WebPkiSupportedAlgorithms, ring};
+use tokio_rustls::rustls::pki_types::{
+    CertificateDer, ServerName, SignatureVerificationAlgorithm, UnixTime,
+};
+use tokio_rustls::rustls::server::ParsedCertificate;
+use tokio_rustls::rustls::{
+    CertificateError, DigitallySignedStruct, Error, RootCertStore, SignatureScheme,
+};
+
+use super::certificate::Certificate;
+use crate::loadgen::tls::trusted_certificates;
+use crate::origin::postgres::wire::{Failure, unsupported};
+use crate::workload::plan::Authority;
+
+#[derive(Debug)]
+pub(super) struct Verifier {
+    /// The certificates of the authorities. Without them, any certificate is accepted.
+    trusted: Option<Vec<CertificateDer<'static>>>,
+    checks_host: bool,
+    algorithms: WebPkiSupportedAlgorithms,
+}
+
+impl Verifier {
+    pub(super) fn new(authority: Option<&Authority>, checks_host: bool) -> Result<Self, Failure> {
+        let trusted = authority.map(trusted_certificates).transpose();
+        Ok(Self {
+            trusted: trusted.map_err(|error| unsupported(error.to_string()))?,
+            checks_host,
+            algorithms: ring::default_provider().signature_verification_algorithms,
+        })
+    }
+
+    fn verify_issuer(
+        &self,
+        own: &CertificateDer<'_>,
+        intermediates: &[CertificateDer<'_>],
+        trusted: &[CertificateDer<'static>],
+        now: UnixTime,
+    ) -> Result<(), Error> {
+        let certificate = parse(own)?;
+        let is_trusted_itself = trusted.iter().any(|one| one == own);
+        if !is_trusted_itself && !certificate.is_version_1 {
+            let mut roots = RootCertStore::empty();
+            roots.add_parsable_certificates(trusted.iter().cloned());
+            let own = ParsedCertificate::try_from(own)?;
+            return verify_server_cert_signed_by_trust_anchor(
+                &own,
+                &roots,
+                intermediates,
+                now,
+                self.algorithms.all,
+            );
+        }
+        // Version 1 must be signed directly by an authority: rustls checks the rules for chains only from version 3 on.
+        let has_signed = |issuer: Certificate<'_>| {
+            let algorithms = self.algorithms.all.iter().copied();
+            let algorithms = algorithms
+                .filter(|one| *one.signature_alg_id() == *certificate.signature_algorithm);
+            issuer.subject == certificate.issuer
+                && is_signed(
+                    &issuer,
+                    algorithms,
+                    certificate.signed,
+                    certificate.signature,
+                )
+        };
+        let mut issuers = trusted.iter().filter_map(|one| Certificate::parse(one));
+        if !is_trusted_itself && !issuers.any(has_signed) {
+            return Err(CertificateError::UnknownIssuer.into());
+        }
+        match certificate.is_valid_at(now.as_secs()) {
+            true => Ok(()),
+            false => Err(CertificateError::Expired.into()),
+        }
+    }
+
+    /// Checks that the server owns the key of its certificate. `count` limits the algorithms that the scheme may stand for.
+    fn verify_handshake(
+        &self,
+        message: &[u8],
+        own: &CertificateDer<'_>,
+        signature: &DigitallySignedStruct,
+        count: usize,
+    ) -> Result<HandshakeSignatureValid, Error> {
+        let schemes = self.algorithms.mapping.iter();
+        let schemes = schemes.filter(|(scheme, _)| *scheme == signature.scheme);
+        let algorithms = schemes.flat_map(|(_, all)| all.iter().copied()).take(count);
+        match is_signed(&parse(own)?, algorithms, message, signature.signature()) {
+            true => Ok(HandshakeSignatureValid::assertion()),
+            false => Err(CertificateError::BadSignature.into()),
+        }
+    }
+}
+
+fn parse<'a>(certificate: &'a CertificateDer<'_>) -> Result<Certificate<'a>, Error> {
+    Certificate::parse(certificate).ok_or(CertificateError::BadEncoding.into())
+}
+
+/// Whether `signer` has signed `message` with one of the algorithms.
+fn is_signed(
+    signer: &Certificate<'_>,
+    algorithms: impl Iterator<Item = &'static dyn SignatureVerificationAlgorithm>,
+    message: &[u8],
+    signature: &[u8],
+) -> bool {
+    let mut algorithms = algorithms.filter(|one| *one.public_key_alg_id() == *signer.key_algorithm);
+    algorithms.any(|one| one.verify_signature(signer.key, message, signature).is_ok())
+}
+
+fn verify_host(own: &CertificateDer<'_>, host: &ServerName<'_>) -> Result<(), Error> {
+    let Some(name) = parse(own)?.host() else {
+        return verify_server_name(&ParsedCertificate::try_from(own)?, host);
+    };
+    let text = host.to_str();
+    let (name, text) = match (name.strip_prefix("*."), text.split_once('.'), host) {
+        (Some(domain), Some((_, rest)), ServerName::DnsName(_)) => (domain, rest),
+        _ => (name, &*text),
+    };
+    match name.eq_ignore_ascii_case(text) {
+        true => Ok(()),
+        false => Err(CertificateError::NotValidForName.into()),
+    }
+}
+
+impl ServerCertVerifier for Verifier {
+    fn verify_server_cert(
+        &self,
+        own: &CertificateDer<'_>,
+        intermediates: &[CertificateDer<'_>],
+        host: &ServerName<'_>,
+        _ocsp_response: &[u8],
+        now: UnixTime,
+    ) -> Result<ServerCertVerified, Error> {
+        if let Some(trusted) = &self.trusted {
+            self.verify_issuer(own, intermediates, trusted, now)?;
+        }
+        if self.checks_host {
+            verify_host(own, host)?;
+        }
+        Ok(ServerCertVerified::assertion())
+    }
+
+    fn verify_tls12_signature(
+        &self,
+        message: &[u8],
+        own: &CertificateDer<'_>,
+        signature: &DigitallySignedStruct,
+    ) -> Result<HandshakeSignatureValid, Error> {
+        self.verify_handshake(message, own, signature, usize::MAX)
+    }
+
+    fn verify_tls13_signature(
+        &self,
+        message: &[u8],
+        own: &CertificateDer<'_>,
+        signature: &DigitallySignedStruct,
+    ) -> Result<HandshakeSignatureValid, Error> {
+        use SignatureScheme::{RSA_PKCS1_SHA256, RSA_PKCS1_SHA384, RSA_PKCS1_SHA512};
+        // TLS 1.3 forbids the old padding of RSA, and each of its schemes has a single curve.
+        let is_old =
+            [RSA_PKCS1_SHA256, RSA_PKCS1_SHA384, RSA_PKCS1_SHA512].contains(&signature.scheme);
+        self.verify_handshake(message, own, signature, usize::from(!is_old))
+    }
+
+    fn supported_verify_schemes(&self) -> Vec<SignatureScheme> {
+        self.algorithms.supported_schemes()
+    }
+}
+
+/// Adds advice to the error of a handshake.
+pub(super) fn explained(error: io::Error) -> Failure {
+    use CertificateError::{Expired, ExpiredContext, NotValidForName, NotValidForNameContext};
+    let advice = match error
+        .get_ref()
+        .and_then(|cause| cause.downcast_ref::<Error>())
+    {
+        None => return error.into(),
+        Some(Error::InvalidCertificate(NotValidForName | NotValidForNameContext { .. })) => {
+            "use a host name from the server's certificate, or write sslmode=verify-ca"
+        }
+        Some(Error::InvalidCertificate(Expired | ExpiredContext { .. })) => {
+            "the server needs a new certificate, unless the clock of this machine is wrong"
+        }
+        Some(Error::InvalidCertificate(_)) => {
+            "give the authority that signed the server's certificate, as in sslrootcert=FILE"
+        }
+        Some(_) => "check the TLS settings of the server, and `sslcert` and `sslkey`",
+    };
+    unsupported(format!("{error}; {advice}"))
+}

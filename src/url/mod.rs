@@ -1,0 +1,136 @@
+//! Splits the addresses of servers and databases into their parts.
+//!
+//! The crate `url` does not fit: it refuses `unix://user:password@/path` and the lists of hosts that PostgreSQL has.
+
+pub(crate) mod libpq;
+
+use percent_encoding::percent_decode_str;
+
+/// The message for an address that a special character in its password has torn apart. It shows no part of the
+/// address, because any of them can belong to the password.
+pub(crate) const TORN_PASSWORD: &str = "a `/` in a password must be written as %2F";
+
+/// The parts of `scheme://user:password@hosts/path?query`. They are not decoded yet, and absent ones are empty.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) struct Url<'a> {
+    pub(crate) scheme: &'a str,
+    pub(crate) user: &'a str,
+    pub(crate) password: &'a str,
+    /// A host with or without a port, or several with commas between them.
+    pub(crate) hosts: &'a str,
+    /// The path with its first slash.
+    pub(crate) path: &'a str,
+    pub(crate) query: &'a str,
+}
+
+impl<'a> Url<'a> {
+    /// Splits a text that contains `://`. A password may contain any character except `/` without being encoded.
+    pub(crate) fn split(text: &'a str) -> Option<Self> {
+        let (scheme, rest) = text.split_once("://")?;
+        let before_query = without_query(rest);
+        let authority = before_query.split('/').next().unwrap_or_default();
+        let (login, rest) = match authority.rfind('@') {
+            Some(at) => (&rest[..at], &rest[at + 1..]),
+            None => ("", rest),
+        };
+        let (user, password) = login.split_once(':').unwrap_or((login, ""));
+        let (rest, query) = rest.split_once('?').unwrap_or((rest, ""));
+        let (hosts, path) = rest.split_at(rest.find('/').unwrap_or(rest.len()));
+        Some(Self {
+            scheme,
+            user,
+            password,
+            hosts,
+            path,
+            query,
+        })
+    }
+
+    /// The names and values in the query.
+    pub(crate) fn settings(&self) -> impl Iterator<Item = (&'a str, &'a str)> + use<'a> {
+        let settings = self.query.split('&').filter(|setting| !setting.is_empty());
+        settings.map(|setting| setting.split_once('=').unwrap_or((setting, "")))
+    }
+
+    /// Whether a slash in the password seems to have ended the host, as in `redis://ann:12/34@host`.
+    pub(crate) fn is_torn(&self) -> bool {
+        let in_name = self.settings().any(|(name, _)| name.contains('@'));
+        let has_colon = !self.password.is_empty() || self.hosts.contains(':');
+        has_colon && (in_name || self.path.contains('@') && !self.hosts.is_empty())
+    }
+}
+
+/// Cuts the query off the text after `://`. A `?` begins the query only after a valid host and before `name=`, because
+/// it can also be a character of the password, and a value in the query can contain `@`.
+pub(crate) fn without_query(rest: &str) -> &str {
+    // The limit keeps the time linear for a text full of question marks.
+    let mut marks = rest.match_indices('?').take(16);
+    let start = marks.find(|(at, _)| {
+        let place = rest[..*at].rsplit('@').next().unwrap_or_default();
+        let name = rest[at + 1..].split_once('=').map_or("", |(name, _)| name);
+        let is_letter = |byte: u8| byte.is_ascii_alphabetic() || byte == b'_';
+        !name.is_empty() && name.bytes().all(is_letter) && has_valid_ports(place)
+    });
+    start.map_or(rest, |(at, _)| &rest[..at])
+}
+
+/// Whether only digits follow each colon in the hosts with which `place` begins.
+pub(crate) fn has_valid_ports(place: &str) -> bool {
+    let hosts = place.split(['/', '?']).next().unwrap_or_default();
+    hosts.split(',').all(|host| {
+        host_and_port(host).is_some_and(|(_, port)| port.bytes().all(|byte| byte.is_ascii_digit()))
+    })
+}
+
+/// Splits `localhost`, `10.0.0.1:6380` or `[::1]:6379`. The result is none if anything but a port follows the brackets.
+pub(crate) fn host_and_port(text: &str) -> Option<(&str, &str)> {
+    match text.strip_prefix('[').and_then(|rest| rest.split_once(']')) {
+        Some((host, "")) => Some((host, "")),
+        Some((host, rest)) => Some((host, rest.strip_prefix(':')?)),
+        None => Some(text.split_once(':').unwrap_or((text, ""))),
+    }
+}
+
+/// Decodes percent-encoded characters. The error is a message for the user.
+pub(crate) fn decoded(text: &str) -> Result<String, String> {
+    // The library would let a stray `%` pass, and the login would fail without a hint at the reason.
+    let is_code = |piece: &str| {
+        let code = piece.as_bytes().get(..2);
+        code.is_some_and(|code| code.iter().all(u8::is_ascii_hexdigit))
+    };
+    if !text.split('%').skip(1).all(is_code) {
+        return Err(
+            "in an address, two hexadecimal digits must follow `%`; write %25 for the character `%`"
+                .to_owned(),
+        );
+    }
+    let text = percent_decode_str(text).decode_utf8();
+    text.map(Into::into).map_err(|_| {
+        "the address is not valid UTF-8; check the two digits after each `%`".to_owned()
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn passwords_and_queries_may_contain_each_others_separators() {
+        for (text, parts) in [
+            ("x://h", ["", "", "h", "", ""]),
+            ("x://u:p@h:1/d?a=b", ["u", "p", "h:1", "/d", "a=b"]),
+            ("x://u:p@q#r:s@h", ["u", "p@q#r:s", "h", "", ""]),
+            ("x://u:p?a=b@h?c=d", ["u", "p?a=b", "h", "", "c=d"]),
+            ("x://h:1?user=a@b", ["", "", "h:1", "", "user=a@b"]),
+            ("x://u:p@/a@b.sock", ["u", "p", "", "/a@b.sock", ""]),
+            ("x://[::1]:1,h:2/d", ["", "", "[::1]:1,h:2", "/d", ""]),
+        ] {
+            let url = Url::split(text).unwrap();
+            let found = [url.user, url.password, url.hosts, url.path, url.query];
+            assert_eq!((found, url.is_torn()), (parts, false), "{text}");
+        }
+        for text in ["x://u:12/3@h", "x://u:12/?3@h", "x://u:p@q/r@h"] {
+            assert!(Url::split(text).unwrap().is_torn(), "{text}");
+        }
+    }
+}

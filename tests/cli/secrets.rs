@@ -1,0 +1,164 @@
+//! Tests that passwords, control characters and formulas from files, arguments and servers do not leave the program.
+
+use std::fs;
+use std::io::{Read as _, Write as _};
+use std::net::TcpListener;
+
+use serde_json::Value;
+
+use crate::tool::{Ending, Place, cachebench};
+
+const PHASES: &str = "keys: { count: 10 }\nphases: [ save ]\n";
+
+/// Runs a command line in the folder of `place`, and returns all that it prints.
+fn printed(place: &Place, line: &str, code: i32) -> String {
+    let mut command = cachebench();
+    command.current_dir(place.folder()).args(line.split(' '));
+    let ending = Ending::of(
+        command
+            .env("GITHUB_ACTIONS", "true")
+            .env_remove("GITHUB_STEP_SUMMARY"),
+    );
+    let text = ending.stdout + &ending.stderr;
+    assert_eq!(ending.code, Some(code), "{line}: {text}");
+    text
+}
+
+#[test]
+fn errors_about_arguments_show_no_password() {
+    let place = Place::with(PHASES);
+    for url in [
+        "redis://:Hush@127.0.0.1:0",
+        "redis://ann:Hush@Hush#Hush?Hush@127.0.0.1:0",
+        "rediss://ann:1/?Hush@127.0.0.1:0",
+        "redis://127.0.0.1:0/0?password=Hush&Hush",
+        "redis://127.0.0.1:0/0?auth=Hush",
+        "unix://ann:Hush/Hush@/absent",
+        "redis://:Hush=Hush,Hush@127.0.0.1:0",
+        "redis:/ann:Hush@127.0.0.1:0",
+    ] {
+        for line in [
+            "check workload.yaml --target URL",
+            "check workload.yaml --set target=URL",
+            "check workload.yaml --set URL",
+            "check workload.yaml --seed URL",
+            "check workload.yaml --allow URL",
+            "check URL --output-format json",
+            "run workload.yaml URL",
+            "capture URL",
+            "plan URL",
+            "report URL",
+            "URL",
+        ] {
+            let text = printed(&place, &line.replace("URL", url), 2);
+            assert!(!text.contains("Hush"), "{line}: {text}");
+        }
+    }
+}
+
+#[test]
+fn errors_about_a_workload_show_no_password() {
+    for line in [
+        "target: { endpoint: { url: redis://:Hush,Hush@host } }",
+        "target: { embedded: { masterauth: Hush, hz: many } }",
+        "target: { embedded: { requirepass: \"Hush Hush\" } }",
+        "target: { embedded: { masterauht: Hush } }",
+        "target: { endpoint: { url: redis://host, password_env: Hush! } }",
+        "target: \"redis://:Hush@host",
+        "compare: { masterauth: [Hush, Hush] }",
+        "origin: { postgres: { url: host=db password=Hush sslmode=maybe, query: x } }",
+        "origin: { postgres: { url: postgres://ann:Hush/Hush@db, query: x } }",
+    ] {
+        let place = Place::with(&format!("{PHASES}{line}\n"));
+        for format in ["text", "json"] {
+            let text = printed(
+                &place,
+                &format!("check workload.yaml --output-format {format}"),
+                2,
+            );
+            assert!(text.contains("***") && !text.contains("Hush"), "{text}");
+        }
+    }
+}
+
+#[test]
+fn results_contain_no_password_and_no_formula() {
+    let place = Place::with(
+        "target: { embedded: { masterauth: Hush1 } }\nkeys: { name: '={i}+0', count: 10 }\nphases: [ save ]\n\
+         survival: { groups: { all: all } }\ncompare: { masterauth: [Hush2, Hush3] }\n",
+    );
+    let mut texts = Vec::from(
+        [
+            "check workload.yaml",
+            "check workload.yaml --output-format json",
+            "run workload.yaml --out out --set target.embedded.masterauth=Hush4",
+            "gate workload.yaml --baseline out --out gate --junit gate/a.xml --markdown gate/a.md",
+        ]
+        .map(|line| printed(&place, line, 0)),
+    );
+    let files = glob::glob(&format!("{}/*/**/*.*", place.folder().display())).unwrap();
+    texts.extend(files.map(|file| fs::read_to_string(file.unwrap()).unwrap()));
+    assert!(texts.len() > 12, "{}", texts.len());
+    assert_eq!(texts.iter().find(|text| text.contains("Hush")), None);
+    let table = fs::read_to_string(place.out().join("survival.csv")).unwrap();
+    assert!(table.contains("\nmasterauth #2,1,1,'=1+0,"), "{table}");
+}
+
+/// What a text must not do to a terminal or to the log of a CI job.
+const MISCHIEF: &str = "\x1b[2J\x1b]0;title\x07\r\n::error::forged ##[error]forged";
+
+fn assert_harmless(text: &str) {
+    let is_command =
+        |line: &str| line.trim_start().starts_with("::error::") || line.contains("##[");
+    assert!(text.contains("forged"), "{text}");
+    assert!(
+        !text.contains(['\x1b', '\x07', '\r']) && !text.lines().any(is_command),
+        "{text}"
+    );
+}
+
+#[test]
+fn the_error_of_a_server_is_only_text() {
+    let listener = TcpListener::bind("127.0.0.1:0").unwrap();
+    let port = listener.local_addr().unwrap().port();
+    std::thread::spawn(move || {
+        for mut stream in listener.incoming().flatten() {
+            let error = MISCHIEF.replace("\r\n", "\r");
+            while stream.read(&mut [0; 1024]).is_ok_and(|count| count > 0) {
+                let _ = write!(
+                    stream,
+                    "-ERR unknown command 'AUTH', with args beginning with: 'hush' {error}\r\n"
+                );
+            }
+        }
+    });
+    let line = format!("run workload.yaml --target redis://:hush@127.0.0.1:{port}");
+    let text = printed(&Place::with(PHASES), &line, 1);
+    assert_harmless(&text);
+    assert!(text.contains("beginning with: '***'"), "{text}");
+}
+
+#[test]
+fn the_texts_of_files_are_only_text() {
+    let place = Place::with(PHASES);
+    printed(&place, "run workload.yaml --out out", 0);
+    let file = place.out().join("recording.json");
+    let mut recording: Value = serde_json::from_slice(&fs::read(&file).unwrap()).unwrap();
+    recording["warnings"] = [MISCHIEF].into_iter().collect();
+    for text in [
+        "/server/name",
+        "/plan/question",
+        "/cells/0/label",
+        "/machine/processor",
+    ] {
+        *recording.pointer_mut(text).unwrap() = MISCHIEF.into();
+    }
+    fs::write(file, recording.to_string()).unwrap();
+    assert_harmless(&printed(&place, "report out", 0));
+    fs::write(
+        place.workload(),
+        format!("{PHASES}{}: 1\n", Value::from(MISCHIEF)),
+    )
+    .unwrap();
+    assert_harmless(&printed(&place, "check workload.yaml", 2));
+}
