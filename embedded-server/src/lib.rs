@@ -78,7 +78,7 @@
 //! - SORT does not change the encoding of a sorted set; redis-server converts it to a skiplist.
 //! - BITOP with an expired destination publishes `expired`; redis-server publishes `del`.
 //! - COMMAND DOCS has its own summaries, shorter complexities and no history.
-//! - CONFIG SET can change `port` and `bind`, but not on a cluster node. `proc-title-template` and `oom-score-adj` have no effect.
+//! - CONFIG SET can change `port` and `bind`, but not on a cluster node. Directives without an effect cause a warning in the log.
 //!   Connections share their buffers: CLIENT LIST shows only additional ones, and `rbs`, `rbp` and `argv-mem` are always 0. Memory
 //!   is never freed in the background, so `lazyfreed_objects` is 0.
 //! - CLIENT UNBLOCK returns 0 for a client whose command CLIENT PAUSE has postponed; redis-server 7.0.15 crashes.
@@ -89,6 +89,10 @@
 //! - ACL LIST and ACL GETUSER show the rules about commands as they were given, and INFO counts refused commands
 //!   (`acl_access_denied_cmd` and similar fields), both as in Redis 7.2.
 //! - Hash field expiry, which Redis 7.0 does not have, behaves as in Valkey 9.
+//! - MSETEX, WAITAOF, ZRANK WITHSCORE, HSCAN NOVALUES, CLIENT KILL MAXAGE and CLUSTER SLOT-STATS behave as in Valkey 9, and XREAD
+//!   with `+` as in Redis 8. Replicas and the append-only file get MSETEX as a transaction of SETs.
+//! - A replica learns its CLUSTER MYSHARDID when it connects to its master, and not over the cluster bus.
+//! - There is no script debugger: after SCRIPT DEBUG YES, the scripts of that connection are refused.
 //! - The LRM eviction policies, which Redis 7.0 does not have, behave as in Redis 8.6.
 //! - The directive `reported-version` changes the version in INFO, HELLO and LOLWUT, and nothing else.
 //!
@@ -123,7 +127,7 @@ mod net;
 
 pub use clock::Clock;
 pub use config::Config;
-pub use embed::handle::{Ended, Handle, InjectError, Pause, StartError, Stopper};
+pub use embed::handle::{Ended, FatalError, Handle, InjectError, Pause, StartError, Stopper};
 pub use embed::inspect::{Look, LookError};
 pub use log::{Level, Log};
 pub use server::listen::BindError;

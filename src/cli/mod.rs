@@ -6,6 +6,7 @@ mod check;
 mod cluster;
 mod compare;
 mod completions;
+mod daemon;
 mod examples;
 mod exit_code;
 mod form_cluster;

@@ -2,13 +2,16 @@
 
 use std::ffi::OsString;
 use std::fs::{File, OpenOptions};
-use std::io::{Read, Write};
+use std::io::Write;
 use std::path::{Path, PathBuf};
 use std::sync::Mutex;
 
+use anyhow::Context;
+use embedded_server::config::read_file;
 use embedded_server::{Clock, Config, Level, Log, Options, Server, StartError, Stopper};
 use tokio::signal::unix::{SignalKind, signal};
 
+use super::daemon::{self, Forked};
 use super::exit_code::BadInput;
 use super::{Exit, open_files_limit, terminal};
 
@@ -21,7 +24,7 @@ Runs the embedded server until SIGTERM, Ctrl-C or SHUTDOWN. The directives are t
     cachebench serve --port 7000 --maxmemory 100mb --maxmemory-policy allkeys-lru
     cachebench serve redis.conf --port 0    (on a free port; redis-server would not listen on TCP)
 
-Unknown directives are ignored with a warning. The embedded server also has directives that redis-server lacks:
+Unknown directives, and those without an effect, cause a warning. The embedded server also has directives that redis-server lacks:
 
     --lru-clock-resolution MILLISECONDS   precision of the last access time of keys
     --reported-version VERSION            version that clients are told, such as 7.4 or valkey-9.1
@@ -90,6 +93,15 @@ fn serve(words: &[String]) -> anyhow::Result<Exit> {
         unknown,
     } = settings(words)?;
     let log = log(&config)?;
+    let is_log_shown =
+        config.text("logfile").is_empty() && config.get("loglevel").as_deref() != Some("nothing");
+    let daemon = match config.get("daemonize").as_deref() {
+        Some("yes") => match daemon::fork()? {
+            Forked::Parent(exit) => return Ok(exit),
+            Forked::Daemon(daemon) => Some(daemon),
+        },
+        _ => None,
+    };
     let port = config.port;
     log.write(
         Level::Notice,
@@ -119,12 +131,19 @@ fn serve(words: &[String]) -> anyhow::Result<Exit> {
         Ok(node) => node,
         Err(error @ (StartError::Bind(_) | StartError::Cluster(_) | StartError::Users(_))) => {
             log.write(Level::Warning, &error.to_string());
-            return Ok(Exit::CouldNot);
+            return if is_log_shown {
+                Ok(Exit::CouldNot)
+            } else {
+                Err(error.into())
+            };
         }
         Err(error) => return Err(error.into()),
     };
     stop_on_signals(node.stopper(), log)?;
-    node.wait();
+    if let Some(daemon) = daemon {
+        daemon.detach()?;
+    }
+    node.wait_for_result().context("the server has stopped")?;
     Ok(Exit::Done)
 }
 
@@ -160,15 +179,19 @@ fn settings_with(defaults: &str, words: &[String]) -> anyhow::Result<Settings> {
         .split_first()
         .filter(|(first, _)| !first.starts_with("--"))
     {
-        let text = if source == "-" {
-            read_input()?
-        } else {
-            read_file(Path::new(source))?
+        let text = match source.as_str() {
+            "-" => read_file(std::io::stdin()),
+            path => File::open(path).and_then(read_file),
         };
-        crate::mask::remember_in_file(&text);
+        let text = text.map_err(|error| {
+            BadInput(format!(
+                "{source}: {error}; name a readable configuration file, or write directives as --DIRECTIVE VALUE"
+            ))
+        })?;
+        crate::mask::remember_in_file(&String::from_utf8_lossy(&text));
         let unknown = settings
             .config
-            .apply_text(&text, &mut included)
+            .apply_bytes(&text, &mut included)
             .map_err(|error| BadInput(format!("{source}: {error}")))?;
         settings.unknown.extend(unknown);
         // The path is made absolute, because the working directory may have changed when CONFIG REWRITE writes the
@@ -188,7 +211,7 @@ fn settings_with(defaults: &str, words: &[String]) -> anyhow::Result<Settings> {
 
 /// Returns the path and the text of each file that an `include` directive names. Like in Redis, a pattern such as `conf.d/*.conf` may match
 /// no file.
-fn included(path: &str) -> Result<Vec<(String, String)>, String> {
+fn included(path: &str) -> Result<Vec<(String, Vec<u8>)>, String> {
     let files = match path.contains(['*', '?', '[']) {
         false => vec![PathBuf::from(path)],
         true => {
@@ -200,9 +223,9 @@ fn included(path: &str) -> Result<Vec<(String, String)>, String> {
     };
     let read = |file: PathBuf| {
         let name = file.display().to_string();
-        match std::fs::read_to_string(&file) {
+        match File::open(&file).and_then(read_file) {
             Ok(text) => {
-                crate::mask::remember_in_file(&text);
+                crate::mask::remember_in_file(&String::from_utf8_lossy(&text));
                 Ok((name, text))
             }
             Err(error) => Err(format!("{name}: {error}")),
@@ -211,34 +234,8 @@ fn included(path: &str) -> Result<Vec<(String, String)>, String> {
     files.into_iter().map(read).collect()
 }
 
-fn read_input() -> anyhow::Result<String> {
-    let mut text = String::new();
-    std::io::stdin().read_to_string(&mut text).map_err(|error| {
-        anyhow::anyhow!(
-            "cannot read the configuration from stdin: {error}; pass a file in UTF-8, as in `cachebench serve - < redis.conf`"
-        )
-    })?;
-    Ok(text)
-}
-
-fn read_file(path: &Path) -> anyhow::Result<String> {
-    std::fs::read_to_string(path).map_err(|error| {
-        BadInput(format!(
-            "{}: {error}; name a readable configuration file, or write directives as --DIRECTIVE VALUE",
-            path.display()
-        ))
-        .into()
-    })
-}
-
 /// Opens the server's log: the file named by `logfile`, or stdout if that directive is empty.
 fn log(config: &Config) -> anyhow::Result<Log> {
-    let least = match config.get("loglevel").as_deref() {
-        Some("debug") => Level::Debug,
-        Some("verbose") => Level::Verbose,
-        Some("warning" | "nothing") => Level::Warning,
-        _ => Level::Notice,
-    };
     let name = config.get("logfile").unwrap_or_default();
     let file = if name.is_empty() {
         None
@@ -247,11 +244,8 @@ fn log(config: &Config) -> anyhow::Result<Log> {
         let folder = config.get("dir").unwrap_or_default();
         Some(Mutex::new(open(&Path::new(&folder).join(&name))?))
     };
-    Ok(Log::new(move |level, message| {
-        if level >= least {
-            write(file.as_ref(), &line(level, message));
-        }
-    }))
+    let log = Log::new(move |level, message| write(file.as_ref(), &line(level, message)));
+    Ok(log.with_level(&config.get("loglevel").unwrap_or_default()))
 }
 
 fn open(path: &Path) -> anyhow::Result<File> {

@@ -21,4 +21,5 @@ mod mishaps;
 mod old_paths;
 mod redis_cli;
 mod secrets;
+mod serve;
 mod tool;

@@ -192,7 +192,7 @@ const SERVER: &[Arrows] = &[
     ("system", &[]),
     ("text", &[]),
     ("resp", &["text"]),
-    ("cluster", &["log"]),
+    ("cluster", &["log", "text"]),
     ("types", &["system"]),
     ("rdb", &["text", "types"]),
     ("command_info", &["resp", "text"]),
@@ -200,7 +200,7 @@ const SERVER: &[Arrows] = &[
     ("acl", &["command_info", "resp", "system", "text"]),
     (
         "config",
-        &["acl", "command_info", "keyspace", "resp", "types"],
+        &["acl", "command_info", "keyspace", "resp", "system", "types"],
     ),
     (
         "scripting",

@@ -9,7 +9,10 @@ use thiserror::Error;
 
 use super::rule::{RefusedRule, RuleError, merged_selectors};
 use super::user::{User, is_name};
-use crate::system::replace_file;
+use crate::system::{replace_file, text_file};
+
+/// When the list of errors has this many bytes, the rest of the file is not checked. It is hardly an ACL file then.
+const MISTAKES_BYTES_MAX: usize = 8 * 1024;
 
 /// Why the ACL users cannot be loaded.
 #[derive(Debug, Error)]
@@ -42,10 +45,12 @@ pub(crate) type ByName = BTreeMap<Vec<u8>, User>;
 
 /// Reads the ACL file at `path`.
 pub(crate) fn load(path: &Path, all_channels: bool) -> Result<ByName, UsersError> {
-    let text = fs::read(path).map_err(|error| UsersError::Unread {
-        path: path.to_owned(),
-        error,
-    })?;
+    let text = fs::File::open(path)
+        .and_then(text_file::read)
+        .map_err(|error| UsersError::Unread {
+            path: path.to_owned(),
+            error,
+        })?;
     read(&text, &path.to_string_lossy(), all_channels)
 }
 
@@ -56,6 +61,10 @@ pub(crate) fn load(path: &Path, all_channels: bool) -> Result<ByName, UsersError
 pub fn read(text: &[u8], name: &str, all_channels: bool) -> Result<ByName, UsersError> {
     let (mut users, mut mistakes) = (ByName::new(), String::new());
     for (index, line) in text.split(|byte| *byte == b'\n').enumerate() {
+        if mistakes.len() > MISTAKES_BYTES_MAX {
+            mistakes += "The remaining lines were not checked. ";
+            break;
+        }
         let place = format!("{name}:{}", index + 1);
         let line = line.trim_ascii();
         let words: Vec<&[u8]> = line.split(|byte| *byte == b' ').collect();

@@ -190,6 +190,7 @@ impl Cluster {
             self.table.rename(Table::ME, id);
             self.log(Level::Notice, format!("Node hard reset, now I'm {id}"));
         }
+        self.leave_shard();
         self.save_durably();
         Ok(())
     }

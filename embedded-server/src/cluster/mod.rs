@@ -30,6 +30,7 @@ pub mod node_flags;
 pub mod node_id;
 pub mod nodes;
 pub mod nodes_conf;
+mod shard_id;
 pub mod slot;
 
 mod admin;

@@ -2,7 +2,7 @@
 //! the reply of CLUSTER NODES, and one line with the epochs.
 //!
 //! ```text
-//! NODEID IP:PORT@BUSPORT[,HOSTNAME] FLAGS MASTER|- PINGSENT PONGRECEIVED EPOCH connected|disconnected SLOTS...
+//! NODEID IP:PORT@BUSPORT[,HOSTNAME[,shard-id=ID]] FLAGS MASTER|- PINGSENT PONGRECEIVED EPOCH connected|disconnected SLOTS...
 //! vars currentEpoch N lastVoteEpoch N
 //! ```
 //!
@@ -31,6 +31,8 @@ const BUS_PORT_OFFSET: u16 = 10_000;
 /// A master that restarts with slots waits for this time in milliseconds before it serves them, since another node
 /// may own them by now.
 const WAIT_MS: i64 = 2000;
+/// The beginning of the field after the hostname in which Redis 7.2 and later versions keep the shard ID.
+const SHARD_ID: &str = "shard-id=";
 
 /// The error for an invalid `nodes.conf`. The node then does not start.
 #[derive(Debug, PartialEq, Eq, Error)]
@@ -54,7 +56,10 @@ impl Cluster {
             .iter()
             .filter(|(_, peer)| !peer.is_in_handshake())
         {
-            self.describe(&mut text, key, peer, false);
+            // Redis refuses a file in which a master and its replicas have different shard IDs.
+            let is_in_shard = self.table.shard_master(key) == self.table.shard_master(Table::ME);
+            let shard_id = self.shard_id.filter(|_| is_in_shard);
+            self.write_line(&mut text, (key, peer), false, shard_id);
             text.push('\n');
         }
         let (current, vote) = (self.current_epoch, self.last_vote_epoch);
@@ -66,10 +71,24 @@ impl Cluster {
     /// Appends the line of one node, as in `nodes.conf` and CLUSTER NODES, without the line break.
     /// `for_others` says whether the port for the other clients is wanted, see [`Address::port_for`].
     pub fn describe(&self, text: &mut String, key: PeerKey, peer: &Peer, for_others: bool) {
+        self.write_line(text, (key, peer), for_others, None);
+    }
+
+    fn write_line(
+        &self,
+        text: &mut String,
+        (key, peer): (PeerKey, &Peer),
+        for_others: bool,
+        shard_id: Option<NodeId>,
+    ) {
         let Address { ip, bus_port, .. } = peer.address;
         let port = peer.address.port_for(for_others);
         let ip = ip.map(|ip| ip.to_string()).unwrap_or_default();
-        let comma = if peer.hostname.is_empty() { "" } else { "," };
+        let names = match shard_id {
+            Some(id) => format!(",{},{SHARD_ID}{id}", peer.hostname),
+            None if peer.hostname.is_empty() => String::new(),
+            None => format!(",{}", peer.hostname),
+        };
         let master = peer.master.and_then(|master| self.table.get(master));
         let master = master.map_or_else(|| "-".to_owned(), |master| master.id.to_string());
         let is_connected = key == Table::ME || peer.is_linked();
@@ -84,8 +103,8 @@ impl Cluster {
             .map_or(0, |head| head.config_epoch);
         let _ = write!(
             text,
-            "{} {ip}:{port}@{bus_port}{comma}{} {} {master} {} {} {epoch} {state}",
-            peer.id, peer.hostname, peer.flags, peer.ping_sent_ms, peer.pong_received_ms,
+            "{} {ip}:{port}@{bus_port}{names} {} {master} {} {} {epoch} {state}",
+            peer.id, peer.flags, peer.ping_sent_ms, peer.pong_received_ms,
         );
         if !peer.slots.is_empty() {
             let _ = write!(text, " {}", peer.slots);
@@ -139,6 +158,7 @@ struct Line {
     number: usize,
     peer: Peer,
     master: Option<NodeId>,
+    shard_id: Option<NodeId>,
     slots: Vec<(Slot, Slot)>,
     /// Slots that are being moved with CLUSTER SETSLOT, each with the other node involved. `true` stands for
     /// migrating to that node, `false` for importing from it.
@@ -205,6 +225,7 @@ impl File {
             reason,
         };
         let mut table = Table::new(me.peer.clone());
+        let shard_id = me.shard_id;
         let mut lines = vec![(Table::ME, me)];
         for line in self.others {
             let key = table
@@ -244,6 +265,7 @@ impl File {
             .unwrap_or(0);
         cluster.current_epoch = self.current_epoch.max(highest);
         cluster.last_vote_epoch = self.last_vote_epoch;
+        cluster.shard_id = shard_id;
         (cluster.migrating, cluster.importing) = (migrating, importing);
         if cluster.table.me().serves() {
             cluster.serve_from_ms = now_ms + WAIT_MS;
@@ -261,6 +283,10 @@ impl Line {
     ) -> Result<Self, &'static str> {
         let [id, address, flags, master, ping, pong, epoch] = words;
         let id = node(id)?;
+        let shard_id = address
+            .split(',')
+            .find_map(|field| field.strip_prefix(SHARD_ID));
+        let shard_id = shard_id.and_then(|id| NodeId::parse(id.as_bytes()));
         let (address, hostname) = self::address(address)?;
         let flags = NodeFlags::parse(flags).ok_or("a node flag is unknown")?;
         let mut peer = Peer::new(id, flags, address, now_ms);
@@ -284,6 +310,7 @@ impl Line {
             number,
             peer,
             master,
+            shard_id,
             slots: Vec::new(),
             moving: Vec::new(),
         };

@@ -201,6 +201,8 @@ pub struct Cluster {
     pub(super) sent: [u64; Body::KINDS],
     pub(super) received: [u64; Body::KINDS],
     pub(super) actions: Vec<Action>,
+    /// The ID of this node's shard, unless it follows from the node ID; see `shard_id`.
+    pub(super) shard_id: Option<NodeId>,
 }
 
 impl Cluster {
@@ -244,6 +246,7 @@ impl Cluster {
             sent: [0; Body::KINDS],
             received: [0; Body::KINDS],
             actions: Vec::new(),
+            shard_id: None,
         };
         cluster.configure(settings);
         cluster

@@ -243,11 +243,17 @@ impl Server {
         if let Err(error) = saved {
             // As in Redis, a node that cannot save nodes.conf stops, since after a restart it could contradict what it has
             // promised to other nodes.
-            self.log(
-                Level::Warning,
-                &format!("Fatal: can't update cluster config file: {error}"),
-            );
-            self.stop();
+            self.fail(&format!("Fatal: can't update cluster config file: {error}"));
+        }
+    }
+
+    /// Resets the figures of CLUSTER SLOT-STATS for the hash slots that have left this shard, in case they come back.
+    pub(crate) fn forget_load_of_moved_slots(&mut self) {
+        if let Some(cluster_state) = &self.cluster {
+            let table = cluster_state.cluster.table();
+            self.stats
+                .by_slot
+                .retain(|slot, _| table.is_in_my_shard(*slot));
         }
     }
 

@@ -9,7 +9,7 @@ use crate::resp::Arguments;
 use crate::server::blocking::Unblocked;
 use crate::server::client::{Client, ClientId, Close, ReplyMode};
 use crate::server::context::Context;
-use crate::text::is;
+use crate::text::{integer, is};
 
 pub(super) const HANDLERS: Handlers = &[
     ("client", handler!(unknown_subcommand)),
@@ -50,7 +50,7 @@ const HELP: &[&str] = &[
     "    Show information about all connections.",
     "KILL <ip:port>",
     "    Close the connection from this address.",
-    "KILL <ID <id> | TYPE <type> | ADDR <ip:port> | LADDR <ip:port> | USER <name> | SKIPME <YES | NO>> ...",
+    "KILL <ID <id> | TYPE <type> | ADDR <ip:port> | LADDR <ip:port> | USER <name> | MAXAGE <seconds> | SKIPME <YES | NO>> ...",
     "    Close the connections that match all filters. This connection is only included with SKIPME NO.",
     "REPLY <ON | OFF | SKIP>",
     "    Turn replies on or off, or skip the next one.",
@@ -176,7 +176,7 @@ impl Class {
         match name.to_ascii_lowercase().as_slice() {
             b"normal" => Ok(Self::Normal),
             b"pubsub" => Ok(Self::PubSub),
-            b"master" => Ok(Self::Master),
+            b"master" | b"primary" => Ok(Self::Master),
             b"replica" | b"slave" => Ok(Self::Replica),
             _ => Err(Refusal::quoting(&[
                 b"ERR Unknown client type '",
@@ -207,6 +207,8 @@ struct Filter {
     peer: Option<Vec<u8>>,
     local: Option<Vec<u8>>,
     user: Option<Vec<u8>>,
+    /// The option MAXAGE, as the latest time at which a client may have connected, in milliseconds since the Unix epoch.
+    connected_by_ms: Option<i64>,
     /// Whether CLIENT KILL may also close the client that calls it, as the option SKIPME says.
     with_self: bool,
 }
@@ -215,6 +217,9 @@ impl Filter {
     fn fits(&self, client: &Client) -> bool {
         let endpoints = &client.endpoints;
         self.ids.as_ref().is_none_or(|ids| ids.contains(&client.id))
+            && self
+                .connected_by_ms
+                .is_none_or(|by_ms| client.connected_ms <= by_ms)
             && self.class.is_none_or(|class| class == Class::of(client))
             && self
                 .user
@@ -231,7 +236,7 @@ impl Filter {
     }
 
     /// Parses the arguments of CLIENT KILL.
-    fn of_kill(pairs: &Arguments<'_>, users: &Users) -> Result<Self, Refusal> {
+    fn of_kill(pairs: &Arguments<'_>, users: &Users, now_ms: i64) -> Result<Self, Refusal> {
         let mut filter = Self::default();
         let words: Vec<&[u8]> = pairs.iter().collect();
         for pair in words.chunks(2) {
@@ -249,6 +254,15 @@ impl Filter {
                 b"laddr" => filter.local = Some(value.to_vec()),
                 b"user" if users.get(value).is_some() => filter.user = Some(value.to_vec()),
                 b"user" => return Err(Refusal::quoting(&[b"ERR No such user '", value, b"'"])),
+                b"maxage" => {
+                    let age_s = integer::parse(value)
+                        .ok_or("ERR maxage is not an integer or out of range")?;
+                    if age_s <= 0 {
+                        return Err("ERR maxage should be greater than 0".into());
+                    }
+                    filter.connected_by_ms =
+                        Some(now_ms.saturating_sub(age_s.saturating_mul(1000)));
+                }
                 b"skipme" if is(value, "yes") => filter.with_self = false,
                 b"skipme" if is(value, "no") => filter.with_self = true,
                 _ => return Err(refusal::SYNTAX.into()),
@@ -271,7 +285,11 @@ fn kill(context: &mut Context<'_>, arguments: &Arguments<'_>) -> Outcome {
         context.reply.ok();
         return Ok(());
     }
-    let filter = Filter::of_kill(&arguments.from(2), &context.server.users)?;
+    let filter = Filter::of_kill(
+        &arguments.from(2),
+        &context.server.users,
+        context.server.now_ms,
+    )?;
     let killed = kill_all(context, &filter);
     context.reply.count(killed);
     Ok(())

@@ -2,6 +2,7 @@
 
 use super::error::{Outcome, integer_in};
 use super::refusal;
+use super::scripting::declared_rules;
 use crate::command::cluster_redirect;
 use crate::command_info::{Command, Flags};
 use crate::resp::Arguments;
@@ -53,7 +54,7 @@ impl Server {
             _ if client.is_master || client.replica.is_some() => false,
             None => self.holds(client, arguments, command),
             Some(PauseMode::All) => true,
-            Some(PauseMode::Writes) => writes(client, command),
+            Some(PauseMode::Writes) => self.writes(client, arguments, command),
         };
         let postponed = is_meant && super::dispatch::may_run(self, client, arguments, command);
         if postponed {
@@ -69,12 +70,13 @@ impl Server {
             return false;
         };
         let slot = || cluster_redirect::slot_of(client, arguments, command);
-        writes(client, command) && slot().is_none_or(|slot| held.contains(slot))
+        self.writes(client, arguments, command) && slot().is_none_or(|slot| held.contains(slot))
     }
-}
 
-/// Whether a command changes keys, or may execute other commands that do, as EXEC does.
-fn writes(client: &Client, command: &Command) -> bool {
-    let flags = command.flags_for(client);
-    flags.has(Flags::WRITE) || flags.has(Flags::MAY_REPLICATE)
+    /// Whether a command changes keys, or may execute other commands that do, as EXEC and scripts without the flag `no-writes` do.
+    fn writes(&self, client: &Client, arguments: &Arguments<'_>, command: &Command) -> bool {
+        let flags = command.flags_for(client);
+        let may_write = flags.has(Flags::WRITE) || flags.has(Flags::MAY_REPLICATE);
+        may_write && !declared_rules(self, arguments, command).is_some_and(|rules| rules.read_only)
+    }
 }

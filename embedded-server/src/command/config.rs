@@ -9,7 +9,8 @@ use std::path::Path;
 use super::error::{Handlers, Outcome, Refusal, handler, help, unknown_subcommand};
 use super::refusal;
 use crate::config::directives::DIRECTIVES;
-use crate::config::{Config, ConfigError, Scope, ValueError, directives, rewritten};
+use crate::config::file::rewritten_bytes;
+use crate::config::{Config, ConfigError, Scope, ValueError, directives};
 use crate::log::Level;
 use crate::resp::Arguments;
 use crate::server::Server;
@@ -17,7 +18,7 @@ use crate::server::context::Context;
 use crate::server::listen::BindError;
 use crate::server::stats::Stats;
 use crate::system::open_files::clients_within_file_limit;
-use crate::system::replace_file;
+use crate::system::{replace_file, text_file};
 use crate::text::glob;
 
 pub(super) const HANDLERS: Handlers = &[
@@ -73,14 +74,7 @@ fn get(context: &mut Context<'_>, arguments: &Arguments<'_>) -> Outcome {
         } else {
             name.as_bytes()
         });
-        context.reply.bulk(
-            context
-                .server
-                .config
-                .get(name)
-                .unwrap_or_default()
-                .as_bytes(),
-        );
+        context.reply.bulk(&context.server.config.get_raw(name));
     }
     Ok(())
 }
@@ -121,6 +115,11 @@ fn set(context: &mut Context<'_>, arguments: &Arguments<'_>) -> Outcome {
         let _ = context.server.config.set("appendonly", "no");
         return Err(format!("ERR Unable to turn on AOF: {error}. Check server logs.").into());
     }
+    let names = pairs.iter().filter_map(|(name, _)| directives::find(name));
+    let names: Vec<_> = names.map(|(_, directive)| directive.name).collect();
+    context
+        .server
+        .warn_of_directives_without_effect(|directive| names.contains(&directive.name));
     context.reply.ok();
     Ok(())
 }
@@ -232,20 +231,17 @@ pub(super) fn rewrite_file(context: &Context<'_>, scope: Scope) -> Outcome {
     let file = file.ok_or("ERR The server is running without a config file")?;
     let users = context.server.user_lines();
     write(file, |before| {
-        rewritten(before, &context.server.config, scope, &users)
+        rewritten_bytes(before, &context.server.config, scope, &users)
     })
     .map_err(|error| format!("ERR Rewriting config file: {error}").into())
 }
 
 /// Replaces the contents of the configuration file by what `edit` makes of them. If writing fails, the old file is
 /// unchanged. If the path is a symbolic link, the link is preserved.
-fn write(file: &Path, edit: impl FnOnce(&str) -> String) -> io::Result<()> {
+fn write(file: &Path, edit: impl FnOnce(&[u8]) -> Vec<u8>) -> io::Result<()> {
     let file = fs::canonicalize(file)?;
-    let after = edit(&fs::read_to_string(&file)?);
+    let after = edit(&text_file::read(fs::File::open(&file)?)?);
     let name = file.file_name().unwrap_or_default().to_string_lossy();
     let draft = format!("{name}-{}", std::process::id());
-    replace_file::replace(&file, (&draft, ".tmp"), |out| {
-        out.write_all(after.as_bytes())
-    })
-    .map(drop)
+    replace_file::replace(&file, (&draft, ".tmp"), |out| out.write_all(&after)).map(drop)
 }

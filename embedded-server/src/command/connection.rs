@@ -217,6 +217,7 @@ fn reset(context: &mut Context<'_>, _: &Arguments<'_>) -> Outcome {
     server.keyspace.set_no_touch(false);
     client.no_touch = false;
     client.no_evict = false;
+    client.debugs_scripts = false;
     client.reply_mode = ReplyMode::On;
     client.db = Db::ZERO;
     client.name.clear();

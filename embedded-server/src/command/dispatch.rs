@@ -1,6 +1,6 @@
 //! Executes commands: checks whether a command is allowed, calls its handler, and updates statistics and replicas.
 
-use super::{permission, refusal};
+use super::{master_error, permission, refusal};
 use crate::clock::Stopwatch;
 use crate::command_info::{Command, Flags, Group};
 use crate::log::Level;
@@ -40,7 +40,7 @@ pub fn run(
     match command {
         Some(command) => match check(&mut context, arguments, command) {
             Some(text) => {
-                reject(&mut context, &text, Some(command));
+                reject(&mut context, &text, arguments, Some(command));
                 if context.server.monitors > 0 && command.name == "exec" {
                     // MONITOR has shown MULTI, so it must also show that the transaction is over.
                     super::monitor::show(&mut context, arguments, command);
@@ -52,7 +52,7 @@ pub fn run(
             None => call(&mut context, arguments, command),
         },
         None if is_http(&arguments[0]) => abort_http(&mut context),
-        None => reject(&mut context, &unknown_command(arguments), None),
+        None => reject(&mut context, &unknown_command(arguments), arguments, None),
     }
     let Context {
         server,
@@ -127,9 +127,12 @@ fn check_state(context: &mut Context<'_>, command: &Command) -> Option<Vec<u8>> 
     {
         return Some(script.refusal().into());
     }
-    if flags.has(Flags::WRITE)
+    if flags.common(Flags::WRITE.and(Flags::HEALTH_CHECK)) != Flags::NONE
         && !client.is_master
-        && let Some(text) = refuses_writes(server)
+        && let Some(text) = match flags.has(Flags::WRITE) {
+            true => refuses_writes(server),
+            false => disk_error(server),
+        }
     {
         return Some(text.into());
     }
@@ -207,16 +210,21 @@ pub(super) fn refuses_writes(server: &Server) -> Option<&'static str> {
     if server.replication.master.is_some() && server.config.replica_read_only {
         return Some("READONLY You can't write against a read only replica.");
     }
+    disk_error(server).or_else(|| {
+        server
+            .lacks_replicas()
+            .then_some("NOREPLICAS Not enough good replicas to write.")
+    })
+}
+
+/// The MISCONF error, if the last snapshot has failed or the append-only file cannot be written.
+#[inline]
+fn disk_error(server: &Server) -> Option<&'static str> {
     if server.saving.failed && server.config.stops_writes && !server.config.text("save").is_empty()
     {
         return Some(SAVE_FAILED);
     }
-    if server.append_only.refusal.is_some() && server.replication.master.is_none() {
-        return server.append_only.refusal;
-    }
-    server
-        .lacks_replicas()
-        .then_some("NOREPLICAS Not enough good replicas to write.")
+    server.append_only.refusal
 }
 
 /// The error for a command that must not run while the data set is loading, or while it is stale because the master is
@@ -261,7 +269,7 @@ pub(crate) fn may_run(
 fn queue(context: &mut Context<'_>, arguments: &Arguments<'_>, command: &'static Command) {
     let flags = match super::scripting::flags_in_transaction(context, arguments, command) {
         Ok(flags) => flags,
-        Err(text) => return reject(context, text.as_bytes(), Some(command)),
+        Err(text) => return reject(context, text.as_bytes(), arguments, Some(command)),
     };
     let bytes_max = context.server.config.client_query_buffer_limit;
     let transaction = context.client.transaction.as_mut();
@@ -271,7 +279,7 @@ fn queue(context: &mut Context<'_>, arguments: &Arguments<'_>, command: &'static
         context.reply.simple("QUEUED");
     } else {
         let text = "ERR the queued commands exceed client-query-buffer-limit";
-        reject(context, text.as_bytes(), Some(command));
+        reject(context, text.as_bytes(), arguments, Some(command));
     }
 }
 
@@ -295,18 +303,26 @@ pub(super) fn call(
     if context
         .server
         .stats
-        .begin(command, context.server.config.slowlog_log_slower_than_us)
+        .begin(command, context.server.config.timing_threshold_us)
     {
-        let watch = Stopwatch::start();
+        let (watch, start) = (Stopwatch::start(), context.reply.len());
         handler(context, arguments);
-        record_duration(context, arguments, command, watch.elapsed_ns());
+        let ns = watch.elapsed_ns();
+        record_duration(context, arguments, command, ns);
+        if context.server.config.counts_slot_load {
+            let reply_bytes = context.reply.len().saturating_sub(start);
+            super::cluster::count_slot_load(context, arguments, command, (ns, reply_bytes));
+        }
     } else {
         handler(context, arguments);
     }
     if context.client.tracks && command.flags.has(Flags::READONLY) && !is_script {
         track(context, arguments, command);
     }
-    context.server.stats.count_failure(context.reply, command);
+    if context.reply.has_error() {
+        master_error::report(context, &arguments[0]);
+        context.server.stats.count_failure(context.reply, command);
+    }
     if context.server.monitors > 0 && !is_script {
         super::monitor::show(context, arguments, command);
     }
@@ -368,13 +384,19 @@ fn record_duration(
 
 /// Replies with an error instead of executing a command. If the client is in a transaction, EXEC will fail.
 #[cold]
-fn reject(context: &mut Context<'_>, text: &[u8], command: Option<&Command>) {
+fn reject(
+    context: &mut Context<'_>,
+    text: &[u8],
+    arguments: &Arguments<'_>,
+    command: Option<&Command>,
+) {
+    context.reply.error_bytes(text);
+    master_error::report(context, &arguments[0]);
     let Context {
         server,
         client,
         reply,
     } = context;
-    reply.error_bytes(text);
     if let Some(code) = reply.take_error_code() {
         server.stats.count_error(code);
     }

@@ -59,6 +59,21 @@ impl TimeForm {
     }
 }
 
+/// Parses a timeout in milliseconds, as that of XREAD BLOCK. Returns its end in milliseconds since the Unix epoch, or `None` for
+/// 0, which means no timeout.
+pub(super) fn timeout_in(argument: &[u8], now_ms: i64) -> Result<Option<i64>, Refusal> {
+    let timeout_ms =
+        integer_in(argument).map_err(|_| "ERR timeout is not an integer or out of range")?;
+    match timeout_ms {
+        0 => Ok(None),
+        ..0 => Err("ERR timeout is negative".into()),
+        _ => now_ms
+            .checked_add(timeout_ms)
+            .map(Some)
+            .ok_or_else(|| "ERR timeout is out of range".into()),
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -259,7 +259,12 @@ fn buffers(lines: &mut Lines, server: &Server) {
     lines.put("mem_total_replication_buffers", backlog + waiting);
     lines.put("mem_clients_slaves", taken);
     lines.put("mem_clients_normal", server.clients.memory.bytes);
-    lines.put_each(&["mem_cluster_links", "mem_aof_buffer"], 0);
+    let links = server
+        .cluster
+        .iter()
+        .flat_map(|state| state.waiting.values());
+    lines.put("mem_cluster_links", links.sum::<usize>());
+    lines.put("mem_aof_buffer", server.append_only.unsent_bytes());
     lines.put("mem_allocator", "libc");
     lines.put_each(
         &[
@@ -361,10 +366,9 @@ fn traffic(lines: &mut Lines, stats: &Stats) {
     lines.put("instantaneous_ops_per_sec", stats.command_rate.per_second());
     lines.put("total_net_input_bytes", stats.input_bytes);
     lines.put("total_net_output_bytes", stats.output_bytes);
-    lines.put_each(
-        &["total_net_repl_input_bytes", "total_net_repl_output_bytes"],
-        0,
-    );
+    let (from_master, to_replicas) = (&stats.replication_input, &stats.replication_output);
+    lines.put("total_net_repl_input_bytes", from_master.bytes);
+    lines.put("total_net_repl_output_bytes", to_replicas.bytes);
     lines.put(
         "instantaneous_input_kbps",
         kilobytes(stats.input_rate.per_second()),
@@ -373,12 +377,13 @@ fn traffic(lines: &mut Lines, stats: &Stats) {
         "instantaneous_output_kbps",
         kilobytes(stats.output_rate.per_second()),
     );
-    lines.put_each(
-        &[
-            "instantaneous_input_repl_kbps",
-            "instantaneous_output_repl_kbps",
-        ],
-        "0.00",
+    lines.put(
+        "instantaneous_input_repl_kbps",
+        kilobytes(from_master.rate.per_second()),
+    );
+    lines.put(
+        "instantaneous_output_repl_kbps",
+        kilobytes(to_replicas.rate.per_second()),
     );
     lines.put("rejected_connections", stats.rejected_connections);
     lines.put("sync_full", stats.full_syncs);
@@ -390,12 +395,10 @@ fn keys(lines: &mut Lines, server: &Server) {
     let counters = server.keyspace.counters();
     lines.put("expired_keys", counters.expired);
     lines.put("expired_stale_perc", "0.00");
-    lines.put_each(
-        &[
-            "expired_time_cap_reached_count",
-            "expire_cycle_cpu_milliseconds",
-        ],
-        0,
+    lines.put("expired_time_cap_reached_count", 0);
+    lines.put(
+        "expire_cycle_cpu_milliseconds",
+        server.stats.expire_cycle_ns / 1_000_000,
     );
     lines.put("evicted_keys", counters.evicted);
     lines.put("evicted_clients", server.stats.evicted_clients);
@@ -440,7 +443,7 @@ fn forks_and_defragmentation(lines: &mut Lines, server: &Server) {
 }
 
 fn replies(lines: &mut Lines, stats: &Stats) {
-    lines.put("unexpected_error_replies", 0);
+    lines.put("unexpected_error_replies", stats.unexpected_errors);
     lines.put("total_error_replies", stats.error_replies);
     lines.put("dump_payload_sanitizations", 0);
     lines.put("total_reads_processed", stats.reads);
@@ -470,8 +473,11 @@ fn replies(lines: &mut Lines, stats: &Stats) {
 fn replicas(lines: &mut Lines, server: &Server) {
     let replicas: Vec<_> = server.all_replicas().collect();
     lines.put("connected_slaves", replicas.len());
+    if let Some(healthy) = server.healthy_replicas() {
+        lines.put("min_slaves_good_slaves", healthy);
+    }
     for (index, (client, replica)) in replicas.into_iter().enumerate() {
-        let (ip, port) = (client.endpoints.peer.host(), replica.port);
+        let (ip, port) = (client.replica_host(), replica.port);
         let (state, lag_s) = if replica.is_online {
             ("online", (server.now_ms - replica.heard_ms) / 1000)
         } else if client

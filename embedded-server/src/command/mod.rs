@@ -31,6 +31,7 @@ pub mod info;
 mod introspect;
 mod latency;
 mod list;
+mod master_error;
 mod memory;
 mod migrate;
 mod module;

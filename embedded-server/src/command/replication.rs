@@ -1,13 +1,18 @@
-//! Replication commands: REPLICAOF, PSYNC, REPLCONF, WAIT and ROLE.
+//! Replication commands: REPLICAOF, PSYNC, REPLCONF, WAIT, WAITAOF and ROLE.
 
-use super::error::{Handlers, Outcome, handler, integer_in};
+use super::error::{Handlers, Outcome, Refusal, handler, integer_in};
+use super::expire_time::timeout_in;
 use super::{failover, refusal};
+use crate::replication::wait::NO_LOCAL_FILE;
 use crate::resp::Arguments;
 use crate::server::Server;
 use crate::server::client::Client;
 use crate::server::context::Context;
-use crate::server::replication_state::{Master, NextLink};
+use crate::server::replication_state::{LocalWait, Master, NextLink};
 use crate::text::{integer, is};
+
+/// The longest host name that a replica can announce, in bytes.
+const HOST_BYTES_MAX: usize = 255;
 
 pub(super) const HANDLERS: Handlers = &[
     ("replicaof", handler!(replicaof)),
@@ -17,6 +22,7 @@ pub(super) const HANDLERS: Handlers = &[
     ("replconf", handler!(replconf)),
     ("role", handler!(role)),
     ("wait", handler!(wait)),
+    ("waitaof", handler!(waitaof)),
 ];
 
 fn replicaof(context: &mut Context<'_>, arguments: &Arguments<'_>) -> Outcome {
@@ -113,6 +119,10 @@ fn replconf(context: &mut Context<'_>, arguments: &Arguments<'_>) -> Outcome {
                 .and_then(|port| u16::try_from(port).ok())
                 .unwrap_or(0);
         } else if is(name, "ack") {
+            if words.get(at + 2).is_some_and(|word| is(word, "fack")) {
+                let durable = words.get(at + 3).and_then(integer::parse_unsigned);
+                client.announced.get_or_insert_default().durable_offset = durable.unwrap_or(0);
+            }
             server.acknowledged(client, number.unwrap_or(0));
             return Ok(());
         } else if is(name, "rdb-filter-only") {
@@ -128,13 +138,35 @@ fn replconf(context: &mut Context<'_>, arguments: &Arguments<'_>) -> Outcome {
             }
         } else if is(name, "capa") {
             state.accepts_end_mark |= is(value, "eof");
-        } else if !is(name, "ip-address") && !is(name, "rdb-only") {
+        } else if is(name, "ip-address") {
+            client.announced.get_or_insert_default().host = Some(host_in(value)?);
+        } else if is(name, "rdb-only") {
+            client.announced.get_or_insert_default().wants_only_snapshot = number == Some(1);
+        } else {
             let name = String::from_utf8_lossy(name).into_owned();
             return Err(format!("ERR Unrecognized REPLCONF option: {name}").into());
         }
     }
     reply.ok();
     Ok(())
+}
+
+/// Parses the host that a replica announces. It becomes part of a line of INFO, whose format some characters would break.
+fn host_in(value: &[u8]) -> Result<String, Refusal> {
+    if value.len() > HOST_BYTES_MAX {
+        let bytes = value.len();
+        return Err(format!(
+            "ERR REPLCONF ip-address provided by replica instance is too long: {bytes} bytes"
+        )
+        .into());
+    }
+    if !value
+        .iter()
+        .all(|byte| byte.is_ascii_graphic() && *byte != b',')
+    {
+        return Err("ERR REPLCONF ip-address must be an IP address or a host name".into());
+    }
+    Ok(String::from_utf8_lossy(value).into_owned())
 }
 
 fn wait(context: &mut Context<'_>, arguments: &Arguments<'_>) -> Outcome {
@@ -149,14 +181,38 @@ fn wait(context: &mut Context<'_>, arguments: &Arguments<'_>) -> Outcome {
     if timeout_ms < 0 {
         return Err("ERR timeout is negative".into());
     }
-    let copied = server.replicas_at(server.replication.offset);
-    let wanted = usize::try_from(wanted).unwrap_or(0);
-    if copied >= wanted || context.client.deny_blocking {
-        context.reply.count(copied);
-        return Ok(());
-    }
     let deadline_ms = (timeout_ms > 0).then(|| server.now_ms.saturating_add(timeout_ms));
-    context.wait_for_replicas(wanted, deadline_ms);
+    context.wait_for_copies(usize::try_from(wanted).unwrap_or(0), None, deadline_ms);
+    Ok(())
+}
+
+fn waitaof(context: &mut Context<'_>, arguments: &Arguments<'_>) -> Outcome {
+    let is_required = match integer_in(&arguments[1])? {
+        0 => false,
+        1 => true,
+        _ => return Err("ERR value is out of range, value must between 0 and 1".into()),
+    };
+    let replicas = integer::parse(&arguments[2]).and_then(|count| usize::try_from(count).ok());
+    let replicas = replicas.ok_or("ERR value is out of range, must be positive")?;
+    let server = &context.server;
+    let deadline_ms = timeout_in(&arguments[3], server.now_ms)?;
+    if server.replication.master.is_some() {
+        return Err("ERR WAITAOF cannot be used with replica instances. Please also note that writes to replicas are just \
+                    local and are not propagated."
+            .into());
+    }
+    if is_required && !server.append_only.is_on {
+        return Err(NO_LOCAL_FILE.into());
+    }
+    let offset = server.append_only.appended();
+    context.wait_for_copies(
+        replicas,
+        Some(LocalWait {
+            offset,
+            is_required,
+        }),
+        deadline_ms,
+    );
     Ok(())
 }
 
@@ -181,7 +237,7 @@ fn role(context: &mut Context<'_>, _: &Arguments<'_>) -> Outcome {
     }
     let replicas: Vec<_> = server
         .replicas()
-        .map(|(client, state)| (client.endpoints.peer.host(), state))
+        .map(|(client, state)| (client.replica_host(), state))
         .collect();
     reply.array(3);
     reply.bulk(b"master");

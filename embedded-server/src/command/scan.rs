@@ -11,10 +11,11 @@ use crate::text::{glob, is};
 /// The default value of the option COUNT of HSCAN, SSCAN and ZSCAN.
 const SCAN_COUNT: usize = 10;
 
-/// The options MATCH and COUNT of HSCAN, SSCAN and ZSCAN.
+/// The options MATCH and COUNT of HSCAN, SSCAN and ZSCAN, and NOVALUES of HSCAN.
 struct Options<'a> {
     pattern: Option<&'a [u8]>,
     count: usize,
+    no_values: bool,
 }
 
 impl<'a> Options<'a> {
@@ -22,9 +23,14 @@ impl<'a> Options<'a> {
         let mut options = Self {
             pattern: None,
             count: SCAN_COUNT,
+            no_values: false,
         };
         let mut words = words.iter();
         while let Some(word) = words.next() {
+            if is(word, "novalues") {
+                options.no_values = true;
+                continue;
+            }
             let value = words.next().ok_or(refusal::SYNTAX)?;
             if is(word, "count") {
                 let count = usize::try_from(integer_in(value)?)
@@ -45,6 +51,7 @@ impl<'a> Options<'a> {
 /// cursor must be written before them.
 pub(super) struct Found<'a> {
     pattern: Option<&'a [u8]>,
+    no_values: bool,
     reply: Reply,
     count: usize,
 }
@@ -57,8 +64,12 @@ impl Found<'_> {
             .pattern
             .is_none_or(|pattern| pattern == b"*" || glob::matches(pattern, name))
         {
-            parts.iter().for_each(|part| self.reply.bulk(part));
-            self.count += N;
+            let shown = if self.no_values { 1 } else { N };
+            parts
+                .iter()
+                .take(shown)
+                .for_each(|part| self.reply.bulk(part));
+            self.count += shown;
         }
     }
 }
@@ -71,13 +82,21 @@ pub(super) fn scan<T: Kind>(
     step: impl FnOnce(&T, u64, usize, &mut Found<'_>) -> u64,
 ) -> Outcome {
     let cursor = parse_cursor(&arguments[2]).ok_or("ERR invalid cursor")?;
+    let is_hscan = context
+        .client
+        .last_command
+        .is_some_and(|command| command.name == "hscan");
     let Some((value, reply)) = read::<T>(context, &arguments[1])? else {
         answer(context.reply, 0, 0, b"");
         return Ok(());
     };
     let options = Options::parse(&arguments.from(3))?;
+    if options.no_values && !is_hscan {
+        return Err("ERR NOVALUES option can only be used in HSCAN".into());
+    }
     let mut found = Found {
         pattern: options.pattern,
+        no_values: options.no_values,
         reply: Reply::new(reply.protocol()),
         count: 0,
     };

@@ -215,6 +215,7 @@ pub(super) fn count(context: &mut Context<'_>, is_counted: bool) {
     let Some(command) = context.client.last_command else {
         return;
     };
+    super::master_error::report(context, command.name.as_bytes());
     if !is_counted {
         context.server.stats.count_failure(context.reply, command);
     } else if context.reply.take_error_code().is_some()

@@ -33,8 +33,13 @@ const UNKILLABLE: &str = "UNKILLABLE Sorry the script already executed write com
 const UNKILLABLE_OF_MASTER: &str = "UNKILLABLE The busy script was sent by a master instance in the context of replication and \
                                     cannot be killed.";
 
+const NO_DEBUGGER: &str = "ERR This server has no script debugger, so it runs no scripts for this connection until SCRIPT DEBUG NO. \
+                           Debug the script on redis-server or valkey-server.";
+
 const HELP: &[&str] = &[
     "SCRIPT <subcommand> [<arg> [value] [opt] ...]. Subcommands are:",
+    "DEBUG <YES | SYNC | NO>",
+    "    There is no debugger. After YES or SYNC, the scripts of this connection are refused until NO.",
     "EXISTS <sha1> [<sha1> ...]",
     "    Show which of these scripts are cached.",
     "FLUSH [ASYNC|SYNC]",
@@ -81,6 +86,9 @@ fn run(
     read_only: bool,
     find: fn(&mut Engine, &[u8]) -> Result<Digest, Vec<u8>>,
 ) -> Outcome {
+    if context.client.debugs_scripts {
+        return Err(NO_DEBUGGER.into());
+    }
     let keys = key_count(arguments, integer_in(&arguments[2])?)?;
     let mut engine = context.server.scripting.take(Purpose::Scripts)?;
     let found = find(&mut engine, &arguments[1]);
@@ -256,7 +264,7 @@ pub(super) fn flags_in_transaction(
     arguments: &Arguments<'_>,
     command: &Command,
 ) -> Result<Flags, &'static str> {
-    let Some(rules) = declared_rules(context, arguments, command) else {
+    let Some(rules) = declared_rules(context.server, arguments, command) else {
         return Ok(command.flags);
     };
     let lacks_memory = context.server.lacks_memory();
@@ -274,12 +282,12 @@ pub(super) fn flags_in_transaction(
 }
 
 /// What the script or function that a command calls may do according to its flags. `None` if there are no flags.
-fn declared_rules(
-    context: &Context<'_>,
+pub(super) fn declared_rules(
+    server: &Server,
     arguments: &Arguments<'_>,
     command: &Command,
 ) -> Option<Rules> {
-    let (scripting, name) = (&context.server.scripting, arguments.get(1)?);
+    let (scripting, name) = (&server.scripting, arguments.get(1)?);
     match command.name {
         "fcall" | "fcall_ro" => Some(scripting.libraries().function(name)?.rules),
         "eval" | "eval_ro" => rules_of_code(name),
@@ -347,6 +355,11 @@ fn debug(context: &mut Context<'_>, arguments: &Arguments<'_>) -> Outcome {
         .any(|mode| is(&arguments[2], mode))
     {
         return Err("ERR Use SCRIPT DEBUG YES/SYNC/NO".into());
+    }
+    // `redis-cli --ldb` ignores this reply and sends its script anyway, expecting that the script's writes will be undone.
+    context.client.debugs_scripts = !is(&arguments[2], "no");
+    if context.client.debugs_scripts {
+        return Err(NO_DEBUGGER.into());
     }
     context.reply.ok();
     Ok(())

@@ -51,6 +51,8 @@ impl Flags {
     pub const DANGEROUS: Self = Self(1 << 19);
     /// `asking`: the command can use a slot that is being imported without ASKING before it.
     pub const ASKING: Self = Self(1 << 20);
+    /// `health_check`: the command is refused like a write while the server cannot write to its disk, so that monitors notice.
+    pub(crate) const HEALTH_CHECK: Self = Self(1 << 21);
 
     /// The names of the command flags that COMMAND INFO shows.
     const NAMES: &[(Self, &'static str)] = &[
@@ -79,6 +81,7 @@ impl Flags {
     const HIDDEN_NAMES: &[(Self, &'static str)] = &[
         (Self::MAY_REPLICATE, "may_replicate"),
         (Self::DANGEROUS, "dangerous"),
+        (Self::HEALTH_CHECK, "health_check"),
     ];
 
     /// Finds a command flag by its name, such as `readonly`.

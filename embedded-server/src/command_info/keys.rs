@@ -78,6 +78,7 @@ pub(super) fn finder(command: &str) -> Option<FindKeys> {
         }
         "georadius" | "georadiusbymember" => of_radius,
         "migrate" => of_migrate,
+        "msetex" => of_pairs,
         "sort" => of_sort,
         "sort_ro" => |_, positions| positions.push(1),
         "xread" | "xreadgroup" => of_streams,
@@ -93,6 +94,14 @@ fn counted(arguments: &Arguments<'_>, at: usize, positions: &mut Vec<usize>) {
         .filter(|&count| count <= arguments.len().saturating_sub(at + 1))
         .unwrap_or(0);
     positions.extend(at + 1..at + 1 + count);
+}
+
+/// Finds the keys of MSETEX, which alternate with their values after the number of keys.
+fn of_pairs(arguments: &Arguments<'_>, positions: &mut Vec<usize>) {
+    let count = arguments.get(1).and_then(integer::parse_unsigned);
+    let count = count.and_then(|count| usize::try_from(count).ok());
+    let keys = (2..arguments.len()).step_by(2);
+    positions.extend(keys.take(count.unwrap_or(0)));
 }
 
 /// Finds the keys of GEORADIUS: the first argument, and the key after STORE or STOREDIST.

@@ -1,7 +1,7 @@
 //! The table of configuration directives, with their types and default values.
 //!
 //! Names and default values are those of Redis 7.0. Many directives are [`inert`], since they control features that this server
-//! does not have. Three default values differ: `save` is empty, `bind` contains only the loopback interface, and
+//! does not have; the log warns if one of them is changed. Three default values differ: `save` is empty, `bind` contains only the loopback interface, and
 //! `enable-debug-command` is `local`. `seed`, `lru-clock-resolution`, `reported-version`, `cluster-quick-failover` and the policies
 //! `allkeys-lru-exact`, `allkeys-sieve` and `allkeys-s3fifo` exist only in this server.
 
@@ -60,7 +60,13 @@ impl Directive {
     /// Whether the directive has an effect on a server without replication and cluster mode.
     #[must_use]
     pub fn has_effect_alone(&self) -> bool {
-        const OTHERS: [&str; 4] = ["cluster-", "repl-", "replica-", "min-replicas-"];
+        const OTHERS: [&str; 5] = [
+            "propagation-",
+            "cluster-",
+            "repl-",
+            "replica-",
+            "min-replicas-",
+        ];
         self.has_effect && !OTHERS.iter().any(|begin| self.name.starts_with(begin))
     }
 
@@ -137,6 +143,15 @@ const fn alias(name: &'static str, of: &'static str) -> Directive {
     }
 }
 
+/// Creates an alias for the name that a directive has in Valkey or in a newer Redis. CONFIG GET shows it only by its full name, so
+/// that the list of all directives stays that of Redis 7.0, and has no password under a name that tools do not know.
+const fn newer_name(name: &'static str, of: &'static str) -> Directive {
+    Directive {
+        hidden: true,
+        ..alias(name, of)
+    }
+}
+
 const fn int(min: i64, max: i64) -> Kind {
     Kind::Integer { min, max }
 }
@@ -173,9 +188,9 @@ pub static DIRECTIVES: &[Directive] = &[
     inert(fixed("io-threads", int(1, 128), "1")),
     inert(fixed("io-threads-do-reads", Kind::Boolean, "no")),
     // Directives for the server's process.
-    inert(fixed("daemonize", Kind::Boolean, "no")),
+    fixed("daemonize", Kind::Boolean, "no"),
     inert(fixed("supervised", Kind::Choice(&["upstart", "systemd", "auto", "no"]), "no")),
-    inert(fixed("pidfile", Kind::Text, "")),
+    fixed("pidfile", Kind::Text, ""),
     fixed("logfile", Kind::Text, ""),
     live("loglevel", Kind::Choice(&["debug", "verbose", "notice", "warning", "nothing"]), "notice"),
     inert(fixed("syslog-enabled", Kind::Boolean, "no")),
@@ -197,9 +212,13 @@ pub static DIRECTIVES: &[Directive] = &[
     live("shutdown-on-sigint", Kind::Choices(&["default", "save", "nosave", "now", "force"]), "default"),
     live("shutdown-on-sigterm", Kind::Choices(&["default", "save", "nosave", "now", "force"]), "default"),
     inert(fixed("server_cpulist", Kind::Text, "")),
+    newer_name("server-cpulist", "server_cpulist"),
     inert(fixed("bio_cpulist", Kind::Text, "")),
+    newer_name("bio-cpulist", "bio_cpulist"),
     inert(fixed("aof_rewrite_cpulist", Kind::Text, "")),
+    newer_name("aof-rewrite-cpulist", "aof_rewrite_cpulist"),
     inert(fixed("bgsave_cpulist", Kind::Text, "")),
+    newer_name("bgsave-cpulist", "bgsave_cpulist"),
     inert(live("ignore-warnings", Kind::Text, "")),
     fixed("enable-protected-configs", Kind::Choice(&["no", "yes", "local"]), "no"),
     fixed("enable-debug-command", Kind::Choice(&["no", "yes", "local"]), "local"),
@@ -254,7 +273,9 @@ pub static DIRECTIVES: &[Directive] = &[
     inert(live("sanitize-dump-payload", Kind::Choice(&["no", "yes", "clients"]), "no")),
     // Directives for monitoring, such as those of the slow log.
     live("slowlog-log-slower-than", int(-1, LONG_MAX), "10000"),
+    newer_name("commandlog-execution-slower-than", "slowlog-log-slower-than"),
     live("slowlog-max-len", int(0, LONG_MAX), "128"),
+    newer_name("commandlog-slow-execution-max-len", "slowlog-max-len"),
     live("latency-monitor-threshold", int(0, LONG_MAX), "0"),
     live("latency-tracking", Kind::Boolean, "yes"),
     live("latency-tracking-info-percentiles", Kind::Percentiles, "50 99 99.9"),
@@ -291,7 +312,9 @@ pub static DIRECTIVES: &[Directive] = &[
     fixed("replicaof", Kind::Text, ""),
     alias("slaveof", "replicaof"),
     live("masteruser", Kind::Text, ""),
+    newer_name("primaryuser", "masteruser"),
     live("masterauth", Kind::Text, ""),
+    newer_name("primaryauth", "masterauth"),
     live("replica-serve-stale-data", Kind::Boolean, "yes"),
     alias("slave-serve-stale-data", "replica-serve-stale-data"),
     live("replica-read-only", Kind::Boolean, "yes"),
@@ -300,9 +323,9 @@ pub static DIRECTIVES: &[Directive] = &[
     alias("slave-ignore-maxmemory", "replica-ignore-maxmemory"),
     live("replica-announced", Kind::Boolean, "yes"),
     inert(live("replica-ignore-disk-write-errors", Kind::Boolean, "no")),
-    inert(live("replica-announce-ip", Kind::Text, "")),
+    live("replica-announce-ip", Kind::Text, ""),
     alias("slave-announce-ip", "replica-announce-ip"),
-    inert(live("replica-announce-port", int(0, 65_535), "0")),
+    live("replica-announce-port", int(0, 65_535), "0"),
     alias("slave-announce-port", "replica-announce-port"),
     live("replica-priority", int(0, INT_MAX), "100"),
     alias("slave-priority", "replica-priority"),
@@ -320,7 +343,7 @@ pub static DIRECTIVES: &[Directive] = &[
     alias("min-slaves-to-write", "min-replicas-to-write"),
     live("min-replicas-max-lag", int(0, INT_MAX), "10"),
     alias("min-slaves-max-lag", "min-replicas-max-lag"),
-    inert(live("propagation-error-behavior", Kind::Choice(&["ignore", "panic", "panic-on-replicas"]), "ignore")),
+    live("propagation-error-behavior", Kind::Choice(&["ignore", "panic", "panic-on-replicas"]), "ignore"),
     // Directives for cluster mode.
     fixed("cluster-enabled", Kind::Boolean, "no"),
     fixed("cluster-config-file", Kind::Text, "nodes.conf"),
@@ -340,6 +363,7 @@ pub static DIRECTIVES: &[Directive] = &[
     alias("cluster-slave-validity-factor", "cluster-replica-validity-factor"),
     live("cluster-replica-no-failover", Kind::Boolean, "no"),
     alias("cluster-slave-no-failover", "cluster-replica-no-failover"),
+    live("cluster-slot-stats-enabled", Kind::Boolean, "no"),
     live("cluster-quick-failover", Kind::Boolean, "no"),
     live("cluster-link-sendbuf-limit", mem(0, LONG_MAX), "0"),
     live("cluster-preferred-endpoint-type", Kind::Choice(&["ip", "hostname", "unknown-endpoint"]), "ip"),

@@ -6,9 +6,14 @@ use thiserror::Error;
 
 use super::{Config, ConfigError, Directive, RENAME, USER, ValueError, directives};
 use crate::resp::parser::words;
+use crate::system::text_file::BYTES_MAX;
 
 /// How deeply `include` directives can be nested. The limit ends recursive includes.
 const INCLUDES_MAX: usize = 16;
+/// The largest number of directives in a configuration file, together with the files that it includes.
+const DIRECTIVES_MAX: usize = 50_000;
+/// How many characters of a line or of an unknown directive a message quotes.
+const QUOTED_CHARACTERS: usize = 200;
 
 /// An error in a configuration file or in the command-line arguments.
 #[derive(Debug, Clone, PartialEq, Eq, Error)]
@@ -32,6 +37,9 @@ impl ConfigTextError {
 /// A function that returns the path and the text of each configuration file that an `include` directive names, or an error message.
 type Open<'a> = &'a mut dyn FnMut(&str) -> Result<Vec<(String, String)>, String>;
 
+/// Like [`Open`], for texts that need not be UTF-8.
+type OpenBytes<'a> = &'a mut dyn FnMut(&str) -> Result<Vec<(String, Vec<u8>)>, String>;
+
 /// What the parser remembers while it reads a configuration file and the files that it includes.
 #[derive(Default)]
 struct ParseState {
@@ -41,6 +49,10 @@ struct ParseState {
     seen: HashSet<usize>,
     /// How many `include` directives lead from the main configuration file to the present file.
     depth: usize,
+    /// The number of directives so far.
+    directives: usize,
+    /// The size of the included files so far.
+    included_bytes: usize,
 }
 
 impl Config {
@@ -54,6 +66,23 @@ impl Config {
         text: &str,
         open: Open<'_>,
     ) -> Result<Vec<String>, ConfigTextError> {
+        self.apply_bytes(text.as_bytes(), &mut |path| {
+            let files = open(path)?.into_iter();
+            Ok(files
+                .map(|(path, text)| (path, text.into_bytes()))
+                .collect())
+        })
+    }
+
+    /// Like [`Config::apply_text`], for files that need not be UTF-8, as [`read_file`](super::read_file) returns them.
+    ///
+    /// # Errors
+    /// [`ConfigTextError`] for the first invalid line.
+    pub fn apply_bytes(
+        &mut self,
+        text: &[u8],
+        open: OpenBytes<'_>,
+    ) -> Result<Vec<String>, ConfigTextError> {
         let mut gathered = ParseState::default();
         self.apply_lines(text, open, &mut gathered)?;
         Ok(gathered.unknown)
@@ -61,19 +90,25 @@ impl Config {
 
     fn apply_lines(
         &mut self,
-        text: &str,
-        open: Open<'_>,
+        text: &[u8],
+        open: OpenBytes<'_>,
         gathered: &mut ParseState,
     ) -> Result<(), ConfigTextError> {
         for (index, line) in lines_in(text).enumerate() {
-            let line = line.trim();
-            if line.is_empty() || line.starts_with('#') {
+            let line =
+                str::from_utf8(line).map_or(line.trim_ascii(), |line| line.trim().as_bytes());
+            if line.is_empty() || line.starts_with(b"#") {
                 continue;
             }
-            let place = || format!("line {}: '{line}'", index + 1);
-            match words(line.as_bytes()).as_deref() {
+            gathered.directives += 1;
+            if let Some(reason) = is_no_configuration(line, gathered) {
+                let place = format!("line {}", index + 1);
+                return Err(ConfigTextError { place, reason });
+            }
+            let place = || format!("line {}: '{}'", index + 1, excerpt(line));
+            match words(line).as_deref() {
                 Some([name, path]) if name.eq_ignore_ascii_case(b"include") => {
-                    self.include(&String::from_utf8_lossy(path), place(), open, gathered)?;
+                    self.include(&String::from_utf8_lossy(path), &place(), open, gathered)?;
                 }
                 words => self.apply_line(words, place, gathered)?,
             }
@@ -84,15 +119,25 @@ impl Config {
     fn include(
         &mut self,
         path: &str,
-        place: String,
-        open: Open<'_>,
+        place: &str,
+        open: OpenBytes<'_>,
         gathered: &mut ParseState,
     ) -> Result<(), ConfigTextError> {
-        let failed = |reason| ConfigTextError { place, reason };
+        let failed = |reason| ConfigTextError {
+            place: place.to_owned(),
+            reason,
+        };
         if gathered.depth >= INCLUDES_MAX {
             return Err(failed("too many files that include one another".to_owned()));
         }
         for (path, text) in open(path).map_err(failed)? {
+            gathered.included_bytes += text.len();
+            if gathered.included_bytes > BYTES_MAX {
+                let limit = BYTES_MAX >> 20;
+                return Err(failed(format!(
+                    "the included files have more than {limit} MiB together, which is the limit"
+                )));
+            }
             gathered.depth += 1;
             let applied = self.apply_lines(&text, open, gathered);
             gathered.depth -= 1;
@@ -112,7 +157,7 @@ impl Config {
     ) -> Result<Vec<String>, ConfigTextError> {
         let mut gathered = ParseState::default();
         for line in lines_of(arguments) {
-            let place = || format!("'{line}'");
+            let place = || format!("'{}'", excerpt(line.as_bytes()));
             self.apply_line(words(line.as_bytes()).as_deref(), place, &mut gathered)?;
         }
         Ok(gathered.unknown)
@@ -134,7 +179,7 @@ impl Config {
                 match self.apply(&name, values, &mut gathered.seen) {
                     Ok(()) => return Ok(()),
                     Err(ConfigError::Unknown(name)) => {
-                        gathered.unknown.push(name);
+                        gathered.unknown.push(excerpt(name.as_bytes()));
                         return Ok(());
                     }
                     Err(ConfigError::Refused { reason, .. }) => reason.to_string(),
@@ -187,8 +232,51 @@ impl Config {
 
 /// The lines of a configuration file, without the byte order mark that editors on Windows write at its start. It would make the
 /// first directive unknown.
-fn lines_in(text: &str) -> std::str::Lines<'_> {
-    text.strip_prefix('\u{feff}').unwrap_or(text).lines()
+fn lines_in(text: &[u8]) -> impl Iterator<Item = &[u8]> {
+    let text = text.strip_prefix("\u{feff}".as_bytes()).unwrap_or(text);
+    text.split_inclusive(|byte| *byte == b'\n').map(|line| {
+        let line = line.strip_suffix(b"\n").unwrap_or(line);
+        line.strip_suffix(b"\r").unwrap_or(line)
+    })
+}
+
+/// The reason to give up at this line, if the file appears to be something else than a configuration.
+fn is_no_configuration(line: &[u8], gathered: &ParseState) -> Option<String> {
+    if line.contains(&0) {
+        return Some("this is not a text file; name a file such as redis.conf, or load an RDB file with --dbfilename".to_owned());
+    }
+    (gathered.directives > DIRECTIVES_MAX).then(|| {
+        format!("the configuration has more than {DIRECTIVES_MAX} directives, which is the limit; name a file such as redis.conf")
+    })
+}
+
+/// The first word of a line of a configuration file.
+fn name_in(line: &[u8]) -> &str {
+    let first = line
+        .trim_ascii_start()
+        .split(u8::is_ascii_whitespace)
+        .next();
+    str::from_utf8(first.unwrap_or_default()).unwrap_or_default()
+}
+
+/// A line as messages quote it: short, without control characters, and without passwords.
+fn excerpt(line: &[u8]) -> String {
+    let name = name_in(line);
+    let is_secret = directives::find(name).is_some_and(|(_, directive)| directive.is_secret());
+    if is_secret || name.eq_ignore_ascii_case(USER) {
+        return format!("{name} ...");
+    }
+    let line = String::from_utf8_lossy(line);
+    let shown = line.chars().take(QUOTED_CHARACTERS);
+    shown
+        .map(|character| {
+            if character.is_control() {
+                ' '
+            } else {
+                character
+            }
+        })
+        .collect()
 }
 
 /// Checks that a directive has a value, and only one value unless the directive accepts several words.
@@ -268,37 +356,45 @@ pub enum Scope {
 /// added at the end according to `scope`. All other lines stay. `users` are the new `user` lines.
 #[must_use]
 pub fn rewritten(before: &str, config: &Config, scope: Scope, users: &[Vec<u8>]) -> String {
+    let after = rewritten_bytes(before.as_bytes(), config, scope, users);
+    String::from_utf8_lossy(&after).into_owned()
+}
+
+/// Like [`rewritten`], for a file that need not be UTF-8.
+pub(crate) fn rewritten_bytes(
+    before: &[u8],
+    config: &Config,
+    scope: Scope,
+    users: &[Vec<u8>],
+) -> Vec<u8> {
     let mut pending: Vec<_> = match scope {
-        Scope::Changed => config.changed().collect(),
-        Scope::All => config.all().collect(),
+        Scope::Changed => config.changed().map(|(directive, _)| directive).collect(),
+        Scope::All => config.all().map(|(directive, _)| directive).collect(),
     };
-    let mut lines: Vec<String> = Vec::new();
+    let mut lines: Vec<Vec<u8>> = Vec::new();
     let mut written = HashSet::new();
     for line in lines_in(before) {
-        let name = line.split_whitespace().next().unwrap_or("");
+        let name = name_in(line);
         if name.eq_ignore_ascii_case(USER) {
             continue;
         }
         let Some((index, directive)) = directives::find(name) else {
-            lines.push(line.to_owned());
+            lines.push(line.to_vec());
             continue;
         };
         if written.insert(index) {
-            pending.retain(|(changed, _)| changed.name != directive.name);
-            lines.push(setting(
-                directive.name,
-                &config.get(name).unwrap_or_default(),
-            ));
+            pending.retain(|changed| changed.name != directive.name);
+            lines.push(setting(directive, config));
         }
     }
     lines.extend(
         pending
             .into_iter()
-            .map(|(directive, value)| setting(directive.name, &value)),
+            .map(|directive| setting(directive, config)),
     );
-    lines.extend(users.iter().map(|line| in_words(line)));
-    lines.push(String::new());
-    lines.join("\n")
+    lines.extend(users.iter().map(|line| in_words(line).into_bytes()));
+    lines.push(Vec::new());
+    lines.join(&b'\n')
 }
 
 /// Formats a line of a configuration file, and quotes the words that need quotes.
@@ -321,16 +417,16 @@ fn is_plain(byte: u8) -> bool {
     byte.is_ascii_graphic() && !matches!(byte, b'"' | b'\'' | b'\\')
 }
 
-fn setting(name: &str, value: &str) -> String {
-    let many_words = directives::find(name).is_some_and(|(_, found)| found.takes_many_words());
-    if !value.is_empty()
-        && value
-            .bytes()
-            .all(|byte| is_plain(byte) || (many_words && byte == b' '))
-    {
-        return format!("{name} {value}");
-    }
-    format!("{name} {}", quoted(value.as_bytes()))
+fn setting(directive: &Directive, config: &Config) -> Vec<u8> {
+    let value = config.get_raw(directive.name);
+    let needs_no_quotes =
+        |byte: &u8| is_plain(*byte) || (directive.takes_many_words() && *byte == b' ');
+    let value = if !value.is_empty() && value.iter().all(needs_no_quotes) {
+        value
+    } else {
+        quoted(&value).into_bytes()
+    };
+    [directive.name.as_bytes(), b" ", &value].concat()
 }
 
 fn quoted(value: &[u8]) -> String {
@@ -373,6 +469,45 @@ mod tests {
         assert_eq!(config.keyspace.maxmemory, 2 << 20);
         let after = rewritten(text, &config, Scope::Changed, &[]);
         assert_eq!(after, "maxmemory 2097152\nmaxmemory-samples 7\n");
+    }
+
+    #[test]
+    fn bytes_in_latin_1_stay_as_they_are() {
+        let mut config = Config::default();
+        let text = b"# Gr\xf6\xdfe\nrequirepass gr\xfcn\n";
+        let unknown = config.apply_bytes(text, &mut |path| Err(path.to_owned()));
+        assert_eq!(unknown, Ok(Vec::new()));
+        assert_eq!(config.text("requirepass"), b"gr\xfcn");
+        let after = rewritten_bytes(text, &config, Scope::Changed, &[]);
+        assert_eq!(after, b"# Gr\xf6\xdfe\nrequirepass \"gr\\xfcn\"\n");
+    }
+
+    #[test]
+    fn errors_quote_no_password() {
+        for (line, place) in [
+            ("primaryauth two words", "line 1: 'primaryauth ...'"),
+            ("user a >secret +nix", "line 1: 'user ...'"),
+        ] {
+            let error = Config::default().apply_text(line, &mut none).unwrap_err();
+            assert_eq!(error.place, place);
+        }
+    }
+
+    #[test]
+    fn other_files_are_refused() {
+        let refused = |text: &str| {
+            let mut open = |path: &str| Ok(vec![(path.to_owned(), "#".repeat(9 << 20))]);
+            Config::default()
+                .apply_text(text, &mut open)
+                .unwrap_err()
+                .to_string()
+        };
+        assert!(refused("REDIS0011\0").starts_with("line 1: this is not a text file"));
+        assert!(
+            refused(&"1,key\n".repeat(60_000))
+                .starts_with("line 50001: the configuration has more than 50000")
+        );
+        assert!(refused("include a\ninclude b").contains("more than 16 MiB together"));
     }
 
     #[test]

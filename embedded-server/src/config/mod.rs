@@ -8,6 +8,7 @@ pub(crate) mod file;
 mod reported_version;
 pub mod value;
 
+pub use crate::system::text_file::read as read_file;
 pub use directives::Directive;
 pub use file::{ConfigTextError, Scope, rewritten};
 pub use reported_version::ReportedVersion;
@@ -161,6 +162,10 @@ hot_fields! {
     /// Commands that take longer than this number of microseconds appear in the slow log. A negative value turns the
     /// slow log off.
     slowlog_log_slower_than_us: i64 = number("slowlog-log-slower-than");
+    /// Whether the server adds up the load of each hash slot for CLUSTER SLOT-STATS.
+    counts_slot_load: bool = boolean("cluster-slot-stats-enabled");
+    /// The shortest duration of a command, in microseconds, that the slow log or the load of hash slots needs to know of.
+    timing_threshold_us: i64 = timing_threshold("slowlog-log-slower-than");
     /// The largest number of entries in the slow log.
     slowlog_max_len: usize = number("slowlog-max-len");
     /// The largest number of entries in ACL LOG.
@@ -209,6 +214,14 @@ impl Config {
         self.values
             .get(index)
             .map(|value| directive.kind.print(value))
+    }
+
+    /// Like [`Config::get`], but keeps the bytes of a text that is not UTF-8, such as a password in Latin-1.
+    pub(crate) fn get_raw(&self, name: &str) -> Vec<u8> {
+        match self.value(name) {
+            Some(Value::Text(text)) => text.clone(),
+            _ => self.get(name).unwrap_or_default().into_bytes(),
+        }
     }
 
     /// Changes a directive, even one that cannot change while a server is running.
@@ -358,6 +371,14 @@ impl Config {
         match self.value(name) {
             Some(Value::Integer(number)) => T::try_from(*number).unwrap_or_default(),
             _ => T::default(),
+        }
+    }
+
+    fn timing_threshold(&self, name: &str) -> i64 {
+        if self.boolean("cluster-slot-stats-enabled") {
+            0
+        } else {
+            self.number(name)
         }
     }
 

@@ -12,6 +12,9 @@ use eviction::PolicyName;
 /// The longest valid host name, in bytes.
 const HOST_NAME_BYTES_MAX: usize = 255;
 
+/// The largest number of pairs in `save`. Each `save` line of a file makes the server parse all earlier ones again.
+const SAVE_POINTS_MAX: usize = 1000;
+
 /// Why the value of a directive is invalid, in the words of Redis.
 #[derive(Debug, Clone, PartialEq, Eq, Error)]
 #[allow(missing_docs)]
@@ -320,6 +323,7 @@ fn words(text: &[u8]) -> Vec<&[u8]> {
 fn save_points(text: &[u8]) -> Result<Value, ValueError> {
     let words = words(text);
     let valid = words.len().is_multiple_of(2)
+        && words.len() <= 2 * SAVE_POINTS_MAX
         && words
             .iter()
             .all(|word| number(word).is_some_and(|n| n >= 0));

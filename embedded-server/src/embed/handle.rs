@@ -10,12 +10,13 @@ use thiserror::Error;
 use tokio::runtime::{Builder, LocalOptions, LocalRuntime};
 use tokio::sync::mpsc::{UnboundedReceiver, UnboundedSender, unbounded_channel};
 
+use super::pid_file::PidFile;
 use crate::acl::UsersError;
 use crate::clock::Clock;
 use crate::command;
 use crate::log::Level;
 use crate::net;
-use crate::net::{Control, Listener, Sockets};
+use crate::net::{Control, Listener, Served, Sockets};
 use crate::persistence::rdb_save::RestoreError;
 use crate::persistence::snapshot::LoadError;
 use crate::server::cluster_state::{ClusterState, ClusterStateError};
@@ -55,6 +56,11 @@ pub enum StartError {
 #[error("the server has stopped")]
 pub struct Ended;
 
+/// The error that has stopped a running server, such as an append-only file that cannot be written. The log contains it too.
+#[derive(Debug, Clone, PartialEq, Eq, Error)]
+#[error("{0}")]
+pub struct FatalError(String);
+
 /// Why a fault cannot be injected.
 #[derive(Debug, Clone, PartialEq, Eq, Error)]
 pub enum InjectError {
@@ -74,7 +80,7 @@ pub struct Handle {
     options: Options,
     cpu: Option<ThreadClock>,
     control: UnboundedSender<Control>,
-    thread: Option<JoinHandle<()>>,
+    thread: Option<JoinHandle<Served>>,
 }
 
 /// A paused server, which continues when this value is dropped; see [`Handle::pause`].
@@ -179,20 +185,25 @@ fn run(
     (listeners, bus): (Vec<Listener>, Option<(ClusterState, TcpListener)>),
     commands: UnboundedReceiver<Control>,
     started: &Started,
-) {
+) -> Served {
     let runtime = match runtime() {
         Ok(runtime) => runtime,
-        Err(error) => return drop(started.send(Err(StartError::Runtime(error)))),
+        Err(error) => {
+            drop(started.send(Err(StartError::Runtime(error))));
+            return Served::NotStarted;
+        }
     };
     let log = options.log.clone();
     let restore = options.restore;
-    let is_served = runtime.block_on(async move {
+    let _pid_file = PidFile::create(&options.config, &log);
+    let served = runtime.block_on(async move {
         let mut server = Server::new(options, port);
         server.handlers = command::handlers();
         if let Err(error) = server.load_users() {
             drop(started.send(Err(error.into())));
-            return false;
+            return Served::NotStarted;
         }
+        server.warn_of_directives_without_effect(|_| true);
         let (cluster_state, bus) = bus.unzip();
         if let Some(cluster_state) = cluster_state {
             server.join(cluster_state);
@@ -214,13 +225,14 @@ fn run(
         };
         net::serve(sockets, server, commands, restore, ready).await
     });
-    // If the server could not start, the reason stays the last line of the log.
-    if is_served {
+    // If the server could not start or go on, the reason stays the last line of the log.
+    if matches!(served, Served::Stopped) {
         log.write(
             Level::Warning,
             "The server is now ready to exit, bye bye...",
         );
     }
+    served
 }
 
 fn runtime() -> io::Result<LocalRuntime> {
@@ -413,6 +425,20 @@ impl Handle {
     /// Waits until the server stops.
     pub fn wait(mut self) {
         self.join();
+    }
+
+    /// Like [`Handle::wait`], and tells whether the server has stopped because it was asked to.
+    ///
+    /// # Errors
+    /// [`FatalError`] if the server could not go on.
+    pub fn wait_for_result(mut self) -> Result<(), FatalError> {
+        match self.thread.take().map(JoinHandle::join) {
+            Some(Ok(Served::Failed(message))) => Err(FatalError(message)),
+            Some(Err(_)) => Err(FatalError(
+                "the thread of the server has panicked".to_owned(),
+            )),
+            Some(Ok(Served::Stopped | Served::NotStarted)) | None => Ok(()),
+        }
     }
 
     /// Stops the server without saving, and waits for its thread.

@@ -3,3 +3,4 @@
 pub mod cluster;
 pub(crate) mod handle;
 pub mod inspect;
+mod pid_file;

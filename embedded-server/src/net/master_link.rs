@@ -7,12 +7,14 @@ use tokio::sync::{oneshot, watch};
 use tokio::task::yield_now;
 use tokio::time::{self, MissedTickBehavior};
 
+use super::durable_offset::DurableOffset;
 use super::execute_batch::SharedExecutor;
 use super::follow_error::FollowError;
 use super::outbound::{OutboundConnection, OutboundError};
 use super::receive_snapshot;
 use crate::acl::Login;
 use crate::clock::Stopwatch;
+use crate::cluster::NodeId;
 use crate::log::Level;
 use crate::resp::{Parser, Reply};
 use crate::server::client::{Address, Client, Close, Endpoints};
@@ -150,17 +152,9 @@ async fn handshake(
     connection: &mut OutboundConnection,
 ) -> Result<Vec<u8>, FollowError> {
     connection.log_in(shared).await?;
-    let port = {
-        let server = &shared.borrow().server;
-        match server.config.tls_port {
-            port @ 1.. if server.config.tls_replication => port,
-            _ => server.identity.port,
-        }
-    };
     connection.ask(&[b"PING"]).await?;
-    connection
-        .ask(&[b"REPLCONF", b"listening-port", port.to_string().as_bytes()])
-        .await?;
+    announce(shared, connection).await?;
+    learn_shard_id(shared, connection).await?;
     connection
         .ask(&[b"REPLCONF", b"capa", b"eof", b"capa", b"psync2"])
         .await?;
@@ -190,6 +184,61 @@ async fn handshake(
     }))
 }
 
+/// Tells the master at which address others reach this replica. Behind NAT, that is not the address of the connection.
+async fn announce(
+    shared: &SharedExecutor,
+    connection: &mut OutboundConnection,
+) -> Result<(), OutboundError> {
+    let (host, port) = {
+        let server = &shared.borrow().server;
+        let listening = match server.config.tls_port {
+            port @ 1.. if server.config.tls_replication => port,
+            _ => server.identity.port,
+        };
+        let announced = server
+            .config
+            .get("replica-announce-port")
+            .filter(|port| port != "0");
+        let host = server.config.text("replica-announce-ip").to_vec();
+        (host, announced.unwrap_or_else(|| listening.to_string()))
+    };
+    connection
+        .ask(&[b"REPLCONF", b"listening-port", port.as_bytes()])
+        .await?;
+    if host.is_empty() {
+        return Ok(());
+    }
+    match connection.ask(&[b"REPLCONF", b"ip-address", &host]).await {
+        Err(error @ OutboundError::Refused(_)) => {
+            let message = format!("The master ignores replica-announce-ip: {error}");
+            shared.borrow().server.log(Level::Warning, &message);
+            Ok(())
+        }
+        outcome => outcome.map(drop),
+    }
+}
+
+/// In cluster mode, takes over the master's shard ID. Newer versions of Redis send it on the cluster bus, but a Redis 7.0 in the
+/// same cluster would log a warning for each such message.
+async fn learn_shard_id(
+    shared: &SharedExecutor,
+    connection: &mut OutboundConnection,
+) -> Result<(), OutboundError> {
+    if shared.borrow().server.cluster.is_none() {
+        return Ok(());
+    }
+    let id = match connection.ask(&[b"CLUSTER", b"MYSHARDID"]).await {
+        Ok(_length) => NodeId::parse(connection.line().await?.as_bytes()),
+        Err(OutboundError::Refused(_)) => None,
+        Err(error) => return Err(error),
+    };
+    shared
+        .borrow_mut()
+        .server
+        .administer(|cluster| cluster.join_shard(id));
+    Ok(())
+}
+
 fn timeout(shared: &SharedExecutor) -> Duration {
     let seconds = shared
         .borrow()
@@ -211,6 +260,7 @@ struct Stream<'a> {
     unfinished: Vec<u8>,
     /// The time since the master last sent something.
     since_heard: Stopwatch,
+    durable: DurableOffset,
 }
 
 impl<'a> Stream<'a> {
@@ -238,6 +288,7 @@ impl<'a> Stream<'a> {
             parser: Parser::default(),
             unfinished: Vec::new(),
             since_heard: Stopwatch::start(),
+            durable: DurableOffset::default(),
         }
     }
 
@@ -275,11 +326,21 @@ impl<'a> Stream<'a> {
                     self.execute()?;
                 }
             }
-            let offset = self.shared.borrow().server.replication.offset.to_string();
-            self.connection
-                .send(&Reply::command(&[b"REPLCONF", b"ACK", offset.as_bytes()]))
-                .await?;
+            let acknowledgement = self.acknowledgement();
+            self.connection.send(&acknowledgement).await?;
         }
+    }
+
+    /// The command that tells the master how much of the stream this replica has executed and, for WAITAOF, has on its disk.
+    fn acknowledgement(&mut self) -> Vec<u8> {
+        let server = &self.shared.borrow().server;
+        let offset = server.replication.offset.to_string();
+        let durable = self.durable.update(server).map(|offset| offset.to_string());
+        let mut words: Vec<&[u8]> = vec![b"REPLCONF", b"ACK", offset.as_bytes()];
+        if let Some(durable) = &durable {
+            words.extend([b"FACK".as_slice(), durable.as_bytes()]);
+        }
+        Reply::command(&words)
     }
 
     /// Returns whether CLIENT KILL has ended the client that represents the master on this replica.
@@ -314,6 +375,7 @@ impl<'a> Stream<'a> {
             let done = turn.run(&mut self.parser, &mut self.connection.input);
             self.unfinished
                 .extend(self.connection.input.drain(..done.consumed));
+            executor.server.stats.replication_input.bytes += done.consumed as u64;
             // The acknowledged offset must not lie within a transaction, whose beginning would be lost if the connection broke.
             if client.transaction.is_none() {
                 executor.server.append_to_file(&self.unfinished);

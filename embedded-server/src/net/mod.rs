@@ -6,6 +6,7 @@
 mod bind;
 mod cluster_bus;
 mod connection;
+mod durable_offset;
 mod execute_batch;
 mod follow_error;
 mod listeners;
@@ -55,16 +56,26 @@ pub(crate) struct Sockets {
     pub(crate) bus: Option<TcpListener>,
 }
 
+/// How a server has ended.
+pub(crate) enum Served {
+    /// The server could not load its data or its users.
+    NotStarted,
+    /// The server was asked to stop.
+    Stopped,
+    /// The server could not go on because of this error.
+    Failed(String),
+}
+
 /// Runs a server until it is stopped. Must be called in a `LocalRuntime`. If `restores` is set, the RDB file is
 /// loaded first, and clients get a LOADING error meanwhile. `ready` is called when the file has been loaded or could
-/// not be loaded. Returns whether it could.
+/// not be loaded.
 pub(crate) async fn serve(
     sockets: Sockets,
     server: Server,
     control: UnboundedReceiver<Control>,
     restores: bool,
     ready: impl FnOnce(&Server, Result<(), RestoreError>),
-) -> bool {
+) -> Served {
     let Sockets { listeners, bus } = sockets;
     let stop = server.stop_signal();
     let shared: SharedExecutor = Rc::new(RefCell::new(Executor::new(server)));
@@ -93,8 +104,13 @@ pub(crate) async fn serve(
     if is_loaded && !is_stopped {
         work(&shared, bus, control, &stop).await;
     }
-    shared.borrow_mut().server.close_append_only();
-    is_loaded
+    let server = &mut shared.borrow_mut().server;
+    server.close_append_only();
+    match server.failure.take() {
+        Some(message) => Served::Failed(message),
+        None if is_loaded => Served::Stopped,
+        None => Served::NotStarted,
+    }
 }
 
 /// Runs all tasks that need the loaded data set, until the server is stopped.
@@ -162,7 +178,11 @@ async fn append_only(shared: SharedExecutor) {
             // Reports come first, since they contain the buffers for further commands.
             biased;
             report = reported.recv() => match report {
-                Some(report) => shared.borrow_mut().server.append_only_written(report),
+                Some(report) => {
+                    let server = &mut shared.borrow_mut().server;
+                    server.append_only_written(report);
+                    server.end_waits();
+                }
                 None => return,
             },
             () = filled.notified() => {

@@ -149,6 +149,12 @@ impl<'a> Incoming<'a> {
             let taken = self.taken();
             if !taken.is_empty() {
                 self.read += taken.len() as u64;
+                self.shared
+                    .borrow_mut()
+                    .server
+                    .stats
+                    .replication_input
+                    .bytes += taken.len() as u64;
                 self.tell();
                 return Ok(Some(taken));
             }

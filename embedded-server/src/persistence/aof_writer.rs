@@ -104,7 +104,7 @@ impl AofWriter {
         Ok(AofThread { orders, thread })
     }
 
-    fn run(mut self, orders: &Receiver<Order>) {
+    fn run(mut self, orders: &Receiver<Order>) -> io::Result<()> {
         loop {
             let order = match self.pause() {
                 Some(pause) => orders.recv_timeout(pause),
@@ -119,17 +119,21 @@ impl AofWriter {
                 adopted = self.follow(order);
             }
             let outcome = self.write().and_then(|()| self.sync_if_due(is_over));
+            if is_over && outcome.is_err() {
+                return outcome;
+            }
             self.has_failed = outcome.is_err();
             let report = Report {
                 written: self.written,
                 synced: self.safe(),
+                on_disk: self.synced,
                 bytes: self.bytes,
                 error: outcome.err(),
                 adopted,
                 buffers: mem::take(&mut self.written_buffers),
             };
             if self.reports.send(report).is_err() || is_over {
-                return;
+                return Ok(());
             }
         }
     }

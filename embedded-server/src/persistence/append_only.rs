@@ -6,7 +6,6 @@ use std::io;
 use std::path::{Path, PathBuf};
 
 use crate::config::Config;
-use crate::config::directives::DIRECTIVES;
 use crate::log::Level;
 use crate::persistence::aof_writer::AofWriter;
 use crate::persistence::manifest::{Location, Manifest};
@@ -45,18 +44,6 @@ fn refusal(error: &io::Error) -> &'static str {
 }
 
 impl Server {
-    /// Warns of directives about the append-only file that are set and have no effect.
-    fn warn_of_ignored_directives(&self) {
-        let is_meant = |name: &str| name.starts_with("aof-") || name.contains("appendfsync");
-        let ignored = DIRECTIVES.iter().filter(|one| !one.has_effect);
-        for directive in ignored.filter(|one| is_meant(one.name)) {
-            if self.config.get(directive.name).as_deref() != Some(directive.default) {
-                let message = format!("{} has no effect on this server", directive.name);
-                self.log(Level::Warning, &message);
-            }
-        }
-    }
-
     /// Continues an append-only file whose commands have just been loaded.
     pub(crate) fn resume_append_only(&mut self, manifest: Manifest) -> io::Result<()> {
         let mut writer = self.append_only_writer(manifest);
@@ -109,7 +96,6 @@ impl Server {
     fn turn_on_append_only(&mut self) {
         self.append_only.is_on = true;
         self.configure_append_only_writer();
-        self.warn_of_ignored_directives();
     }
 
     /// The settings that the writing thread must follow now.
@@ -166,6 +152,8 @@ impl Server {
             self.append_only.is_fed = false;
             self.append_only.refusal = None;
             self.replication.feeds_file = false;
+            // Clients that WAITAOF has blocked must not wait for this file any longer.
+            self.replication.has_acknowledgement = true;
             if self.is_rewriting() {
                 self.cancel_save();
             }
@@ -190,8 +178,7 @@ impl Server {
                 self.append_only.refusal = Some(refusal(error));
                 if self.append_only.settings.fsync == Fsync::Always {
                     let message = "Can't recover from AOF write error when the AOF fsync policy is 'always'. Exiting...";
-                    self.log(Level::Warning, message);
-                    self.stop();
+                    self.fail(message);
                 }
             }
             None if is_refused => {
@@ -222,8 +209,12 @@ impl Server {
         self.append_only.is_fed = false;
         if let Some(AofThread { orders, thread }) = self.append_only.thread.take() {
             drop(orders);
-            // Joining fails only if the thread has panicked, in which case nothing more can be written.
-            let _ = thread.join();
+            let panicked = |_| Err(io::Error::other("its thread has panicked"));
+            if let Err(error) = thread.join().unwrap_or_else(panicked) {
+                self.fail(&format!(
+                    "The last writes are missing in the AOF file: {error}"
+                ));
+            }
         }
     }
 

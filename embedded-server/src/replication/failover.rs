@@ -153,7 +153,7 @@ impl Server {
 /// The address on which a replica accepts connections, or `None` if the replica has not announced its port.
 fn place(client: &Client) -> Option<Master> {
     Some(Master {
-        host: client.endpoints.peer.host(),
+        host: client.replica_host(),
         port: client.replica?.port,
     })
 }

@@ -6,7 +6,7 @@
 
 use crate::log::Level;
 use crate::resp::Reply;
-use crate::server::client::Client;
+use crate::server::client::{Client, Close};
 use crate::server::full_sync_state::{Form, FullSync, Stage};
 use crate::server::persistence_state::SLICE_BYTES;
 use crate::server::replication_state::Replication;
@@ -171,6 +171,7 @@ impl Server {
             return false;
         };
         let slice = self.next_slice(snapshot, SLICE_BYTES);
+        self.stats.replication_output.bytes += slice.bytes.len() as u64;
         let Some(mut resync) = client.resync.take() else {
             return false;
         };
@@ -187,8 +188,7 @@ impl Server {
         if let (Form::Counted(whole), true) = (&mut resync.form, slice.is_last) {
             client.send_later(format!("${}\r\n", whole.len()).as_bytes());
             client.take_over(std::mem::take(whole), 0);
-            client.take_over(resync.behind, 0);
-            self.start_streaming(client);
+            self.follow_snapshot(client, resync.behind);
         } else {
             client.resync = Some(resync);
         }
@@ -200,14 +200,27 @@ impl Server {
     pub(crate) fn acknowledged(&mut self, client: &mut Client, offset: u64) {
         let resync = client.resync.take_if(|resync| resync.stage == Stage::Sent);
         if let Some(resync) = resync {
-            client.take_over(resync.behind, 0);
-            self.start_streaming(client);
+            self.follow_snapshot(client, resync.behind);
         }
         if let Some(replica) = &mut client.replica {
             replica.acknowledged = offset;
             replica.heard_ms = self.now_ms;
         }
         self.replication.has_acknowledgement = true;
+    }
+
+    /// Continues after the snapshot with `behind`, the writes since its beginning, unless the client has sent REPLCONF rdb-only.
+    fn follow_snapshot(&mut self, client: &mut Client, behind: Vec<u8>) {
+        if client
+            .announced
+            .as_ref()
+            .is_some_and(|announced| announced.wants_only_snapshot)
+        {
+            self.forget_replica(client);
+            return client.end(Close::AfterReply);
+        }
+        client.take_over(behind, 0);
+        self.start_streaming(client);
     }
 
     /// Starts to send the replication stream to a replica.

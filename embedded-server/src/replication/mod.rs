@@ -8,13 +8,12 @@
 
 mod failover;
 mod full_sync;
+pub(crate) mod wait;
 
 use crate::keyspace::Db;
 use crate::resp::Reply;
-use crate::server::blocking::{Unblocked, Waiting};
 use crate::server::client::{Client, Close};
-use crate::server::context::Context;
-use crate::server::replication_state::{Position, Wait};
+use crate::server::replication_state::Position;
 use crate::server::{Server, hexadecimal};
 
 pub use failover::{FailoverError, Request as FailoverRequest};
@@ -24,21 +23,6 @@ pub use crate::old_paths::in_replication::*;
 // Public as old paths. A private import would hide those of `old_paths`.
 #[doc(hidden)]
 pub use crate::server::replication_state::{Master, ReplicaState};
-
-/// A client blocked by WAIT. Its reply is the number of replicas that have acknowledged `offset`.
-struct Copied {
-    offset: u64,
-}
-
-impl Waiting for Copied {
-    fn serve(&mut self, _: &mut Context<'_>, _: &[u8]) -> bool {
-        false
-    }
-
-    fn time_out(&self, server: &Server, reply: &mut Reply) {
-        reply.count(server.replicas_at(self.offset));
-    }
-}
 
 /// Methods of a master, which sends the replication stream to its replicas.
 impl Server {
@@ -62,6 +46,7 @@ impl Server {
                 self.stats.partial_syncs += 1;
                 reply.raw(format!("+CONTINUE {}\r\n", self.replication.id).as_bytes());
                 reply.raw(&missed);
+                self.stats.replication_output.bytes += missed.len() as u64;
                 self.begin_recording();
                 self.add_replica(client.slot);
                 self.start_streaming(client);
@@ -98,6 +83,7 @@ impl Server {
             let Some(&slot) = self.replication.replicas.get(index) else {
                 break;
             };
+            self.stats.replication_output.bytes += bytes.len() as u64;
             match self.clients.get_mut(slot) {
                 // This replica is executing a command of its own. The bytes are sent after the reply to that command.
                 None => self.pushes_to_self.push((slot, bytes.to_vec())),
@@ -146,66 +132,25 @@ impl Server {
     #[must_use]
     #[inline]
     pub fn lacks_replicas(&self) -> bool {
-        let wanted = self.config.min_replicas_to_write;
-        if wanted == 0 || self.replication.master.is_some() {
-            return false;
+        self.healthy_replicas().is_some_and(|healthy| {
+            healthy < self.config.min_replicas_to_write && self.replication.master.is_none()
+        })
+    }
+
+    /// The number of replicas that count for `min-replicas-to-write`. `None` if that directive or `min-replicas-max-lag` is 0, either
+    /// of which turns the check off.
+    #[inline]
+    pub(crate) fn healthy_replicas(&self) -> Option<usize> {
+        if self.config.min_replicas_to_write == 0 || self.config.min_replicas_max_lag_s == 0 {
+            return None;
         }
         let lag_ms = self.config.min_replicas_max_lag_s.saturating_mul(1000);
         let is_close = |replica: &ReplicaState| self.now_ms - replica.heard_ms <= lag_ms;
-        self.replicas()
-            .filter(|(_, replica)| is_close(replica))
-            .count()
-            < wanted
-    }
-}
-
-/// Methods for the WAIT command, which waits until replicas have acknowledged a replication offset.
-impl Server {
-    /// The number of replicas that have acknowledged the replication offset `offset`.
-    #[must_use]
-    pub fn replicas_at(&self, offset: u64) -> usize {
-        self.replicas()
-            .filter(|(_, replica)| replica.acknowledged >= offset)
-            .count()
-    }
-
-    /// Continues whatever waits for acknowledgements: WAIT, a failover or a shutdown. To be called while no command is running,
-    /// since a replica whose command is running does not count.
-    #[inline]
-    pub(crate) fn check_acknowledgements(&mut self) {
-        if std::mem::take(&mut self.replication.has_acknowledgement) {
-            self.end_waits();
-            self.continue_failover();
-            self.continue_shutdown();
-        }
-    }
-
-    fn end_waits(&mut self) {
-        let is_over = |wait: &&Wait| self.replicas_at(wait.offset) >= wait.replicas;
-        let over = self.replication.waits.iter().filter(is_over);
-        for slot in over.map(|wait| wait.slot).collect::<Vec<_>>() {
-            self.unblock(slot, Unblocked::TimedOut);
-        }
-    }
-
-    /// Removes the client in `slot` from the clients that WAIT has blocked.
-    pub(crate) fn forget_wait(&mut self, slot: usize) {
-        self.replication.waits.retain(|wait| wait.slot != slot);
-    }
-}
-
-impl Context<'_> {
-    /// Blocks a client that has called WAIT until `replicas` replicas have acknowledged the present offset, or until
-    /// `deadline_ms`.
-    pub(crate) fn wait_for_replicas(&mut self, replicas: usize, deadline_ms: Option<i64>) {
-        let (slot, offset) = (self.client.slot, self.server.replication.offset);
-        self.server.request_acknowledgements();
-        self.block(Vec::new(), deadline_ms, Box::new(Copied { offset }));
-        self.server.replication.waits.push(Wait {
-            slot,
-            offset,
-            replicas,
-        });
+        Some(
+            self.replicas()
+                .filter(|(_, replica)| is_close(replica))
+                .count(),
+        )
     }
 }
 

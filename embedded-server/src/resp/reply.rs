@@ -153,6 +153,18 @@ impl Reply {
         written
     }
 
+    /// Whether there was an error reply since the last call of [`Reply::take_error_code`].
+    #[inline]
+    pub(crate) fn has_error(&self) -> bool {
+        self.error_at.is_some()
+    }
+
+    /// The text of the error reply whose code [`Reply::take_error_code`] would return.
+    pub(crate) fn error_text(&self) -> Option<&[u8]> {
+        let rest = self.out.get(self.error_at? + 1..)?;
+        rest.split(|byte| *byte == b'\r').next()
+    }
+
     /// Returns the error code (`ERR`, `WRONGTYPE`, `OOM`...) of the latest error reply, or `None` if there was no error
     /// reply since the last call.
     #[inline]

@@ -73,6 +73,8 @@ pub(crate) struct Report {
     pub(crate) written: u64,
     /// The offset up to which commands are as safe as `appendfsync always` promises.
     pub(crate) synced: u64,
+    /// The offset up to which commands are on the disk. It is lower than `synced` while `no-appendfsync-on-rewrite` applies.
+    pub(crate) on_disk: u64,
     /// The total size in bytes of the base file and the incremental files.
     pub(crate) bytes: u64,
     /// Why the last attempt to write has failed.
@@ -87,7 +89,8 @@ pub(crate) struct Report {
 #[derive(Debug)]
 pub(crate) struct AofThread {
     pub(crate) orders: Sender<Order>,
-    pub(crate) thread: JoinHandle<()>,
+    /// The result says whether the last commands could be written.
+    pub(crate) thread: JoinHandle<io::Result<()>>,
 }
 
 /// The state of the append-only file.
@@ -143,6 +146,8 @@ pub struct AppendOnly {
     written: u64,
     /// The offset up to which commands are as safe as `appendfsync always` promises.
     synced: u64,
+    /// The offset up to which commands are on the disk.
+    on_disk: u64,
     /// Replies to commands up to this offset may be sent.
     released: u64,
     /// The clients whose replies wait for the disk, by their slots in the registry.
@@ -178,6 +183,7 @@ impl Default for AppendOnly {
             appended: 0,
             written: 0,
             synced: 0,
+            on_disk: 0,
             released: u64::MAX,
             waiting: BTreeSet::new(),
         }
@@ -235,6 +241,11 @@ impl AppendOnly {
         offset <= self.released
     }
 
+    /// Whether the append-only file would restore the commands up to this offset after a power failure.
+    pub(crate) fn is_durable(&self, offset: u64) -> bool {
+        self.is_on && !self.needs_base && offset <= self.on_disk
+    }
+
     /// Remembers that the client in `slot` must be woken when replies may be sent.
     pub(crate) fn wait(&mut self, slot: usize) {
         self.waiting.insert(slot);
@@ -283,6 +294,7 @@ impl AppendOnly {
         self.spares.truncate(SPARES_MAX);
         self.written = self.written.max(report.written);
         self.synced = self.synced.max(report.synced);
+        self.on_disk = self.on_disk.max(report.on_disk);
         self.bytes = report.bytes;
     }
 

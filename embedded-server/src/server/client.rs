@@ -19,7 +19,7 @@ use crate::server::full_sync_state::FullSync;
 use crate::server::output_buffer::OutputBuffer;
 use crate::server::pending_reply::PendingReply;
 use crate::server::pubsub::Topic;
-use crate::server::replication_state::ReplicaState;
+use crate::server::replication_state::{Announced, ReplicaState};
 use crate::server::transaction::{Transaction, WatchedKey};
 
 /// A client ID, which is never reused.
@@ -178,6 +178,10 @@ pub struct Client {
     /// Whether this client stands for the connection to this server's master, whose commands this server executes as a
     /// replica.
     pub is_master: bool,
+    /// What this client has told with REPLCONF, apart from `replica`.
+    pub(crate) announced: Option<Box<Announced>>,
+    /// Whether the client has asked for the script debugger, and therefore does not expect its scripts to change anything.
+    pub(crate) debugs_scripts: bool,
     /// The rest of a long reply that is being written in parts. The client is blocked until the reply is complete.
     pub(crate) pending_reply: Option<Box<PendingReply>>,
     /// The client's output buffer is sent once the append-only file is on the disk up to this offset.
@@ -232,6 +236,8 @@ impl Client {
             replica: None,
             resync: None,
             is_master: false,
+            announced: None,
+            debugs_scripts: false,
             pending_reply: None,
             held_until: 0,
             close: Close::No,
@@ -242,6 +248,15 @@ impl Client {
             over_soft_limit_since_ms: None,
             waker: None,
         }
+    }
+
+    /// The host at which others reach this client, if it is a replica.
+    pub(crate) fn replica_host(&self) -> String {
+        let announced = self
+            .announced
+            .as_ref()
+            .and_then(|announced| announced.host.clone());
+        announced.unwrap_or_else(|| self.endpoints.peer.host())
     }
 
     /// The number of channels, patterns and shard channels that the client is subscribed to.

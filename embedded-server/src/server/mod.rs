@@ -49,7 +49,7 @@ use tokio::sync::Notify;
 
 use crate::acl::{AclLog, Users};
 use crate::clock::{Clock, Stopwatch};
-use crate::config::{ClientClass, Config, ConfigError, REPLY_BYTES_MAX};
+use crate::config::{ClientClass, Config, ConfigError, Directive, REPLY_BYTES_MAX};
 use crate::keyspace::event_classes::Events;
 use crate::keyspace::{Access, Db, Keyspace, RemovalReason};
 use crate::log::{Level, Log};
@@ -227,6 +227,8 @@ pub struct Server {
     /// The function that moves the listening sockets to another address or port. It is set once the sockets are open.
     pub(crate) rebind: Option<Rebind>,
     stop: Arc<Notify>,
+    /// The error that makes the server stop; see [`Server::fail`].
+    pub(crate) failure: Option<String>,
     /// The memory of clients that the keyspace already takes into account for `maxmemory`; see [`Server::put_back`].
     pub(crate) applied_client_memory: ClientMemory,
     /// Push messages to clients that are taken out of the registry, such as the one whose command is running. Each
@@ -310,6 +312,7 @@ impl Server {
             http_warned_ms: None,
             rebind: None,
             stop: Arc::new(Notify::new()),
+            failure: None,
             applied_client_memory: ClientMemory::default(),
             pushes_to_self: Vec::new(),
             pushed_bytes: 0,
@@ -336,6 +339,25 @@ impl Server {
         self.log(Level::Warning, &message);
     }
 
+    /// Warns of each directive for which `is_meant` is true and whose value this server does not follow.
+    pub(crate) fn warn_of_directives_without_effect(&self, is_meant: impl Fn(&Directive) -> bool) {
+        for (directive, value) in self
+            .config
+            .changed()
+            .filter(|(directive, _)| is_meant(directive))
+        {
+            let name = directive.name;
+            let message = if !directive.has_effect {
+                format!("The directive '{name}' has no effect on this server")
+            } else if name == "repl-diskless-load" && value == "swapdb" {
+                format!("The directive '{name} swapdb' works like 'disabled' on this server")
+            } else {
+                continue;
+            };
+            self.log(Level::Warning, &message);
+        }
+    }
+
     /// Updates the time that commands see. As in Redis, the time does not change while a command runs.
     #[inline]
     pub fn read_clock(&mut self) {
@@ -348,6 +370,8 @@ impl Server {
     /// cluster node.
     pub fn configured(&mut self) {
         self.keyspace.configure(self.config.keyspace.clone());
+        self.log
+            .set_level(&self.config.get("loglevel").unwrap_or_default());
         self.replication.backlog_bytes_max = self.config.repl_backlog_bytes;
         self.follow_requirepass();
         self.configure_cluster();
@@ -376,6 +400,14 @@ impl Server {
     pub fn stop(&mut self) {
         self.rebind = None;
         self.stop.notify_one();
+    }
+
+    /// Logs an error after which the server cannot go on, and stops the server. The program that has started the server learns of
+    /// the first such error, so that it does not end as if all were well.
+    pub(crate) fn fail(&mut self, message: &str) {
+        self.log(Level::Warning, message);
+        self.failure.get_or_insert_with(|| message.to_owned());
+        self.stop();
     }
 
     /// The signal by which [`Server::stop`] tells the server's tasks to end.
@@ -410,6 +442,7 @@ impl Server {
         self.unblock_due();
         self.end_due_pause();
         self.redirect_blocked();
+        self.forget_load_of_moved_slots();
         let now_ms = self.now_ms;
         self.migrate_connection
             .take_if(|kept| kept.until_ms <= now_ms);
@@ -428,12 +461,10 @@ impl Server {
         let watch = Stopwatch::start();
         let more = self.keyspace.cron(CRON_BUDGET) | self.expire_fields();
         let threshold_ms = self.config.latency_monitor_threshold_ms;
-        self.latency.note(
-            "expire-cycle",
-            watch.elapsed_ns(),
-            threshold_ms,
-            self.now_ms,
-        );
+        let elapsed_ns = watch.elapsed_ns();
+        self.stats.expire_cycle_ns += elapsed_ns;
+        self.latency
+            .note("expire-cycle", elapsed_ns, threshold_ms, self.now_ms);
         self.publish_removals();
         self.serve_blocked();
         self.flush_invalidations();

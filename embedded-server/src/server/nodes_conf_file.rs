@@ -6,15 +6,15 @@
 //! as long as the server runs, since two nodes with the same ID would break the cluster.
 
 use std::fs::{self, File};
-use std::io::{self, Read, Write};
+use std::io::{self, Write};
 use std::mem;
 use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Condvar, Mutex, MutexGuard, PoisonError};
 use std::thread::{self, JoinHandle};
 
-use crate::system::replace_file;
 use crate::system::replace_file::lock;
+use crate::system::{replace_file, text_file};
 
 /// The nodes.conf file of a running server, with the thread that writes it.
 #[derive(Debug)]
@@ -74,8 +74,8 @@ impl NodesFile {
             // Another server has replaced nodes.conf since this one opened it.
             return Err(io::ErrorKind::WouldBlock.into());
         }
-        let mut text = String::new();
-        file.read_to_string(&mut text)?;
+        let text = String::from_utf8(text_file::read(&mut file)?);
+        let text = text.map_err(|error| io::Error::new(io::ErrorKind::InvalidData, error))?;
         let desk = Arc::new(WriterState::default());
         let theirs = Arc::clone(&desk);
         let writer = thread::Builder::new()

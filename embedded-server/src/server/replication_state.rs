@@ -74,6 +74,17 @@ pub struct ReplicaState {
     pub acknowledges: bool,
 }
 
+/// What a replica has told its master with REPLCONF, apart from [`ReplicaState`].
+#[derive(Debug, Default)]
+pub(crate) struct Announced {
+    /// The replica's `replica-announce-ip`, which can also be a host name.
+    pub(crate) host: Option<String>,
+    /// The replication offset up to which the replica's append-only file is on the disk, or 0 without that file.
+    pub(crate) durable_offset: u64,
+    /// Whether the client wants the snapshot without the replication stream, as `redis-cli --rdb` does.
+    pub(crate) wants_only_snapshot: bool,
+}
+
 /// The progress of receiving a snapshot from the master.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Sync {
@@ -86,11 +97,22 @@ pub struct Sync {
 }
 
 /// A client that WAIT has blocked until enough replicas have caught up.
-#[derive(Debug)]
+#[derive(Debug, Clone, Copy)]
 pub(crate) struct Wait {
     pub(crate) slot: usize,
     pub(crate) offset: u64,
     pub(crate) replicas: usize,
+    /// For WAITAOF, what the client wants of this server's own append-only file. `None` stands for WAIT.
+    pub(crate) local: Option<LocalWait>,
+}
+
+/// What WAITAOF asks about the append-only file of the master.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct LocalWait {
+    /// The offset in the append-only file after the writes that the client waits for.
+    pub(crate) offset: u64,
+    /// Whether the client waits until these writes are on the disk, or only wants to know whether they are.
+    pub(crate) is_required: bool,
 }
 
 /// How far a replica without a connection to its master has come with the next one.

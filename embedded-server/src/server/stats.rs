@@ -7,6 +7,7 @@
 
 use std::collections::BTreeMap;
 
+use crate::cluster::Slot;
 use crate::command_info::{Command, table};
 use crate::resp::Reply;
 use crate::server::latency_histogram::Histogram;
@@ -87,6 +88,21 @@ impl Rate {
     }
 }
 
+/// A number of transferred bytes, and the rate at which it grows.
+#[derive(Debug, Clone, Default)]
+pub(crate) struct Traffic {
+    pub(crate) bytes: u64,
+    pub(crate) rate: Rate,
+}
+
+/// What the commands for one hash slot have cost, for CLUSTER SLOT-STATS.
+#[derive(Debug, Clone, Copy, Default)]
+pub(crate) struct SlotLoad {
+    pub(crate) cpu_ns: u64,
+    pub(crate) input_bytes: u64,
+    pub(crate) output_bytes: u64,
+}
+
 /// The server's counters for INFO. CONFIG RESETSTAT resets them.
 #[derive(Debug, Clone)]
 pub struct Stats {
@@ -134,6 +150,16 @@ pub struct Stats {
     pub input_rate: Rate,
     /// The number of bytes sent per second.
     pub output_rate: Rate,
+    /// The number of commands of the master or of the append-only file that have failed.
+    pub(crate) unexpected_errors: u64,
+    /// The bytes of snapshots and of the replication stream that came from the master.
+    pub(crate) replication_input: Traffic,
+    /// The bytes of snapshots and of the replication stream that went to replicas.
+    pub(crate) replication_output: Traffic,
+    /// The time spent on removing expired keys in the background, in nanoseconds.
+    pub(crate) expire_cycle_ns: u64,
+    /// The load of each hash slot that has had any, if `cluster-slot-stats-enabled` is `yes`.
+    pub(crate) by_slot: BTreeMap<Slot, SlotLoad>,
     errors: BTreeMap<Box<[u8]>, u64>,
     by_command: Vec<CommandStats>,
 }
@@ -163,6 +189,11 @@ impl Default for Stats {
             command_rate: Rate::default(),
             input_rate: Rate::default(),
             output_rate: Rate::default(),
+            unexpected_errors: 0,
+            replication_input: Traffic::default(),
+            replication_output: Traffic::default(),
+            expire_cycle_ns: 0,
+            by_slot: BTreeMap::new(),
             errors: BTreeMap::new(),
             by_command: vec![CommandStats::default(); table().all().len()],
         }
@@ -236,6 +267,9 @@ impl Stats {
         self.command_rate.read(self.commands, elapsed_ms);
         self.input_rate.read(self.input_bytes, elapsed_ms);
         self.output_rate.read(self.output_bytes, elapsed_ms);
+        for traffic in [&mut self.replication_input, &mut self.replication_output] {
+            traffic.rate.read(traffic.bytes, elapsed_ms);
+        }
     }
 }
 

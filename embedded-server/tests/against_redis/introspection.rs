@@ -6,6 +6,9 @@ use crate::client::{Client, Reply};
 use crate::embedded::Embedded;
 use crate::peer::Peer;
 
+/// The commands that have options of newer versions than Redis 7.0.
+const EXTENDED: [&str; 4] = ["zrank", "zrevrank", "hscan", "client|kill"];
+
 /// What COMMAND INFO returns for one command: arity, flags, key positions, ACL categories, tips and key specifications
 /// as text.
 #[derive(Debug, PartialEq)]
@@ -107,7 +110,10 @@ fn command_docs_equals_redis() {
     );
     assert!(ours.len() > 300);
     for (name, document) in &ours {
-        if let Some(redis) = theirs.get(name) {
+        if let Some(redis) = theirs
+            .get(name)
+            .filter(|_| !EXTENDED.contains(&name.as_str()))
+        {
             assert_eq!(document, redis, "{name}");
         }
     }
@@ -165,7 +171,9 @@ fn command_info_equals_redis() {
     let differing: Vec<String> = ours
         .iter()
         .filter_map(|(name, row)| Some((name, row, theirs.get(name)?)))
-        .filter(|(_, row, redis)| row != redis)
+        .filter(|(name, row, redis)| {
+            row != redis && !["zrank", "zrevrank"].contains(&name.as_str())
+        })
         .map(|(name, row, redis)| format!("{name}: {row:?}\n  on redis-server {redis:?}"))
         .collect();
     let own: Vec<_> = ours
@@ -183,6 +191,23 @@ fn command_info_equals_redis() {
         differing.join("\n")
     );
     assert!(ours.contains_key("get") && ours.contains_key("object|encoding"));
+}
+
+#[test]
+fn command_info_of_newer_commands_equals_valkey() {
+    let Some(peer) = Peer::valkey() else { return };
+    let embedded = Embedded::start();
+    let (ours, theirs) = (rows(&mut embedded.client()), rows(&mut peer.client()));
+    for name in [
+        "msetex",
+        "waitaof",
+        "zrank",
+        "zrevrank",
+        "cluster|myshardid",
+        "cluster|slot-stats",
+    ] {
+        assert_eq!(ours[name], theirs[name], "{name}");
+    }
 }
 
 #[test]

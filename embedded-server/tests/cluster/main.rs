@@ -18,8 +18,10 @@ mod migration;
 mod peer;
 mod redis_cli;
 mod redis_rs;
+mod replica_reports;
 mod replication;
 mod routing;
+mod shards;
 mod snapshots;
 
 use std::time::Duration;

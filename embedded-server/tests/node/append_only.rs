@@ -149,6 +149,7 @@ fn a_full_disk_refuses_writes() {
     while client.info("aof_last_write_status") == "ok" {}
     let refusal = "-MISCONF Errors writing to the AOF file: No space left on device\r\n";
     client.ask("SET a 2", refusal);
+    client.ask("PING", refusal);
     client.ask("GET a", "$1\r\n1\r\n");
     // Turning the file off and on again begins a new one.
     client.ask("CONFIG SET appendonly no", "+OK\r\n");
@@ -170,6 +171,46 @@ fn with_always_a_full_disk_ends_the_server() {
     rewrite(&mut client);
     client.send("SET a 1\r\n");
     assert_eq!(client.closed(), b"");
+    let error = node.wait_for_result().unwrap_err().to_string();
+    assert!(
+        error.starts_with("Can't recover from AOF write error"),
+        "{error}"
+    );
+}
+
+#[test]
+fn a_shutdown_that_loses_writes_is_a_failure() {
+    let dir = tempfile::tempdir().unwrap();
+    let node = start(dir.path(), &[]);
+    let mut client = Client::of(&node);
+    symlink("/dev/full", part(dir.path(), "appendonly.aof.2.incr.aof")).unwrap();
+    rewrite(&mut client);
+    client.ask("SET a 1", "+OK\r\n");
+    client.send("SHUTDOWN\r\n");
+    let error = node.wait_for_result().unwrap_err().to_string();
+    assert!(error.starts_with("The last writes are missing"), "{error}");
+}
+
+#[test]
+fn waitaof_waits_until_the_writes_are_on_the_disk() {
+    let dir = tempfile::tempdir().unwrap();
+    let node = start(dir.path(), &[("appendfsync", "no")]);
+    let (mut client, mut admin) = (Client::of(&node), Client::of(&node));
+    client.ask("MSETEX 2 a 1 b 2 EX 100", ":1\r\n");
+    client.ask("WAITAOF 0 0 0", "*2\r\n:0\r\n:0\r\n");
+    client.send("WAITAOF 1 0 0\r\n");
+    admin.wait_for_info("blocked_clients", "1");
+    admin.ask("CONFIG SET appendfsync everysec", "+OK\r\n");
+    client.expect("*2\r\n:1\r\n:0\r\n");
+    let written = fs::read_to_string(part(dir.path(), "appendonly.aof.1.incr.aof")).unwrap();
+    assert_eq!(written.matches("PXAT").count(), 2, "{written}");
+    admin.ask("CONFIG SET appendfsync no", "+OK\r\n");
+    client.ask("SET c 1", "+OK\r\n");
+    client.send("WAITAOF 1 0 0\r\n");
+    admin.wait_for_info("blocked_clients", "1");
+    admin.ask("CONFIG SET appendonly no", "+OK\r\n");
+    client
+        .expect("-ERR WAITAOF cannot be used when numlocal is set but appendonly is disabled.\r\n");
 }
 
 #[test]

@@ -127,6 +127,16 @@ impl Client {
             .to_owned()
     }
 
+    /// Waits until a field of INFO has this value.
+    #[track_caller]
+    pub(crate) fn wait_for_info(&mut self, field: &str, value: &str) {
+        let began = std::time::Instant::now();
+        while self.info(field) != value {
+            assert!(began.elapsed() < TIMEOUT, "{field} does not become {value}");
+            std::thread::sleep(Duration::from_millis(2));
+        }
+    }
+
     /// Waits until the server closes the connection. Returns the bytes that it still sent.
     pub(crate) fn closed(mut self) -> Vec<u8> {
         let mut rest = Vec::new();

@@ -5,6 +5,7 @@
 
 mod append_only;
 mod client;
+mod effects;
 mod faults;
 mod limits;
 mod listening;

@@ -3,6 +3,9 @@
 mod change;
 mod migrate_slots;
 mod show;
+mod slot_stats;
+
+pub(super) use slot_stats::count_slot_load;
 
 use super::error::{Handlers, Outcome, Refusal, handler, help, unknown_subcommand};
 use crate::cluster::{AdminError, Cluster, NodeId, SLOTS, Slot};
@@ -24,6 +27,8 @@ pub(super) const HANDLERS: Handlers = &[
     ("cluster|shards", handler!(show::shards)),
     ("cluster|links", handler!(show::links)),
     ("cluster|myid", handler!(show::myid)),
+    ("cluster|myshardid", handler!(show::myshardid)),
+    ("cluster|slot-stats", handler!(slot_stats::slot_stats)),
     ("cluster|keyslot", handler!(show::keyslot)),
     ("cluster|countkeysinslot", handler!(show::count_keys)),
     ("cluster|getkeysinslot", handler!(show::keys)),
@@ -68,10 +73,12 @@ pub(super) const HANDLERS: Handlers = &[
 
 const HELP: &[&str] = &[
     "CLUSTER <subcommand> [<arg> [value] [opt] ...]. Subcommands are:",
-    "INFO | NODES | SLOTS | SHARDS | LINKS | MYID | REPLICAS <node-id> | COUNT-FAILURE-REPORTS <node-id>",
+    "INFO | NODES | SLOTS | SHARDS | LINKS | MYID | MYSHARDID | REPLICAS <node-id> | COUNT-FAILURE-REPORTS <node-id>",
     "    Show the cluster state as this node knows it.",
     "KEYSLOT <key> | COUNTKEYSINSLOT <slot> | GETKEYSINSLOT <slot> <count>",
     "    Show the hash slot of a key, or the keys of a slot on this node.",
+    "SLOT-STATS SLOTSRANGE <first> <last> | SLOT-STATS ORDERBY <metric> [LIMIT <count>] [ASC|DESC]",
+    "    Show key-count for the slots of this shard; with cluster-slot-stats-enabled also cpu-usec and network-bytes-in and -out.",
     "MEET <ip> <port> [<bus-port>] | FORGET <node-id> | REPLICATE <node-id> | RESET [HARD|SOFT]",
     "    Add and remove nodes, and make this node a replica.",
     "ADDSLOTS <slot> ... | ADDSLOTSRANGE <first> <last> ... | DELSLOTS ... | DELSLOTSRANGE ... | FLUSHSLOTS",

@@ -120,6 +120,12 @@ pub(super) fn myid(context: &mut Context<'_>, _: &Arguments<'_>) -> Outcome {
     Ok(())
 }
 
+pub(super) fn myshardid(context: &mut Context<'_>, _: &Arguments<'_>) -> Outcome {
+    let id = cluster_state(context)?.cluster.shard_id();
+    context.reply.bulk(id.as_bytes());
+    Ok(())
+}
+
 pub(super) fn keyslot(context: &mut Context<'_>, arguments: &Arguments<'_>) -> Outcome {
     cluster_state(context)?;
     context.reply.integer(slot::of_key(&arguments[2]).into());

@@ -31,8 +31,7 @@ pub(super) fn load_append_only(context: &mut Context<'_>) -> Outcome {
     loaded.map_err(|error| {
         // As in Redis, the server ends, so that the file stays as it is.
         let message = format!("Error trying to load the AOF files: {error}. Exiting...");
-        server.log(Level::Warning, &message);
-        server.stop();
+        server.fail(&message);
         format!("ERR {message}")
     })?;
     Ok(())

@@ -5,6 +5,7 @@ mod digest;
 mod load_append_only;
 mod protocol;
 
+use std::fs;
 use std::time::Duration;
 
 use super::error::{Handlers, Outcome, Refusal, handler, help, integer_in};
@@ -16,6 +17,7 @@ use crate::persistence::snapshot::LoadError;
 use crate::rdb::dump_payload;
 use crate::resp::{Arguments, Reply};
 use crate::server::context::Context;
+use crate::server::hexadecimal;
 use crate::text::is;
 
 const NOT_ALLOWED: &str = "ERR DEBUG command not allowed. If the enable-debug-command option is set to \"local\", you \
@@ -33,6 +35,8 @@ const HELP: &[&str] = &[
     "DEBUG <subcommand> [<arg> ...]. Subcommands are:",
     "ADVANCE-TO <microseconds>",
     "    Move a virtual clock to this time since the Unix epoch. No effect on a real clock.",
+    "CHANGE-REPL-ID",
+    "    Choose a new replication ID, so that replicas that connect again need a full synchronization.",
     "CLUSTERLINK KILL <to | from | all> <node-id>",
     "    Close the connections between this cluster node and another one. The nodes connect again.",
     "CONFIG-REWRITE-FORCE-ALL",
@@ -43,7 +47,7 @@ const HELP: &[&str] = &[
     "    Ignore messages of this type from other cluster nodes: 0 for PING, 1 for PONG, -2 for all, -1 for none.",
     "ERROR <text>",
     "    Reply with this error.",
-    "HTSTATS <database> [full] | HTSTATS-KEY <key> [full] | LISTPACK <key>",
+    "HTSTATS <database> [full] | HTSTATS-KEY <key> [full]",
     "    Show how keys or values are stored.",
     "LOG <text>",
     "    Write a message to the server's log.",
@@ -56,7 +60,7 @@ const HELP: &[&str] = &[
     "LOADAOF",
     "    Empty the data set and load the append-only file.",
     "RELOAD [NOSAVE] [NOFLUSH] [MERGE]",
-    "    Serialize the data set and load it again. No effect with NOSAVE, since there is no file.",
+    "    Serialize the data set and load it again. With NOSAVE, load the file of dbfilename instead.",
     "REPLICATE <command> [<arg> ...]",
     "    Send a command to the replicas without executing it here, so that their data differs.",
     "SET-ACTIVE-EXPIRE <0 | 1>",
@@ -65,11 +69,9 @@ const HELP: &[&str] = &[
     "    Let RESTORE accept payloads with a wrong checksum.",
     "SLEEP <seconds>",
     "    Block the server for this time, or move a virtual clock forward.",
-    "STRINGMATCH-LEN",
-    "    No effect.",
-    "AOF-FLUSH-SLEEP <microseconds> | JMAP | CHANGE-REPL-ID | MALLCTL <name> | PAUSE-CRON <0 | 1> | QUICKLIST-PACKED-THRESHOLD <size>",
-    "REPLYBUFFER <option> <value> | SET-DISABLE-DENY-SCRIPTS <0 | 1>",
-    "    No effect.",
+    "AOF-FLUSH-SLEEP <microseconds> | JMAP | MALLCTL <name> | PAUSE-CRON <0 | 1> | QUICKLIST-PACKED-THRESHOLD <size>",
+    "LISTPACK <key> | REPLYBUFFER <option> <value> | SET-DISABLE-DENY-SCRIPTS <0 | 1> | STRINGMATCH-LEN",
+    "    No effect, apart from a warning in the log.",
     "HELP",
     "    Show this help.",
 ];
@@ -89,9 +91,12 @@ fn debug(context: &mut Context<'_>, arguments: &Arguments<'_>) -> Outcome {
         (b"listpack", 3) => return listpack(context, &arguments[2]),
         (b"object", 3 | 4) => return object(context, &arguments[2]),
         (b"protocol", 3) => return protocol::reply(context, &arguments[2]),
-        (b"stringmatch-len", 2) => context
-            .reply
-            .simple("Apparently Redis did not crash: test passed"),
+        (b"stringmatch-len", 2) => {
+            warn_of_no_effect(context, &name);
+            context
+                .reply
+                .simple("Apparently Redis did not crash: test passed");
+        }
         _ => return act(context, arguments, &name),
     }
     Ok(())
@@ -101,6 +106,9 @@ fn debug(context: &mut Context<'_>, arguments: &Arguments<'_>) -> Outcome {
 fn act(context: &mut Context<'_>, arguments: &Arguments<'_>, name: &[u8]) -> Outcome {
     match (name, arguments.len()) {
         (b"advance-to", 3) => {
+            if !context.server.clock.is_virtual() {
+                warn_of_no_effect(context, name);
+            }
             let unix_us = u64::try_from(integer_in(&arguments[2])?).unwrap_or(0);
             context.server.advance_to(unix_us);
         }
@@ -125,10 +133,15 @@ fn act(context: &mut Context<'_>, arguments: &Arguments<'_>, name: &[u8]) -> Out
         (b"populate", 3..=5) => populate(context, &arguments.from(2))?,
         (b"reload", _) => reload(context, &arguments.from(2))?,
         (b"loadaof", 2) => load_append_only::load_append_only(context)?,
-        (b"jmap" | b"change-repl-id", 2)
+        (b"change-repl-id", 2) => {
+            let server = &mut *context.server;
+            server.replication.id = hexadecimal(&mut server.random);
+            server.replication.previous = None;
+        }
+        (b"jmap", 2)
         | (b"aof-flush-sleep" | b"mallctl" | b"pause-cron" | b"quicklist-packed-threshold", 3)
         | (b"set-disable-deny-scripts", 3)
-        | (b"replybuffer", 4) => {}
+        | (b"replybuffer", 4) => warn_of_no_effect(context, name),
         _ => {
             let shown = arguments[1].get(..128).unwrap_or(&arguments[1]);
             let text: [&[u8]; 3] = [
@@ -141,6 +154,13 @@ fn act(context: &mut Context<'_>, arguments: &Arguments<'_>, name: &[u8]) -> Out
     }
     context.reply.ok();
     Ok(())
+}
+
+/// Warns of a subcommand that is accepted only because test suites send it while they prepare other checks.
+fn warn_of_no_effect(context: &Context<'_>, name: &[u8]) {
+    let name = String::from_utf8_lossy(name).to_uppercase();
+    let message = format!("DEBUG {name} has no effect on this server");
+    context.server.log(Level::Warning, &message);
 }
 
 fn sleep(context: &mut Context<'_>, seconds: &[u8]) -> Outcome {
@@ -171,10 +191,17 @@ fn reload(context: &mut Context<'_>, options: &Arguments<'_>) -> Outcome {
             }
         }
     }
-    if !saved {
-        return Ok(());
-    }
-    let snapshot = context.server.snapshot();
+    let snapshot = if saved {
+        context.server.snapshot()
+    } else {
+        let file = context.server.data_file();
+        fs::read(&file).map_err(|error| {
+            format!(
+                "ERR Error trying to load the RDB dump: {}: {error}",
+                file.display()
+            )
+        })?
+    };
     if flushed {
         context.server.keyspace.flush_all();
         context.server.invalidate_all();
@@ -263,6 +290,7 @@ fn listpack(context: &mut Context<'_>, key: &[u8]) -> Outcome {
     if entry.encoding() != "listpack" {
         return Err("ERR Not a listpack encoded object.".into());
     }
+    warn_of_no_effect(context, b"listpack");
     context.reply.simple("Listpack structure printed on stdout");
     Ok(())
 }

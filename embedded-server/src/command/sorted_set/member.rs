@@ -1,7 +1,7 @@
 //! The commands ZSCORE, ZMSCORE, ZRANK, ZREVRANK, ZCARD, ZSCAN and ZRANDMEMBER.
 
 use super::Shape;
-use crate::command::error::Outcome;
+use crate::command::error::{Outcome, Refusal};
 use crate::command::random_elements::Draw;
 use crate::command::refusal;
 use crate::command::scan::scan;
@@ -44,24 +44,40 @@ pub(super) fn zmscore(context: &mut Context<'_>, arguments: &Arguments<'_>) -> O
 }
 
 pub(super) fn zrank(context: &mut Context<'_>, arguments: &Arguments<'_>) -> Outcome {
-    rank(context, arguments, |rank, _| rank)
+    rank(context, arguments, "zrank", |rank, _| rank)
 }
 
 pub(super) fn zrevrank(context: &mut Context<'_>, arguments: &Arguments<'_>) -> Outcome {
-    rank(context, arguments, |rank, len| len - 1 - rank)
+    rank(context, arguments, "zrevrank", |rank, len| len - 1 - rank)
 }
 
 fn rank(
     context: &mut Context<'_>,
     arguments: &Arguments<'_>,
+    command: &str,
     counted: fn(usize, usize) -> usize,
 ) -> Outcome {
-    match read::<SortedSet>(context, &arguments[1])? {
-        Some((set, reply)) => match set.rank(&arguments[2]) {
-            Some(rank) => reply.count(counted(rank, set.len())),
-            None => reply.null(),
-        },
-        None => context.reply.null(),
+    let with_score = match arguments.get(3) {
+        None => false,
+        Some(_) if arguments.len() > 4 => return Err(Refusal::arity(command)),
+        Some(word) if is(word, "withscore") => true,
+        Some(_) => return Err(refusal::SYNTAX.into()),
+    };
+    let member = &arguments[2];
+    if let Some((set, reply)) = read::<SortedSet>(context, &arguments[1])?
+        && let Some(rank) = set.rank(member)
+    {
+        if with_score {
+            reply.array(2);
+        }
+        reply.count(counted(rank, set.len()));
+        if with_score {
+            score_or_null(reply, set.score(member));
+        }
+    } else if with_score {
+        context.reply.null_array();
+    } else {
+        context.reply.null();
     }
     Ok(())
 }

@@ -5,6 +5,7 @@ use super::id_argument::{answer_id, id_in};
 use super::propagate::{ConsumerChanges, Given};
 use super::range::{answer_entries, answer_entry};
 use crate::command::error::{Outcome, Refusal, integer_in};
+use crate::command::expire_time::timeout_in;
 use crate::command::list::blocking::{holds, owned};
 use crate::command::refusal;
 use crate::command::typed_value::{Tools, edit, peek, read};
@@ -88,7 +89,7 @@ impl<'a> Request<'a> {
     ) -> Result<usize, Refusal> {
         match &words[0] {
             word if is(word, "block") && words.len() > 1 => {
-                self.wait_until_ms = Some(deadline_in(&words[1], now_ms)?);
+                self.wait_until_ms = Some(timeout_in(&words[1], now_ms)?);
                 Ok(2)
             }
             word if is(word, "count") && words.len() > 1 => {
@@ -146,19 +147,12 @@ fn only_for_group(option: &str, for_group: bool) -> Outcome {
     .into())
 }
 
-/// Parses the timeout of the option BLOCK, in milliseconds. Returns its end in milliseconds since the Unix epoch, or
-/// `None` for 0, which means no timeout.
-fn deadline_in(argument: &[u8], now_ms: i64) -> Result<Option<i64>, Refusal> {
-    let timeout_ms =
-        integer_in(argument).map_err(|_| "ERR timeout is not an integer or out of range")?;
-    match timeout_ms {
-        0 => Ok(None),
-        ..0 => Err("ERR timeout is negative".into()),
-        _ => now_ms
-            .checked_add(timeout_ms)
-            .map(Some)
-            .ok_or_else(|| "ERR timeout is out of range".into()),
-    }
+fn meaningless_for_group(sign: char) -> Refusal {
+    format!(
+        "ERR The {sign} ID is meaningless in the context of XREADGROUP: you want to read the history of this consumer by \
+         specifying a proper ID, or use the > ID to get new messages. The {sign} ID would just return an empty result set."
+    )
+    .into()
 }
 
 pub(super) fn xread(context: &mut Context<'_>, arguments: &Arguments<'_>) -> Outcome {
@@ -211,7 +205,7 @@ fn execute(context: &mut Context<'_>, request: Request<'_>) -> Outcome {
 
 impl Reader {
     /// Determines from the ID that the client has given for a stream which entries are read. Besides IDs, XREAD accepts
-    /// `$`, and XREADGROUP accepts `>`.
+    /// `$` and `+`, and XREADGROUP accepts `>`.
     fn from(&self, context: &mut Context<'_>, key: &[u8], id: &[u8]) -> Result<From, Refusal> {
         let stream = read::<Stream>(context, key)?.map(|(stream, _)| stream);
         if let Some(member) = &self.member {
@@ -225,9 +219,7 @@ impl Reader {
                 ]));
             }
             return match id {
-                b"$" => Err("ERR The $ ID is meaningless in the context of XREADGROUP: you want to read the history of \
-                             this consumer by specifying a proper ID, or use the > ID to get new messages. The $ ID would \
-                             just return an empty result set.".into()),
+                [sign @ (b'$' | b'+')] => Err(meaningless_for_group(char::from(*sign))),
                 b">" => Ok(From::New),
                 id => Ok(match id_in(id)? {
                     // As in Redis, `>` and the largest ID mean the same.
@@ -240,6 +232,10 @@ impl Reader {
             b"$" => Ok(From::After(
                 stream.map_or(StreamId::MIN, |stream| stream.last_id),
             )),
+            b"+" => {
+                let before_newest = stream.and_then(|stream| stream.newest_id().previous());
+                Ok(From::After(before_newest.unwrap_or(StreamId::MIN)))
+            }
             b">" => Err("ERR The > ID can be specified only when calling XREADGROUP using the GROUP <group> \
                          <consumer> option."
                 .into()),

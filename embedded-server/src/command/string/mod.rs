@@ -27,6 +27,7 @@ pub(super) const HANDLERS: Handlers = &[
     ("lcs", handler!(lcs::lcs)),
     ("mget", handler!(get::mget)),
     ("mset", handler!(set::mset)),
+    ("msetex", handler!(set::msetex)),
     ("msetnx", handler!(set::msetnx)),
     ("psetex", handler!(set::psetex)),
     ("set", handler!(set::set)),

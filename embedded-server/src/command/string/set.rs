@@ -1,4 +1,4 @@
-//! The commands SET, SETNX, SETEX, PSETEX, GETSET, MSET, MSETNX and DELIFEQ.
+//! The commands SET, SETNX, SETEX, PSETEX, GETSET, MSET, MSETEX, MSETNX and DELIFEQ.
 
 use super::get::answer;
 use super::lookup;
@@ -10,7 +10,7 @@ use crate::keyspace::event_classes::Events;
 use crate::keyspace::{Access, Expiry};
 use crate::resp::Arguments;
 use crate::server::context::Context;
-use crate::text::is;
+use crate::text::{integer, is};
 
 /// The options of SET and GETEX.
 #[derive(Debug, Default)]
@@ -115,11 +115,13 @@ impl<'a> Options<'a> {
         compatible
     }
 
-    fn expiry(&self, now_ms: i64) -> Result<Expiry, Refusal> {
+    fn expiry(&self, now_ms: i64, command: &str) -> Result<Expiry, Refusal> {
         Ok(match self.deadline {
             Deadline::Unsaid | Deadline::Remove => Expiry::Never,
             Deadline::Keep => Expiry::Keep,
-            Deadline::At(form, text) => Expiry::At(form.positive_deadline_ms(text, now_ms, "set")?),
+            Deadline::At(form, text) => {
+                Expiry::At(form.positive_deadline_ms(text, now_ms, command)?)
+            }
         })
     }
 }
@@ -127,7 +129,7 @@ impl<'a> Options<'a> {
 pub(super) fn set(context: &mut Context<'_>, arguments: &Arguments<'_>) -> Outcome {
     let (key, value) = (&arguments[1], &arguments[2]);
     let options = Options::parse_set(&arguments.from(3))?;
-    let expiry = options.expiry(context.server.now_ms)?;
+    let expiry = options.expiry(context.server.now_ms, "set")?;
     let refused = !holds(context, key, options.condition)?;
     if options.get {
         answer(context, key)?;
@@ -266,6 +268,37 @@ pub(super) fn msetnx(context: &mut Context<'_>, arguments: &Arguments<'_>) -> Ou
         put_pairs(context, arguments, "msetnx")?;
     }
     context.reply.integer(i64::from(vacant));
+    Ok(())
+}
+
+pub(super) fn msetex(context: &mut Context<'_>, arguments: &Arguments<'_>) -> Outcome {
+    let count = integer::parse(&arguments[1]).and_then(|count| i32::try_from(count).ok());
+    let count = count.and_then(|count| usize::try_from(count).ok());
+    let count = count
+        .filter(|count| *count > 0)
+        .ok_or("ERR invalid numkeys value or out of range")?;
+    let words = arguments.from(2);
+    if count > words.len() / 2 {
+        return Err(refusal::SYNTAX.into());
+    }
+    let options = Options::parse_set(&words.from(2 * count))?;
+    if options.get || matches!(options.condition, Some(Condition::Equal(_))) {
+        return Err(refusal::SYNTAX.into());
+    }
+    let expiry = options.expiry(context.server.now_ms, "msetex")?;
+    let keys = (0..2 * count).step_by(2);
+    for at in keys.clone() {
+        if !holds(context, &words[at], options.condition)? {
+            context.reply.integer(0);
+            return Ok(());
+        }
+    }
+    for at in keys {
+        put(context, &words[at], &words[at + 1], expiry);
+        // Redis 7.0, which can be a replica or read the append-only file, has no MSETEX.
+        tell_replicas(context, &words[at], &words[at + 1], expiry);
+    }
+    context.reply.integer(1);
     Ok(())
 }
 

@@ -1,0 +1,86 @@
+//! Reads configuration files and ACL files as editors save them.
+
+use std::io::{self, Read};
+
+/// The largest configuration file or ACL file, in bytes. The redis.conf of Redis, with all its comments, has 0.1 MiB.
+pub(crate) const BYTES_MAX: usize = 16 << 20;
+
+/// Reads a configuration file or an ACL file. A byte order mark is removed, UTF-16 becomes UTF-8, and the line ends of old Macs
+/// become `\n`. All other bytes stay as they are, since Redis takes a password byte by byte, whatever its encoding.
+///
+/// # Errors
+/// The error of reading, or one that says that the file has more than 16 MiB or is damaged UTF-16.
+pub fn read(file: impl Read) -> io::Result<Vec<u8>> {
+    let mut bytes = Vec::new();
+    file.take(BYTES_MAX as u64 + 1).read_to_end(&mut bytes)?;
+    if bytes.len() > BYTES_MAX {
+        let message = format!(
+            "the file has more than {} MiB, the limit for configuration and ACL files",
+            BYTES_MAX >> 20
+        );
+        return Err(io::Error::new(io::ErrorKind::FileTooLarge, message));
+    }
+    let mut text = match bytes.as_slice() {
+        [0xef, 0xbb, 0xbf, rest @ ..] => rest.to_vec(),
+        // Without a byte order mark, UTF-16 shows by the zeros of its first two characters, which are ASCII.
+        [0xff, 0xfe, rest @ ..] | rest @ [1..=0x7f, 0, 1..=0x7f, 0, ..] => {
+            from_utf16(rest, u16::from_le_bytes)?
+        }
+        [0xfe, 0xff, rest @ ..] | rest @ [0, 1..=0x7f, 0, 1..=0x7f, ..] => {
+            from_utf16(rest, u16::from_be_bytes)?
+        }
+        _ => bytes,
+    };
+    if !text.contains(&b'\n') {
+        text.iter_mut()
+            .filter(|byte| **byte == b'\r')
+            .for_each(|byte| *byte = b'\n');
+    }
+    Ok(text)
+}
+
+fn from_utf16(bytes: &[u8], unit: fn([u8; 2]) -> u16) -> io::Result<Vec<u8>> {
+    let (pairs, rest) = bytes.as_chunks();
+    let units: Vec<u16> = pairs.iter().copied().map(unit).collect();
+    let text = String::from_utf16(&units).ok().filter(|_| rest.is_empty());
+    let message = "the file begins as UTF-16, but does not continue so; save it as UTF-8";
+    let text = text.ok_or_else(|| io::Error::new(io::ErrorKind::InvalidData, message))?;
+    Ok(text.into_bytes())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn every_encoding_gives_the_same_text() {
+        let text = "# Größe\nhz 20\n";
+        let marked = format!("\u{feff}{text}");
+        let utf16 = |text: &str, bytes: fn(u16) -> [u8; 2]| {
+            text.encode_utf16().flat_map(bytes).collect::<Vec<u8>>()
+        };
+        for file in [
+            marked.clone().into_bytes(),
+            text.replace('\n', "\r").into_bytes(),
+            utf16(&marked, u16::to_le_bytes),
+            utf16(&marked, u16::to_be_bytes),
+            utf16(text, u16::to_le_bytes),
+            utf16(text, u16::to_be_bytes),
+        ] {
+            assert_eq!(read(file.as_slice()).unwrap(), text.as_bytes(), "{file:?}");
+        }
+        assert_eq!(read(&b"gr\xf6\xdfe\r\n"[..]).unwrap(), b"gr\xf6\xdfe\r\n");
+    }
+
+    #[test]
+    fn endless_and_damaged_files_are_refused() {
+        assert_eq!(
+            read(io::repeat(b'#')).unwrap_err().kind(),
+            io::ErrorKind::FileTooLarge
+        );
+        assert_eq!(
+            read(&b"\xff\xfeh\0z"[..]).unwrap_err().kind(),
+            io::ErrorKind::InvalidData
+        );
+    }
+}
