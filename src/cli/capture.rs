@@ -38,7 +38,7 @@ pub(super) struct Arguments {
     #[arg(long, value_name = "FILE")]
     out: Option<PathBuf>,
     /// Number of keys that are sampled per second. Each of them takes 5 commands
-    #[arg(long, value_name = "KEYS", default_value_t = 100, value_parser = clap::value_parser!(u32).range(1..=10_000))]
+    #[arg(long, value_name = "KEYS", default_value_t = 100, value_parser = keys_per_second)]
     rate: u32,
     /// Instead of sampling keys, record the commands of all clients with MONITOR, as a trace for `cachebench simulate` and
     /// `plan`. This can halve the throughput of the server, and the file contains names and values of keys
@@ -52,6 +52,14 @@ pub(super) struct Arguments {
         hide_default_value = true
     )]
     password_env: String,
+}
+
+/// Parses `--rate`, which is a count such as `1k` or a rate such as `1k/s`.
+fn keys_per_second(text: &str) -> Result<u32, String> {
+    match crate::workload::count(text.strip_suffix("/s").unwrap_or(text))? {
+        count @ 1..=10_000 => Ok(count as u32),
+        _ => Err("write a number from 1 to 10000".to_owned()),
+    }
 }
 
 pub(super) fn run(arguments: &Arguments) -> anyhow::Result<Exit> {

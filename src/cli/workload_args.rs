@@ -9,7 +9,7 @@ use crate::input::read_text;
 use crate::targets;
 use crate::workload::examples::BuiltIn;
 use crate::workload::plan::{Action, Plan};
-use crate::workload::{Overrides, limits, load_with_support};
+use crate::workload::{self, Overrides, limits, load_with_support};
 
 /// The workload overrides on the command line.
 #[derive(Debug, clap::Args)]
@@ -25,14 +25,21 @@ pub(super) struct WorkloadArgs {
     #[arg(long, value_name = "PERMISSION", value_delimiter = ',')]
     allow: Vec<String>,
     /// Number of clients in every phase that sends requests, at most 10000
-    #[arg(long, value_name = "N", value_parser = clap::value_parser!(u32).range(1..=limits::CLIENTS as i64))]
+    #[arg(long, value_name = "N", value_parser = clients)]
     clients: Option<u32>,
     /// Seed of all random choices, instead of the workload's `seed`
-    #[arg(long, value_name = "N")]
+    #[arg(long, value_name = "N", value_parser = workload::count)]
     seed: Option<u64>,
     /// Change a setting of the workload file, for example keys.count=1M or phases.mix.rate=10k/s; may be repeated
     #[arg(long, value_name = "PATH=VALUE")]
     set: Vec<String>,
+}
+
+fn clients(text: &str) -> Result<u32, String> {
+    match workload::count(text)? {
+        count @ 1..=limits::CLIENTS => Ok(count as u32),
+        _ => Err(format!("write a number from 1 to {}", limits::CLIENTS)),
+    }
 }
 
 impl WorkloadArgs {

@@ -12,15 +12,13 @@ use super::to_recording::directives;
 use super::{CacheSetting, CacheSize, Policy, SimulateError};
 use crate::workload;
 use crate::workload::plan::{Capacity, Choice, Directive, Plan, Variant};
-use crate::workload::{directive, nominal_rate};
+use crate::workload::{POLICY, directive, nominal_rate};
 
 /// The sizes of caches if neither the user nor the workload gives any, in percent of the number of keys.
 const PERCENTAGES: [u64; 7] = [1, 2, 5, 10, 20, 50, 100];
 
 /// The policy of caches with other sizes than in the workload, if neither the user nor the workload gives any.
 const LRU: Policy = Policy::Eviction(SimulatedPolicy::Lru);
-
-const POLICY: &str = "maxmemory-policy";
 
 /// Returns the caches to simulate, and makes them the variants of `plan`. They are those that the workload describes, in which
 /// `policies` and `sizes` replace the policies and the sizes. If neither the user nor the workload gives a size, the sizes are

@@ -87,6 +87,7 @@ fn all_encodings_and_stdin_give_the_same_plan() {
     let utf16: Vec<u8> = marked.encode_utf16().flat_map(u16::to_le_bytes).collect();
     assert_eq!(plan(marked.as_bytes(), file), plain);
     assert_eq!(plan(&utf16, file), plain);
+    assert_eq!(plan(&utf16, Path::new("-")), plain);
     let latin1 = b"# Gr\xf6\xdfe\nrecordcount=10\noperationcount=10\n";
     assert!(plan(latin1, file).contains("user0 to user9"));
 }
