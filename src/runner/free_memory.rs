@@ -166,13 +166,15 @@ const OR_EVICT: &str =
 
 /// Returns the error for a server that does not report its free memory to this user.
 fn unseen(endpoint: &Endpoint, room: Room) -> String {
+    let has = match room.others {
+        Some(_) => "contains",
+        None => "may contain",
+    };
     format!(
-        "{endpoint} does not report its free memory to this user (`maxmemory` is missing in INFO, or is a 0 although the server \
-         may evict), and contains {} that cachebench has not written: if the server runs full, these could be evicted, or writes \
-         to them could fail. Allow this user to send INFO and CONFIG GET (in an ACL, +info +config|get), use an empty server{}. \
-         {OR_EVICT}",
-        keys(room),
-        or_flush(endpoint)
+        "{endpoint} does not report its free memory to this user, and {has} {} that cachebench has not written: if the server \
+         runs full, these could be evicted, or writes to them could fail. Use a server that shows its `maxmemory` in INFO and \
+         CONFIG GET (in an ACL, +info +config|get), or one that DBSIZE shows to be empty. {OR_EVICT}",
+        keys(room)
     )
 }
 
