@@ -236,16 +236,27 @@ impl RunningTarget {
             written: None,
             _replica_updater: lookout,
         };
+        running.prepare(plan, target, directives, interrupt)?;
+        Ok(running)
+    }
+
+    fn prepare(
+        &mut self,
+        plan: &Plan,
+        target: &Target,
+        directives: &[Directive],
+        interrupt: &StopFlag,
+    ) -> Result<(), TargetError> {
         if let Target::Endpoint(endpoint) = target {
             // A run that is refused here has nothing to delete.
-            running.written = Some(KeyNumbers::default());
-            running.set_up_endpoint(plan, endpoint, directives, interrupt)?;
-            running.written = None;
+            self.written = Some(KeyNumbers::default());
+            self.set_up_endpoint(plan, endpoint, directives, interrupt)?;
+            self.written = None;
         }
         if matches!(plan.capacity, Capacity::Keys(_)) && !target.is_embedded() {
-            memory_overhead::allocate_histograms(&mut running.control, &filler_key(plan))?;
+            memory_overhead::allocate_histograms(&mut self.control, &filler_key(plan))?;
         }
-        Ok(running)
+        Ok(())
     }
 
     /// Deletes the keys of earlier runs from an external server and sets `directives`. The directives are changed only
