@@ -2,13 +2,14 @@
 # Compares cachebench with Redis, Valkey and other load generators. All programs are measured in the same run.
 #
 #   cpu        CPU time per operation of the embedded server, redis-server and valkey-server
+#   flood      the part of cpu in which each write evicts a key or expires
 #   memory     their memory per key
 #   client     CPU time, system calls and memory of the load generators
 #   lateness   how late the load generator sends requests in an open loop
 #   cluster    how fast clusters start, fail over and move hash slots
 #   simulate   how fast traces are simulated, beside libCacheSim
 #
-# Arguments: [--rounds N] [--keys N] [cpu] [memory] [client] [lateness] [cluster] [simulate]. Without names, everything is measured.
+# Arguments: [--rounds N] [--keys N] [cpu] [flood] [memory] [client] [lateness] [cluster] [simulate]. Without names, everything is measured.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 

@@ -8,7 +8,7 @@ use crate::ratio::Spread;
 use crate::{command, on_core};
 
 /// Number of connections that redis-benchmark opens, which is its default.
-const CONNECTIONS: &str = "50";
+pub(crate) const CONNECTIONS: &str = "50";
 /// The value that write commands such as SET store. It has 64 bytes, as in published benchmarks.
 const VALUE: &str = "0123456789abcdef0123456789abcdef0123456789abcdef0123456789abcdef";
 /// Maximum number of members in the sorted set that ZADD writes.
@@ -107,7 +107,7 @@ pub(crate) fn measure(rounds: usize, keys: u64) {
                 requests,
                 keys,
             };
-            let series = slice.in_rounds(&servers, rounds);
+            let series = in_rounds(&servers, rounds, requests, |server| slice.run(server.port));
             print_line(
                 &format!("{:7} pipeline {pipeline:>2}", operation.name),
                 &servers,
@@ -144,34 +144,36 @@ struct Slice<'a> {
 
 /// The CPU times of one server in all rounds.
 #[derive(Clone, Default)]
-struct Series {
+pub(crate) struct Series {
     /// CPU microseconds per operation in each round.
     per_operation: Vec<f64>,
     /// CPU time in user mode in seconds, summed over all rounds.
     user_s: f64,
 }
 
-impl Slice<'_> {
-    /// Measures the CPU time of every server once per round. Each round begins with another server.
-    fn in_rounds(&self, servers: &[Server], rounds: usize) -> Vec<Series> {
-        let mut series = vec![Series::default(); servers.len()];
-        for round in 0..rounds {
-            for turn in 0..servers.len() {
-                let at = (round + turn) % servers.len();
-                self.measure(&servers[at], &mut series[at]);
-            }
+/// Measures the CPU time that every server needs for `load`, once per round. Each round begins with another server.
+pub(crate) fn in_rounds(
+    servers: &[Server],
+    rounds: usize,
+    requests: u64,
+    load: impl Fn(&Server),
+) -> Vec<Series> {
+    let mut series = vec![Series::default(); servers.len()];
+    for round in 0..rounds {
+        for turn in 0..servers.len() {
+            let at = (round + turn) % servers.len();
+            let (server, series) = (&servers[at], &mut series[at]);
+            let (before, user_before) = (server.cpu(), server.user_cpu());
+            load(server);
+            let took_us = (server.cpu() - before).as_secs_f64() * 1e6;
+            series.per_operation.push(took_us / requests as f64);
+            series.user_s += (server.user_cpu() - user_before).as_secs_f64();
         }
-        series
     }
+    series
+}
 
-    fn measure(&self, server: &Server, series: &mut Series) {
-        let (before, user_before) = (server.cpu(), server.user_cpu());
-        self.run(server.port);
-        let took_us = (server.cpu() - before).as_secs_f64() * 1e6;
-        series.per_operation.push(took_us / self.requests as f64);
-        series.user_s += (server.user_cpu() - user_before).as_secs_f64();
-    }
-
+impl Slice<'_> {
     fn run(&self, port: u16) {
         let draws_of = self.operation.draws_of.unwrap_or(self.keys).to_string();
         let (requests, pipeline) = (self.requests.to_string(), self.pipeline.to_string());
@@ -187,7 +189,7 @@ impl Slice<'_> {
     }
 }
 
-fn print_line(what: &str, servers: &[Server], series: &[Series]) {
+pub(crate) fn print_line(what: &str, servers: &[Server], series: &[Series]) {
     let ours = &series[0];
     let medians = servers.iter().zip(series).map(|(server, series)| {
         let median = Spread::of(series.per_operation.iter().copied()).median();

@@ -20,6 +20,7 @@
 mod client;
 mod cluster;
 mod cpu;
+mod flood;
 mod lateness;
 mod memory;
 mod ratio;
@@ -38,7 +39,7 @@ struct Options {
     rounds: usize,
     /// Number of keys in each server.
     keys: u64,
-    /// The measurements to run: `cpu`, `memory`, `client`, `lateness`, `cluster`, `simulate`. Empty for all.
+    /// The measurements to run: `cpu`, `flood`, `memory`, `client`, `lateness`, `cluster`, `simulate`. Empty for all.
     parts: Vec<String>,
 }
 
@@ -57,12 +58,12 @@ impl Options {
                     options.rounds = number().filter(|n| *n > 0).ok_or("--rounds N")? as usize
                 }
                 "--keys" => options.keys = number().filter(|n| *n > 0).ok_or("--keys N")?,
-                "cpu" | "memory" | "client" | "lateness" | "cluster" | "simulate" => {
+                "cpu" | "flood" | "memory" | "client" | "lateness" | "cluster" | "simulate" => {
                     options.parts.push(argument)
                 }
                 other => {
                     return Err(format!(
-                        "{other}: [--rounds N] [--keys N] [cpu] [memory] [client] [lateness] [cluster] [simulate]"
+                        "{other}: [--rounds N] [--keys N] [cpu] [flood] [memory] [client] [lateness] [cluster] [simulate]"
                     ));
                 }
             }
@@ -94,6 +95,9 @@ fn main() {
     }
     if options.wants("cpu") {
         cpu::measure(options.rounds, options.keys);
+    }
+    if options.wants("cpu") || options.wants("flood") {
+        flood::measure(options.rounds, options.keys);
     }
     if options.wants("client") {
         client::measure(options.rounds, options.keys);

@@ -281,3 +281,57 @@ fn the_same_seed_evicts_the_same_keys() {
     assert_eq!(survivors(3), survivors(3));
     assert_ne!(survivors(3), survivors(4));
 }
+
+/// Fills a keyspace with `keys` keys, of which every `ttl_every`-th has a TTL under a volatile policy, and writes `flood` more.
+/// Returns a checksum of the keys that are left.
+fn checksum_after_flood(policy: &str, keys: u64, ttl_every: u64, flood: u64) -> u64 {
+    let mut settings = Settings {
+        policy: policy.parse().unwrap(),
+        ..Settings::default()
+    };
+    let mut keyspace = Keyspace::new(16, 1, settings.clone());
+    let name = |number: u64| [*b"kkkkkkkk", number.to_le_bytes()].concat();
+    for number in 0..keys + flood {
+        if number == keys {
+            settings.maxmemory = keyspace.used_memory();
+            keyspace.configure(settings.clone());
+        }
+        if number % 64 == 0 {
+            keyspace.set_now_ms(1_000_000 + number as i64 / 1000);
+        }
+        let has_ttl = policy.starts_with("volatile") && (number >= keys || number % ttl_every == 0);
+        let expiry = if has_ttl {
+            Expiry::At(1 << 40 | number as i64)
+        } else {
+            Expiry::Never
+        };
+        keyspace.enforce_maxmemory().unwrap();
+        keyspace.set_string(Db::ZERO, &name(number), &[b'x'; 200], expiry);
+    }
+    let left = (0..keys + flood).filter(|&number| keyspace.view(Db::ZERO, &name(number)).is_some());
+    left.fold(0, |sum, number| sum.wrapping_mul(31).wrapping_add(number))
+}
+
+/// Baselines of gates rely on this. The checksums are those of commit 22f2b95.
+#[test]
+fn a_seeded_flood_evicts_the_same_keys_in_every_release() {
+    for (policy, keys, ttl_every, flood, checksum) in [
+        ("allkeys-lru", 7040, 1, 16_000, 8_357_549_741_920_537_830),
+        ("allkeys-lfu", 64, 1, 3200, 17_242_085_571_855_221_065),
+        (
+            "allkeys-random",
+            7040,
+            1,
+            16_000,
+            10_573_691_372_565_648_233,
+        ),
+        ("volatile-lfu", 7040, 50, 3200, 7_421_312_988_307_548_324),
+        ("volatile-ttl", 7040, 3, 3200, 10_427_919_501_871_964_124),
+    ] {
+        assert_eq!(
+            checksum_after_flood(policy, keys, ttl_every, flood),
+            checksum,
+            "{policy}"
+        );
+    }
+}

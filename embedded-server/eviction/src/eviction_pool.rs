@@ -37,7 +37,8 @@ impl EvictionPool {
         let (scope, samples) = (self.scope, self.samples);
         loop {
             let mut found = 0;
-            for database in (0..keys.databases()).filter(|&database| keys.len(database, scope) > 0)
+            for database in
+                (0..keys.databases_in_use()).filter(|&database| keys.len(database, scope) > 0)
             {
                 keys.sample(database, scope, samples, rng, &mut |candidate| {
                     self.offer(score(&candidate), candidate.key);
@@ -59,12 +60,15 @@ impl EvictionPool {
     /// Adds a candidate for eviction, unless the pool is full of candidates with higher scores. Among equal scores, the
     /// candidate that was added first is evicted first.
     fn offer(&mut self, score: u64, key: KeyRef) {
+        if self.candidates.len() == POOL_LEN_MAX && score <= self.candidates[0].0 {
+            return;
+        }
         let at = self.candidates.partition_point(|&(other, _)| other < score);
         if self.candidates.len() < POOL_LEN_MAX {
             self.candidates.insert(at, (score, key));
-        } else if at > 0 {
-            self.candidates.remove(0);
-            self.candidates.insert(at - 1, (score, key));
+        } else {
+            self.candidates.copy_within(1..at, 0);
+            self.candidates[at - 1] = (score, key);
         }
     }
 

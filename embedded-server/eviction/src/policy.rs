@@ -88,6 +88,11 @@ pub trait KeySource {
     /// Returns the number of databases in the cache.
     fn databases(&self) -> u16;
 
+    /// Returns a number from which on all databases are empty, so that a policy need not ask for each of them.
+    fn databases_in_use(&self) -> u16 {
+        self.databases()
+    }
+
     /// Returns how many keys of a database are in `scope`.
     fn len(&self, database: u16, scope: KeyScope) -> usize;
 

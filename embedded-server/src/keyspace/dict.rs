@@ -24,6 +24,12 @@ const FLAGS: u64 = 0b111;
 /// Maximum number of bytes of an entry to prefetch. The hardware prefetcher loads the rest when the bytes are read in order.
 const FETCHED_MAX: usize = 192;
 
+/// The bytes of an entry that hold its metadata and a key of usual length, which is all that an eviction policy reads.
+const HEAD_BYTES: usize = 32;
+
+/// A database of up to this size stays in the processor's cache, so that prefetching for the next eviction would gain nothing.
+const CACHED_BYTES: usize = 1 << 20;
+
 /// Maximum number of entries that one step of defragmentation moves.
 const MOVED_MAX: usize = 128;
 
@@ -206,11 +212,8 @@ impl Dict {
     /// an entry of mean size occupies.
     pub(super) fn prefetch_entries(&self, hashes: &[u64]) {
         let bytes = self.fetched_bytes();
-        for hash in hashes {
-            self.table.find(*hash, |payload| {
-                prefetch_lines((payload & !FLAGS) as usize, bytes);
-                true
-            });
+        for payload in hashes.iter().filter_map(|hash| self.table.guess(*hash)) {
+            prefetch_lines((payload & !FLAGS) as usize, bytes);
         }
     }
 
@@ -489,6 +492,10 @@ impl Dict {
         random: &mut Rng,
     ) -> impl Iterator<Item = EntryRef<'_>> {
         let payloads = self.table.sample(count, volatile_only, random);
+        for payload in &payloads {
+            prefetch_lines((payload & !FLAGS) as usize, HEAD_BYTES);
+        }
+        self.table.foresee_sample(random.clone());
         // SAFETY: the payloads are addresses of entries in the hash table, so the entries are live. The results borrow
         // the dictionary.
         payloads.into_iter().map(|payload| unsafe { view(payload) })
@@ -496,10 +503,14 @@ impl Dict {
 
     /// Returns the entry of a random key, or of a random key with a TTL if `volatile_only` is set.
     pub(super) fn random(&self, volatile_only: bool, random: &mut Rng) -> Option<EntryRef<'_>> {
+        let payload = self.table.random(volatile_only, random)?;
+        if self.bytes() > CACHED_BYTES
+            && let Some(next) = self.table.foresee_random(volatile_only, random.clone())
+        {
+            prefetch_lines((next & !FLAGS) as usize, self.fetched_bytes());
+        }
         // SAFETY: the payload is the address of an entry in the hash table, so the entry is live. The result borrows
         // the dictionary.
-        self.table
-            .random(volatile_only, random)
-            .map(|payload| unsafe { view(payload) })
+        Some(unsafe { view(payload) })
     }
 }

@@ -11,7 +11,7 @@
 //!
 //! The home bucket of a key is `h16 * buckets / 65536`. If it is full, the key goes to the next bucket with an unused slot, and
 //! the overflow count of every full bucket on the way is incremented. A search ends at the first bucket whose overflow count is
-//! 0. Facebook's F14 uses the same idea (engineering.fb.com, 2019). Since home buckets are ordered by hash, the table has these
+//! 0, if not before. Facebook's F14 uses the same idea (engineering.fb.com, 2019). Since home buckets are ordered by hash, the table has these
 //! properties:
 //!
 //! - A segment grows by an eighth at a time. Copying the slots in order needs only `h16` and no access to the keys.
@@ -27,10 +27,12 @@
 //!   bucket. The count stays at 255 once it has reached it.
 //! - `len` is the number of used slots and `marked` the number of those with [`MARK`], both in a segment and in the table.
 
+mod sample;
+
 use std::ops::Range;
 
 use crate::system::prefetch::prefetch;
-use eviction::Rng;
+use crate::system::simd::highest_bits_below;
 use eviction::alloc_size::heap_bytes;
 
 /// The lowest bit of a payload, which marks a key with a TTL. The table counts these keys and can visit or sample them
@@ -53,6 +55,9 @@ const BUCKETS_MAX_ALONE: usize = 1024;
 /// Maximum number of bits that index the directory, enough for three billion keys. At this depth segments grow instead
 /// of being split.
 const DEPTH_MAX: u32 = 20;
+
+/// How many buckets a search that leaves its home bucket usually reads in a cache that evicts keys.
+const RUN_BUCKETS: usize = 8;
 
 const LOW_BITS: u64 = 0x0001_0101_0101_0101;
 const TAG_LOWS: u64 = 0x007f_7f7f_7f7f_7f7f;
@@ -88,10 +93,28 @@ impl Bucket {
         Lanes(!nonzero & TAG_HIGHS)
     }
 
+    /// Returns the slot that has this tag and `h16`, and whose payload `is_it` accepts.
+    #[inline(always)]
+    fn lane_of(&self, tag: u8, h16: u64, mut is_it: impl FnMut(u64) -> bool) -> Option<usize> {
+        self.lanes_of(tag).find(|&lane| {
+            let slot = self.slots[lane];
+            slot >> 48 == h16 && is_it(slot & PAYLOAD)
+        })
+    }
+
     /// Returns the used slots of the bucket.
     fn used(&self) -> Lanes {
         let nonzero = ((self.meta & TAG_LOWS) + TAG_LOWS) | self.meta;
         Lanes(nonzero & TAG_HIGHS)
+    }
+
+    /// Returns the used slots whose `h16` is below `end`, as one bit for each slot.
+    #[inline]
+    fn below(&self, end: u32) -> u8 {
+        let [a, b, c, d, e, f, g] = self.slots;
+        let below = highest_bits_below(&[self.meta, a, b, c, d, e, f, g], end);
+        let used = 8 - (self.meta & TAGS).leading_zeros() / 8;
+        below >> 1 & !(u8::MAX << used)
     }
 
     fn overflow(&self) -> u64 {
@@ -244,23 +267,97 @@ impl Segment {
         self.buckets.len() > 1 && (self.len as usize) * 2 < self.buckets.len() * SLOTS
     }
 
+    /// Returns the smallest `h16` whose home is `bucket`.
+    #[inline]
+    fn first_h16(&self, bucket: usize) -> u32 {
+        (bucket << 16).div_ceil(self.buckets.len()) as u32
+    }
+
+    /// Returns the later buckets to which keys have overflowed from or through `home`.
+    #[inline]
+    fn overflow_of(&self, home: usize) -> Overflow<'_> {
+        let missing = match self.buckets[home].overflow() {
+            OVERFLOW_MAX => u64::MAX,
+            exact => exact,
+        };
+        Overflow {
+            buckets: &self.buckets,
+            home,
+            at: home,
+            end: if missing == 0 {
+                0
+            } else {
+                self.first_h16(home + 1)
+            },
+            missing,
+        }
+    }
+
+    #[inline]
+    fn prefetch_buckets(&self, buckets: Range<usize>) {
+        buckets.for_each(|at| prefetch(self.buckets.as_ptr().wrapping_add(at)));
+    }
+
     /// Calls `visit` with the slot of each key whose home bucket is `home`, including keys that are stored in later
     /// buckets.
     fn visit_home(&self, home: usize, mut visit: impl FnMut(u64)) {
-        let mut at = home;
-        for _ in 0..self.buckets.len() {
+        for at in std::iter::once(home).chain(self.overflow_of(home)) {
             let bucket = &self.buckets[at];
             let slots = bucket.used().map(|lane| bucket.slots[lane]);
             slots
                 .filter(|slot| self.home(slot >> 48) == home)
                 .for_each(&mut visit);
-            if bucket.overflow() == 0 {
-                return;
-            }
-            at = self.after(at);
         }
     }
 }
+
+/// The buckets to which keys have overflowed from or through a home bucket.
+///
+/// Eviction leaves gaps and crowds in the table, so that dozens of buckets in a row can have an overflow count. The iterator does
+/// not follow them to the end, but only until it has seen as many keys as the count of the home bucket says.
+struct Overflow<'a> {
+    buckets: &'a [Bucket],
+    home: usize,
+    at: usize,
+    /// The smallest `h16` whose home comes after `home`.
+    end: u32,
+    /// How many of the keys that have passed `home` were not seen yet, at most.
+    missing: u64,
+}
+
+impl Iterator for Overflow<'_> {
+    type Item = usize;
+
+    #[inline(always)]
+    fn next(&mut self) -> Option<usize> {
+        while self.missing > 0 {
+            self.at += 1;
+            let Some(bucket) = self.buckets.get(self.at) else {
+                // At the start of the segment, the hashes no longer tell which keys have passed `home`.
+                let at = self.at - self.buckets.len();
+                self.missing = self.buckets[..self.home].get(at)?.overflow();
+                return Some(at);
+            };
+            let passed = bucket.below(self.end);
+            self.missing -= u64::from(KEYS_IN[usize::from(passed)]);
+            self.missing *= u64::from(bucket.overflow() > 0);
+            if passed != 0 {
+                return Some(self.at);
+            }
+        }
+        None
+    }
+}
+
+/// The number of set bits of each byte. The instruction that counts them is not part of every x86-64 processor.
+static KEYS_IN: [u8; 256] = {
+    let (mut counts, mut byte) = ([0; 256], 0_usize);
+    while byte < 256 {
+        counts[byte] = byte.count_ones() as u8;
+        byte += 1;
+    }
+    counts
+};
 
 #[inline]
 fn home(h16: u64, buckets: usize) -> usize {
@@ -350,25 +447,16 @@ impl Table {
         let number = self.number(hash);
         let segment = &self.segments[number as usize];
         let h16 = segment.h16(hash);
-        let mut at = segment.home(h16);
-        for _ in 0..segment.buckets.len() {
-            let bucket = &segment.buckets[at];
-            for lane in bucket.lanes_of(tag(hash)) {
-                let slot = bucket.slots[lane];
-                if slot >> 48 == h16 && is_it(slot & PAYLOAD) {
-                    return Some(Spot {
-                        segment: number,
-                        bucket: at as u32,
-                        lane: lane as u32,
-                    });
-                }
-            }
-            if bucket.overflow() == 0 {
-                return None;
-            }
-            at = segment.after(at);
-        }
-        None
+        let home = segment.home(h16);
+        let mut search = |at: usize| {
+            let lane = segment.buckets[at].lane_of(tag(hash), h16, &mut is_it)?;
+            Some(Spot {
+                segment: number,
+                bucket: at as u32,
+                lane: lane as u32,
+            })
+        };
+        search(home).or_else(|| segment.overflow_of(home).find_map(search))
     }
 
     /// Returns the payload of the key at a position of the hash table, or `None` if there is no key.
@@ -437,6 +525,26 @@ impl Table {
     pub(super) fn prefetch(&self, hash: u64) {
         let segment = &self.segments[self.number(hash) as usize];
         prefetch(&raw const segment.buckets[segment.home(segment.h16(hash))]);
+    }
+
+    /// Returns the payload that probably belongs to this hash if it is in its home bucket or the next one. Otherwise prefetches
+    /// the later buckets that [`Table::find`] is likely to read, without waiting for them.
+    #[inline]
+    pub(super) fn guess(&self, hash: u64) -> Option<u64> {
+        let segment = &self.segments[self.number(hash) as usize];
+        let h16 = segment.h16(hash);
+        let home = segment.home(h16);
+        for at in [home, segment.after(home)] {
+            let bucket = &segment.buckets[at];
+            if let Some(lane) = bucket.lane_of(tag(hash), h16, |_| true) {
+                return Some(bucket.slots[lane] & PAYLOAD);
+            }
+            if bucket.overflow() == 0 {
+                return None;
+            }
+        }
+        segment.prefetch_buckets(home + 2..home + RUN_BUCKETS);
+        None
     }
 
     #[inline]
@@ -514,9 +622,11 @@ impl Table {
             }
         }
         let [lower, upper] = halves;
+        self.bytes -= bucket_bytes(old.buckets.len()) + self.index_bytes();
+        self.bytes += bucket_bytes(lower.buckets.len()) + bucket_bytes(upper.buckets.len());
         self.segments[number as usize] = lower;
         self.add_segment(upper, index);
-        self.bytes = self.count_bytes();
+        self.bytes += self.index_bytes();
     }
 
     /// Adds `upper`, the upper half of a segment that was split, to the directory. The directory entries of the old
@@ -545,7 +655,11 @@ impl Table {
             .iter()
             .map(|segment| bucket_bytes(segment.buckets.len()))
             .sum();
-        buckets + directory_bytes(self.directory.len()) + list_bytes(self.segments.capacity())
+        buckets + self.index_bytes()
+    }
+
+    fn index_bytes(&self) -> usize {
+        directory_bytes(self.directory.len()) + list_bytes(self.segments.capacity())
     }
 }
 
@@ -572,7 +686,7 @@ fn tag(hash: u64) -> u8 {
     (hash as u8).max(1)
 }
 
-/// Methods that visit all keys or select random ones.
+/// Methods that visit all keys.
 impl Table {
     /// Calls `visit` with the payload of every key.
     pub(super) fn for_each(&self, mut visit: impl FnMut(u64)) {
@@ -595,7 +709,7 @@ impl Table {
         segment.visit_home(home, |slot| visit(slot & PAYLOAD));
         // The smallest `h16` (the hash bits that select a bucket in the segment) whose home is the next bucket. After
         // the last bucket this is 65536, the start of the next segment.
-        let next_h16 = ((home + 1) << 16).div_ceil(segment.buckets.len());
+        let next_h16 = segment.first_h16(home + 1) as usize;
         Self::position_at(segment, hash, next_h16)
     }
 
@@ -622,61 +736,6 @@ impl Table {
         ((prefix + h16 as u128) << (48 - depth)) as u64 >> 16
     }
 
-    /// Returns the payloads of `count` keys that are neighbours in the table, starting at a random position, or of all
-    /// keys if there are fewer. With `marked_only`, only keys with a TTL are returned.
-    ///
-    /// The selection is the same as that of Redis 7.0 (`dictGetSomeKeys`) from a table with chaining, whose number of buckets is
-    /// the next power of two. Redis starts at a random bucket and visits the chains in order, the newest key of each chain first.
-    /// If the sample is full in the middle of a chain, the rest of this chain can still replace samples (reservoir sampling). The
-    /// precision of sampled eviction policies depends on these details, since a key is the more likely to be sampled, the larger
-    /// the gap before it is.
-    pub(super) fn sample(&self, count: usize, marked_only: bool, random: &mut Rng) -> Vec<u64> {
-        let start = random.next_u64();
-        let mut index = self.first_of(self.directory_index(start));
-        let first = &self.segments[self.directory[index] as usize];
-        let place = first.h16(start) >> self.chain_bits(first) << self.chain_bits(first);
-        let mut sample = Sample {
-            payloads: Vec::with_capacity(count.min(self.len)),
-            count,
-            seen: 0,
-            chain: None,
-            random,
-        };
-        let mut visit = |segment: &Segment, range| {
-            segment.visit_chains(range, self.chain_bits(segment), marked_only, &mut sample)
-        };
-        let mut more = visit(first, place..HASHES);
-        for _ in 1..self.segments.len() {
-            index = (index + self.width(index)) & (self.directory.len() - 1);
-            more = more && visit(&self.segments[self.directory[index] as usize], 0..HASHES);
-        }
-        if more {
-            visit(first, 0..place);
-        }
-        sample.payloads
-    }
-
-    /// Returns how many of the lowest bits of `h16` differ between the keys of one chain in Redis's table.
-    fn chain_bits(&self, segment: &Segment) -> u32 {
-        let chains = self.len.max(1).next_power_of_two().trailing_zeros();
-        16_u32.saturating_sub(chains.saturating_sub(segment.depth))
-    }
-
-    /// Returns the payload of a random key, or `None` if there is none. All keys have about the same probability, since
-    /// all segments have about the same load.
-    pub(super) fn random(&self, marked_only: bool, random: &mut Rng) -> Option<u64> {
-        for _ in 0..RANDOM_TRIES {
-            let number = self.directory[random.below(self.directory.len() as u64) as usize];
-            let buckets = &self.segments[number as usize].buckets;
-            let place = random.below((buckets.len() * SLOTS) as u64) as usize;
-            let payload = buckets[place / SLOTS].slots[place % SLOTS] & PAYLOAD;
-            if payload != 0 && (!marked_only || payload & MARK != 0) {
-                return Some(payload);
-            }
-        }
-        self.sample(1, marked_only, random).first().copied()
-    }
-
     /// Returns the index of the first directory entry that refers to the same segment as the entry at `index`.
     fn first_of(&self, index: usize) -> usize {
         index & !(self.width(index) - 1)
@@ -685,72 +744,6 @@ impl Table {
     /// Returns how many directory entries refer to the same segment as the entry at `index`.
     fn width(&self, index: usize) -> usize {
         1 << (self.depth - self.segments[self.directory[index] as usize].depth)
-    }
-}
-
-/// Number of random slots to try before [`Table::random`] falls back to the first key after a random position.
-const RANDOM_TRIES: usize = 64;
-
-/// The number of values of `h16`, the 16 bits of a hash that select a bucket in a segment.
-const HASHES: u64 = 1 << 16;
-
-impl Segment {
-    /// Passes the payloads whose `h16` is in `range` to the sample, one chain of Redis's table after the other and the newest of
-    /// each chain first. A chain contains the keys that are equal in all but the lowest `chain_bits` of `h16`. Returns false when
-    /// the sample is full.
-    fn visit_chains(
-        &self,
-        range: Range<u64>,
-        chain_bits: u32,
-        marked_only: bool,
-        sample: &mut Sample<'_>,
-    ) -> bool {
-        if range.is_empty() || self.len == 0 || (marked_only && self.marked == 0) {
-            return true;
-        }
-        let mut slots = Vec::with_capacity(2 * SLOTS);
-        (self.home(range.start)..=self.home(range.end - 1)).all(|home| {
-            slots.clear();
-            self.visit_home(home, |slot| slots.push(slot));
-            slots.reverse();
-            slots.sort_by_key(|slot| slot >> 48 >> chain_bits);
-            let wanted =
-                |slot: u64| range.contains(&(slot >> 48)) && (!marked_only || slot & MARK != 0);
-            slots
-                .iter()
-                .filter(|&&slot| wanted(slot))
-                .all(|slot| sample.offer(slot >> 48 >> chain_bits, slot & PAYLOAD))
-        })
-    }
-}
-
-/// A random sample of keys that is being collected. The hash table offers it one key after the other.
-struct Sample<'a> {
-    payloads: Vec<u64>,
-    count: usize,
-    /// Number of keys that were offered to the sample.
-    seen: u64,
-    /// The chain to which the last payload would belong in Redis's hash table.
-    chain: Option<u64>,
-    random: &'a mut Rng,
-}
-
-impl Sample<'_> {
-    /// Adds the payload of a key to the sample. If the sample is already full, a payload of the same chain may replace
-    /// another one, and for any other payload the method returns false.
-    fn offer(&mut self, chain: u64, payload: u64) -> bool {
-        let enough = self.payloads.len() >= self.count;
-        if enough && self.chain != Some(chain) {
-            return false;
-        }
-        self.chain = Some(chain);
-        self.seen += 1;
-        if !enough {
-            self.payloads.push(payload);
-        } else if let Some(place) = self.payloads.get_mut(self.random.below(self.seen) as usize) {
-            *place = payload;
-        }
-        true
     }
 }
 

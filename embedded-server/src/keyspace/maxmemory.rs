@@ -1,9 +1,12 @@
 //! The memory limit `maxmemory`, and the eviction of keys when memory is above it.
 
+use std::cell::Cell;
+
 use thiserror::Error;
 
 use super::dict::Dict;
 use super::expire::REMOVAL_COST;
+use super::hash_table::Spot;
 use super::{Keyspace, RemovalReason, entry};
 use eviction::{Candidate, EvictionPolicy, KeyRef, KeyScope, KeySource, Rng};
 
@@ -39,7 +42,8 @@ impl Keyspace {
             .sum()
     }
 
-    /// Returns the fixed overhead of a keyspace in bytes, without its hash tables.
+    /// Returns the fixed overhead of a keyspace in bytes, without its hash tables. The sizes of these structs decide how many keys
+    /// fit into a given `maxmemory`, so a new field changes the results of seeded runs.
     #[inline]
     fn fixed_memory(&self) -> u64 {
         (size_of::<Self>() + self.dicts.len() * Dict::FIXED_BYTES) as u64
@@ -115,11 +119,15 @@ impl Keyspace {
 
     /// Evicts the key that the eviction policy chooses. Returns false if no key may be evicted.
     fn evict_one(&mut self) -> bool {
-        let Some(victim) = self.evictor.evict(&Keys(&self.dicts)) else {
+        let keys = Keys {
+            dicts: &self.dicts,
+            found: Cell::new(None),
+        };
+        let Some(victim) = self.evictor.evict(&keys) else {
             return false;
         };
         let number = usize::from(victim.database);
-        let Some(spot) = self.dicts[number].find_hash(victim.id) else {
+        let Some(spot) = keys.find(victim) else {
             return false;
         };
         self.report(RemovalReason::Evicted, number, spot);
@@ -180,15 +188,35 @@ fn step_evictions(tenacity: u8) -> u64 {
 }
 
 /// Gives the eviction policy access to the keys of all databases.
-struct Keys<'a>(&'a [Dict]);
+struct Keys<'a> {
+    dicts: &'a [Dict],
+    /// The key that was looked up last. A policy checks that its victim exists, so removing it needs no second search.
+    found: Cell<Option<(KeyRef, Spot)>>,
+}
+
+impl Keys<'_> {
+    fn find(&self, key: KeyRef) -> Option<Spot> {
+        if let Some((_, spot)) = self.found.get().filter(|(last, _)| *last == key) {
+            return Some(spot);
+        }
+        let spot = self.dicts[usize::from(key.database)].find_hash(key.id)?;
+        self.found.set(Some((key, spot)));
+        Some(spot)
+    }
+}
 
 impl KeySource for Keys<'_> {
     fn databases(&self) -> u16 {
-        self.0.len() as u16
+        self.dicts.len() as u16
+    }
+
+    fn databases_in_use(&self) -> u16 {
+        let last = self.dicts.iter().rposition(|dict| dict.len() > 0);
+        last.map_or(0, |last| last as u16 + 1)
     }
 
     fn len(&self, database: u16, scope: KeyScope) -> usize {
-        let dict = &self.0[usize::from(database)];
+        let dict = &self.dicts[usize::from(database)];
         if scope == KeyScope::Volatile {
             dict.volatile_len()
         } else {
@@ -204,7 +232,7 @@ impl KeySource for Keys<'_> {
         rng: &mut Rng,
         visit: &mut dyn FnMut(Candidate),
     ) {
-        let dict = &self.0[usize::from(database)];
+        let dict = &self.dicts[usize::from(database)];
         for entry in dict.sample(count, scope == KeyScope::Volatile, rng) {
             let key = KeyRef {
                 database,
@@ -219,7 +247,7 @@ impl KeySource for Keys<'_> {
     }
 
     fn random(&self, database: u16, scope: KeyScope, rng: &mut Rng) -> Option<KeyRef> {
-        let dict = &self.0[usize::from(database)];
+        let dict = &self.dicts[usize::from(database)];
         let entry = dict.random(scope == KeyScope::Volatile, rng)?;
         Some(KeyRef {
             database,
@@ -228,8 +256,6 @@ impl KeySource for Keys<'_> {
     }
 
     fn contains(&self, handle: KeyRef) -> bool {
-        self.0[usize::from(handle.database)]
-            .find_hash(handle.id)
-            .is_some()
+        self.find(handle).is_some()
     }
 }

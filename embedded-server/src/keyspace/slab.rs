@@ -74,6 +74,9 @@ const LISTED_MAX: usize = 16;
 const IDLE_CHUNKS: usize = 8;
 const IDLE_PARTS: usize = 32;
 
+/// The headers of fewer chunks stay in the processor's cache, so that a spare block would gain nothing.
+const SPARE_CHUNKS_MIN: usize = 32;
+
 /// Returns the memory in bytes that a block of `size` bytes uses, including the rounding to a size class or by the
 /// global allocator.
 pub(super) fn block_bytes(size: usize) -> usize {
@@ -174,7 +177,12 @@ pub(super) struct Slab {
     emptied: *mut Chunk,
     /// The next chunk that the search for sparse chunks will check, as the index of its span and its index in the span.
     /// `None` if no search is active.
-    cursor: Option<(usize, usize)>,
+    cursor: Option<(u32, u32)>,
+    /// The block that was released last, which its chunk still counts as live. A full cache releases a block for each one that it
+    /// allocates, and reusing this one saves a cache miss on the header of its chunk. There is none during a search for sparse
+    /// chunks, which would take it for an entry.
+    spare: Option<NonNull<u8>>,
+    spare_class: u32,
     /// The unused memory in bytes that was left after the last search for sparse chunks. A new search starts only after
     /// the unused memory has grown.
     accepted_waste: usize,
@@ -198,6 +206,8 @@ impl Slab {
             idle_chunks: 0,
             emptied: ptr::null_mut(),
             cursor: None,
+            spare: None,
+            spare_class: 0,
             accepted_waste: 0,
         }
     }
@@ -219,6 +229,9 @@ impl Slab {
             return allocate_global(direct_layout(size));
         }
         let class = class_of(size);
+        if let Some(block) = self.spare.take_if(|_| self.spare_class as usize == class) {
+            return block;
+        }
         let mut chunk = self.available[class];
         if chunk.is_null() {
             chunk = self.open_chunk(class);
@@ -243,6 +256,19 @@ impl Slab {
             // SAFETY: the global allocator has allocated the block with the same layout.
             return unsafe { dealloc(block.as_ptr(), direct_layout(size)) };
         }
+        self.release_spare();
+        (self.spare, self.spare_class) = (Some(block), class_of(size) as u32);
+        if self.used_chunks < SPARE_CHUNKS_MIN || self.cursor.is_some() {
+            self.release_spare();
+        }
+    }
+
+    /// Returns the spare block to its chunk.
+    #[inline]
+    fn release_spare(&mut self) {
+        let Some(block) = self.spare.take() else {
+            return;
+        };
         let chunk = chunk_of(block);
         // SAFETY: the block is in a chunk of this slab, so the header of the chunk is live. Nothing else refers to the block.
         unsafe {
@@ -406,6 +432,7 @@ impl Slab {
 
     /// Returns whether moving blocks together would free enough memory to be worth the time.
     pub(super) fn is_wasteful(&mut self) -> bool {
+        self.release_spare();
         let waste = self.waste();
         let tolerated = (self.live_bytes - self.direct_bytes) / WASTE_PARTS + WASTE_BYTES;
         if self.cursor.is_none() {
@@ -448,11 +475,11 @@ impl Slab {
     /// Returns the next used chunk that the search for sparse chunks has not checked yet.
     fn next_chunk(&mut self) -> Option<*mut Chunk> {
         while let Some((number, index)) = self.cursor {
-            let Some(span) = self.spans.get(number) else {
+            let Some(span) = self.spans.get(number as usize) else {
                 self.end_pass();
                 return None;
             };
-            let is_last = index + 1 == CHUNKS_PER_SPAN || span.is_none();
+            let is_last = index as usize + 1 == CHUNKS_PER_SPAN || span.is_none();
             self.cursor = Some(if is_last {
                 (number + 1, 0)
             } else {
@@ -462,7 +489,7 @@ impl Slab {
                 && span.used >> index & 1 == 1
             {
                 // SAFETY: `index` is less than the number of chunks in a span.
-                return Some(header_of(unsafe { span.chunk(index) }.as_ptr()));
+                return Some(header_of(unsafe { span.chunk(index as usize) }.as_ptr()));
             }
         }
         None

@@ -7,5 +7,6 @@ pub(crate) mod page_cache;
 pub(crate) mod pages;
 pub(crate) mod prefetch;
 pub(crate) mod replace_file;
+pub(crate) mod simd;
 pub(crate) mod text_file;
 pub mod thread_cpu;
