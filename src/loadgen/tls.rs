@@ -1,9 +1,9 @@
 //! TLS connections. Without the feature `tls`, using them gives an error message.
 
 #[cfg(feature = "tls")]
-pub(crate) use with::trusted_certificates;
-#[cfg(feature = "tls")]
 pub use with::{Blocking, Connector, Encrypted};
+#[cfg(feature = "tls")]
+pub(crate) use with::{provider, trusted_certificates};
 #[cfg(not(feature = "tls"))]
 pub use without::{Blocking, Connector, Encrypted};
 
@@ -84,6 +84,15 @@ mod with {
     use crate::loadgen::error::LoadError;
     use crate::loadgen::server_address::Peer;
     use crate::workload::plan::{Authority, Identity, TlsSettings, Verification};
+
+    /// The cryptography of TLS.
+    #[allow(
+        deprecated,
+        reason = "ring has no post-quantum algorithms, but its replacement would add minutes of C to every build"
+    )]
+    pub(crate) fn provider() -> Arc<CryptoProvider> {
+        Arc::new(ring::default_provider())
+    }
 
     /// Common locations of the file with the system's trusted certificates.
     const SYSTEM_BUNDLES: [&str; 4] = [
@@ -195,7 +204,7 @@ mod with {
                 });
             LoadError::Identity(format!("invalid TLS configuration: {why}"))
         };
-        let provider = Arc::new(ring::default_provider());
+        let provider = provider();
         let builder = ClientConfig::builder_with_provider(Arc::clone(&provider))
             .with_safe_default_protocol_versions()
             .map_err(unusable)?;

@@ -42,7 +42,7 @@ mod with {
     use tokio_rustls::rustls::client::danger::{
         HandshakeSignatureValid, ServerCertVerified, ServerCertVerifier,
     };
-    use tokio_rustls::rustls::crypto::ring;
+    use tokio_rustls::rustls::crypto::{CryptoProvider, ring};
     use tokio_rustls::rustls::pki_types::pem::PemObject as _;
     use tokio_rustls::rustls::pki_types::{
         CertificateDer, PrivateKeyDer, ServerName, UnixTime, pem,
@@ -99,7 +99,7 @@ mod with {
             authentication: Option<&str>,
         ) -> Result<Self, String> {
             let (chain, key) = identity(config, "tls-cert-file", "tls-key-file")?;
-            let tls = ServerConfig::builder_with_provider(Arc::new(ring::default_provider()))
+            let tls = ServerConfig::builder_with_provider(provider())
                 .with_protocol_versions(&versions(config)?)
                 .map_err(|error| error.to_string())?
                 .with_client_cert_verifier(client_verifier(config, authentication)?)
@@ -126,7 +126,7 @@ mod with {
                 Some(_) => identity(config, "tls-client-cert-file", "tls-client-key-file"),
                 None => identity(config, "tls-cert-file", "tls-key-file"),
             }?;
-            let provider = Arc::new(ring::default_provider());
+            let provider = provider();
             let roots = Arc::new(authorities(config)?);
             let verifier =
                 WebPkiServerVerifier::builder_with_provider(roots, Arc::clone(&provider));
@@ -265,6 +265,15 @@ mod with {
         format!("cannot read {}: {error}", file.display())
     }
 
+    /// The cryptography of TLS.
+    #[allow(
+        deprecated,
+        reason = "ring has no post-quantum algorithms, but its replacement would add minutes of C to every build"
+    )]
+    fn provider() -> Arc<CryptoProvider> {
+        Arc::new(ring::default_provider())
+    }
+
     fn certificates(file: &Path) -> Result<Vec<CertificateDer<'static>>, String> {
         CertificateDer::pem_file_iter(file)
             .and_then(Iterator::collect)
@@ -280,7 +289,7 @@ mod with {
             return Ok(WebPkiClientVerifier::no_client_auth());
         }
         let roots = Arc::new(authorities(config)?);
-        let provider = Arc::new(ring::default_provider());
+        let provider = provider();
         let verifier = WebPkiClientVerifier::builder_with_provider(roots, provider);
         let verifier = match authentication {
             Some("optional") => verifier.allow_unauthenticated(),

@@ -6,7 +6,7 @@ use tokio_rustls::rustls::client::danger::{
     HandshakeSignatureValid, ServerCertVerified, ServerCertVerifier,
 };
 use tokio_rustls::rustls::client::{verify_server_cert_signed_by_trust_anchor, verify_server_name};
-use tokio_rustls::rustls::crypto::{WebPkiSupportedAlgorithms, ring};
+use tokio_rustls::rustls::crypto::WebPkiSupportedAlgorithms;
 use tokio_rustls::rustls::pki_types::{
     CertificateDer, ServerName, SignatureVerificationAlgorithm, UnixTime,
 };
@@ -16,7 +16,7 @@ use tokio_rustls::rustls::{
 };
 
 use super::certificate::Certificate;
-use crate::loadgen::tls::trusted_certificates;
+use crate::loadgen::tls::{provider, trusted_certificates};
 use crate::origin::postgres::wire::{Failure, unsupported};
 use crate::workload::plan::Authority;
 
@@ -34,7 +34,7 @@ impl Verifier {
         Ok(Self {
             trusted: trusted.map_err(|error| unsupported(error.to_string()))?,
             checks_host,
-            algorithms: ring::default_provider().signature_verification_algorithms,
+            algorithms: provider().signature_verification_algorithms,
         })
     }
 
