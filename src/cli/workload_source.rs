@@ -4,6 +4,7 @@ use std::io::ErrorKind;
 use std::path::{Path, PathBuf};
 
 use super::exit_code::BadInput;
+use crate::input::is_stdin;
 use crate::workload::examples::{self, BuiltIn};
 
 /// Where the text of a workload is.
@@ -19,7 +20,7 @@ impl WorkloadSource {
     ///
     /// When there is none of them.
     pub(super) fn find(name: &Path) -> Result<Self, BadInput> {
-        if name == Path::new("-") {
+        if is_stdin(name) {
             return Ok(Self::File(name.to_owned()));
         }
         let with_ending = |ending: &str| {
@@ -36,7 +37,7 @@ impl WorkloadSource {
             Some(example) => Ok(Self::Example(example)),
             None if name.is_dir() => Ok(Self::File(name.to_owned())),
             None => Err(BadInput(format!(
-                "cannot read {}: there is no such file or example; give the path of a readable file, or the name of an example: {}",
+                "cannot read {}: there is no such file or example; give the path of a readable file, or one of the examples: {}",
                 name.display(),
                 examples::advice(name)
             ))),

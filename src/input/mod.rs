@@ -4,4 +4,4 @@ mod encoding;
 mod file;
 
 pub(crate) use encoding::decode;
-pub(crate) use file::read_text;
+pub(crate) use file::{is_stdin, read_text};

@@ -81,7 +81,7 @@ pub(crate) fn advice(name: &Path) -> String {
             "the closest example is {}, and `cachebench examples` lists all",
             example.name()
         ),
-        None => "`cachebench examples` lists the examples".to_owned(),
+        None => "`cachebench examples` lists them".to_owned(),
     }
 }
 
