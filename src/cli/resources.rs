@@ -118,5 +118,5 @@ fn free_disk_bytes(folder: &Path) -> Option<u64> {
         (libc::statvfs(path.as_ptr(), found.as_mut_ptr()) == 0).then(|| found.assume_init())
     }?;
     // Some network file systems report no sizes.
-    (found.f_blocks > 0).then(|| (found.f_bavail as f64 * found.f_frsize as f64) as u64)
+    (found.f_blocks > 0).then_some((found.f_bavail as f64 * found.f_frsize as f64) as u64)
 }
