@@ -164,12 +164,13 @@ phases:
   # replay sends recorded requests.
   - replay:
       name: replay              # (default: replay, with a number if necessary)
-      file: traces/moving_readers.csv   # required; relative to this file. zstd, gzip, xz and bzip2 are decompressed
+      file: traces/moving_readers.csv   # required; relative to this file. zstd, gzip, xz and bzip2 are decompressed.
+                                # A list of MONITOR logs is merged by time
       format: csv               # required: csv (any table), oracle_general or lcs (libCacheSim), twitter, kvcache (CacheLib),
                                 # ids (one key per line), monitor (output of MONITOR; keys of databases other than 0 get the prefix `db1:`)
       columns: { key: key, time: time, size: size, operation: op }  # for csv: names or positions (key: 2). Also ttl (in seconds) and
                                 # count (repetitions of a row). Only key is required
-      # time_unit: ms           # for csv: s, ms, us, ns or 100ns. By default it is detected from the first time if that is a date, else s
+      # time_unit: ms           # for csv: s, ms, us, ns, 100ns, days, day_first or month_first. Default: from the heading or the first times
       # operations: { "0": get, "1": set, "2": skip }     # for csv: the meaning of other operation names
       speed: 10x                # default: as_recorded if the trace has times, else as_fast_as_possible
       limit: 2k                 # maximum number of requests. Also possible: for: 30s. Default: the complete trace

@@ -7,10 +7,12 @@ use serde::Serialize;
 
 use super::exit_code::BadInput;
 use super::output_format::Format;
+use super::trace_args::plan_if_trace;
 use super::workload_args::WorkloadArgs;
 use super::{Exit, exit_code, resources, run, terminal};
 use crate::runner::look;
 use crate::runner::needs::Needs;
+use crate::runner::trace_summary::{TraceSummary, summaries};
 use crate::workload::plan::Plan;
 use crate::workload::{Problems, describe, warnings};
 
@@ -19,7 +21,7 @@ const SCHEMA: &str = "cachebench.check/1";
 
 #[derive(Debug, clap::Args)]
 pub(super) struct Arguments {
-    /// The workload files or examples to check
+    /// The workload files, examples or traces to check
     #[arg(value_name = "WORKLOAD.yaml", required = true)]
     files: Vec<PathBuf>,
     #[command(flatten)]
@@ -50,15 +52,20 @@ struct Finding {
     problems: Vec<String>,
     /// Suggestions for improving the workload.
     advice: Vec<String>,
+    /// How each trace that the workload replays is read.
+    traces: Vec<TraceSummary>,
 }
 
 /// Checks every workload file, even if one before it is invalid.
 pub(super) fn run(arguments: &Arguments) -> anyhow::Result<Exit> {
     let (mut worst, mut findings) = (Exit::Done, Vec::new());
     for (index, file) in arguments.files.iter().enumerate() {
-        let loaded = arguments.changes.load(file).and_then(with_traces);
+        let plan = arguments.changes.load(file);
+        let of_trace = plan.is_err().then(|| plan_if_trace(file)).flatten();
+        let is_trace = of_trace.is_some();
+        let loaded = of_trace.unwrap_or(plan).and_then(with_traces);
         if !arguments.format.is_json() {
-            print_result(index, &loaded)?;
+            print_result(index, &loaded, is_trace)?;
         }
         if let Err(error) = &loaded {
             worst = exit_code::of(error);
@@ -74,8 +81,8 @@ pub(super) fn run(arguments: &Arguments) -> anyhow::Result<Exit> {
     Ok(worst)
 }
 
-/// The plan of a valid workload, and suggestions for improving the workload.
-type Checked = (Plan, Vec<String>);
+/// The plan of a valid workload, suggestions for improving the workload, and how its traces are read.
+type Checked = (Plan, Vec<String>, Vec<TraceSummary>);
 
 fn with_traces(plan: Plan) -> anyhow::Result<Checked> {
     let look = look(&plan).map_err(BadInput)?;
@@ -85,15 +92,24 @@ fn with_traces(plan: Plan) -> anyhow::Result<Checked> {
         .chain(look.remarks)
         .chain(too_large)
         .collect();
-    Ok((plan, advice))
+    let traces = summaries(&plan).map_err(BadInput)?;
+    Ok((plan, advice, traces))
 }
 
-fn print_result(index: usize, loaded: &anyhow::Result<Checked>) -> anyhow::Result<()> {
+fn print_result(
+    index: usize,
+    loaded: &anyhow::Result<Checked>,
+    is_trace: bool,
+) -> anyhow::Result<()> {
     match loaded {
-        Ok((plan, advice)) => {
+        Ok((plan, advice, traces)) => {
             let gap = if index == 0 { "" } else { "\n" };
-            terminal::result(&format!("{gap}{}", describe(plan)))?;
-            terminal::result(&resources::describe(plan, &Needs::of(plan)))?;
+            let plan = (!is_trace)
+                .then(|| [describe(plan), resources::describe(plan, &Needs::of(plan))].join("\n"));
+            let parts = plan
+                .into_iter()
+                .chain(traces.iter().map(ToString::to_string));
+            terminal::result(&format!("{gap}{}", parts.collect::<Vec<_>>().join("\n\n")))?;
             advice.iter().for_each(|advice| terminal::warning(advice));
         }
         Err(error) => terminal::error(error),
@@ -102,10 +118,11 @@ fn print_result(index: usize, loaded: &anyhow::Result<Checked>) -> anyhow::Resul
 }
 
 fn finding(file: &Path, loaded: anyhow::Result<Checked>) -> Finding {
-    let (plan, advice, problems) = match loaded {
-        Ok((plan, advice)) => (Some(plan.masked()), advice, Vec::new()),
+    let (plan, advice, traces, problems) = match loaded {
+        Ok((plan, advice, traces)) => (Some(plan.masked()), advice, traces, Vec::new()),
         Err(error) => (
             None,
+            Vec::new(),
             Vec::new(),
             match error.downcast_ref::<Problems>() {
                 Some(problems) => problems.texts().collect(),
@@ -117,6 +134,7 @@ fn finding(file: &Path, loaded: anyhow::Result<Checked>) -> Finding {
         file: file.display().to_string(),
         advice,
         needs: plan.as_ref().map(Needs::of),
+        traces,
         plan,
         problems,
     }

@@ -38,6 +38,7 @@ mod signals;
 mod simulate;
 mod steady_workload;
 mod terminal;
+mod trace_args;
 mod trend;
 mod workload_args;
 mod workload_source;

@@ -2,8 +2,8 @@
 
 use std::cell::{Cell, RefCell};
 use std::collections::BTreeSet;
-use std::fs::File;
-use std::io::{Read, Seek as _};
+use std::io::Read;
+use std::os::unix::fs::FileTypeExt as _;
 use std::path::{Path, PathBuf};
 
 use anyhow::Context as _;
@@ -12,20 +12,21 @@ use embedded_server::text::glob;
 use super::exit_code::BadInput;
 use super::long_step::LongStep;
 use super::output_format::Format;
-use super::simulate::{Known, plan_of_trace, server_named};
+use super::simulate::server_named;
+use super::trace_args::TraceArgs;
 use super::workload_args::read_plan;
 use super::workload_source::is_workload;
 use super::{Exit, plan_policy, run, steady_workload, terminal};
 use crate::capture::key_sizes::KeySizes;
 use crate::capture::{key_pattern, rdb};
-use crate::input::read_text;
+use crate::input::{self, decode, read_text};
 use crate::report::plan as report;
 use crate::simulate::server_memory::ServerMemory;
 use crate::simulate::{Classify, KeyEvent, for_each_event};
 use crate::sizing::access_log::{Access, KeyGrowth};
-use crate::sizing::key_sample::KeySample;
+use crate::sizing::key_sample::{self, KeySample};
 use crate::sizing::plan::{PlanRequest, plan};
-use crate::sizing::price_list::{NodeType, read_price_list};
+use crate::sizing::price_list::{NodeType, PriceList};
 use crate::sizing::sampled_keys::SampledKeys;
 use crate::sizing::source::Source;
 use crate::sizing::usage_profile::UsageProfile;
@@ -41,7 +42,7 @@ const COLLECTIONS: &str = "The workload writes to hashes, lists or other collect
 #[derive(Debug, clap::Args)]
 pub(super) struct Arguments {
     /// What is known of today's traffic: a trace, a workload (.yaml) or example, the output of MONITOR, a dump.rdb, or the file that
-    /// `cachebench capture` wrote
+    /// `cachebench capture` wrote; `-` is stdin
     #[arg(value_name = "SOURCE")]
     source: PathBuf,
     /// The expected traffic divided by today's, such as 6x
@@ -79,9 +80,8 @@ pub(super) struct Arguments {
     /// Number of replicas of each master
     #[arg(long, value_name = "N", default_value_t = 1, value_parser = clap::value_parser!(u32).range(0..=5))]
     replicas: u32,
-    /// Format of the trace [default: recognized by its content]
-    #[arg(long, value_enum, value_name = "FORMAT")]
-    trace_format: Option<Known>,
+    #[command(flatten)]
+    trace: TraceArgs,
     /// Folder for the report page and its plots [default: reports/plan-NAME-TIME]
     #[arg(long, value_name = "DIR")]
     out: Option<PathBuf>,
@@ -210,6 +210,7 @@ fn source(
     }
     let is_workload = is_workload(path);
     if !is_workload && let Some(mut sample) = key_sample(path, rdb::key_sample)? {
+        arguments.trace.refuse_for(path)?;
         sample.hit_ratio = arguments.hit_ratio.or(sample.hit_ratio);
         sample.maxmemory_bytes = arguments.maxmemory.or(sample.maxmemory_bytes);
         let keys = SampledKeys::new(&sample, |pattern| growth.of(pattern.as_bytes()))
@@ -223,8 +224,11 @@ fn source(
         return Err(BadInput(message.to_owned()).into());
     }
     let (plan, is_steady) = match is_workload {
-        true => workload_plan(path)?,
-        false => (plan_of_trace(path, arguments.trace_format)?, false),
+        true => {
+            arguments.trace.refuse_for(path)?;
+            workload_plan(path)?
+        }
+        false => (arguments.trace.plan(path)?, false),
     };
     let mut profile = UsageProfile::new(traffic_factor);
     if is_steady {
@@ -292,13 +296,16 @@ fn key_sample(
     read_rdb: fn(Box<dyn Read>) -> Result<KeySample, rdb::RdbError>,
 ) -> anyhow::Result<Option<KeySample>> {
     let name = path.display();
-    let opened = File::open(path);
-    let mut file =
-        opened.map_err(|error| BadInput(format!("cannot read {name}: {error}; check the path")))?;
     // A trace is opened again after this check of its first bytes, which is impossible with a pipe.
-    file.rewind().with_context(|| {
-        format!("{name} is a pipe; save its content to a file, and give the path of that file")
-    })?;
+    if path.metadata().is_ok_and(|file| file.file_type().is_fifo()) {
+        let message = format!(
+            "{name} is a pipe; save its content to a file, or send it to stdin and give `-` as its path"
+        );
+        return Err(BadInput(message).into());
+    }
+    let opened = input::open(path);
+    let file =
+        opened.map_err(|error| BadInput(format!("cannot read {name}: {error}; check the path")))?;
     let (begin, file) = decompressed(file).with_context(|| {
         format!("cannot read {name}; give the path of a readable file, not of a folder")
     })?;
@@ -308,15 +315,14 @@ fn key_sample(
             sample.map_err(|error| BadInput(format!("{name}: {error}")))?,
         ));
     }
-    if begin.starts_with(b"{") {
-        let sample = serde_json::from_reader(file).map_err(|error| {
-            BadInput(format!(
-                "cannot read {name} as a file of `cachebench capture`: {error}; capture the server again, or give a trace"
-            ))
-        })?;
-        return Ok(Some(sample));
+    // A list of keys may begin with a hash tag, as in `{user}:1`.
+    let begin = decode(&begin).unwrap_or_default();
+    let object = begin.trim_start().strip_prefix('{');
+    if !object.is_some_and(|rest| rest.trim_start().starts_with(['"', '}'])) {
+        return Ok(None);
     }
-    Ok(None)
+    let sample = key_sample::read(file).map_err(|error| BadInput(format!("{name}: {error}")))?;
+    Ok(Some(sample))
 }
 
 impl Growth {
@@ -408,10 +414,18 @@ fn nodes(path: &Path) -> anyhow::Result<Vec<NodeType>> {
     let name = path.display();
     let file = read_text(path, PRICE_LIST_BYTES_MAX, "a price list");
     let file = file.map_err(|error| BadInput(error.to_string()))?;
-    let nodes = read_price_list(file).map_err(|error| BadInput(format!("{name}: {error}")))?;
+    let PriceList { nodes, unused } =
+        PriceList::read(&file).map_err(|error| BadInput(format!("{name}: {error}")))?;
+    if !unused.is_empty() {
+        terminal::warning(&format!(
+            "{name}: these columns are not used: `{}`; the known headings are name, memory, price, network (Mbit/s) and requests (per \
+             second)",
+            unused.join("`, `")
+        ));
+    }
     if nodes.iter().all(NodeType::has_hourly_price) {
         terminal::warning(&format!(
-            "{name}: the prices seem to be per hour, but must be per month; multiply the prices in this file by 730"
+            "{name}: the prices seem to be per hour, but must be per month; write `price per hour` as their heading, or multiply them by 730"
         ));
     }
     Ok(nodes)

@@ -1,12 +1,12 @@
 //! `cachebench simulate`: runs a trace or a workload in simulated caches of different sizes and policies, without a server.
 
-use std::fs::File;
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 use std::process::Command;
 
 use super::exit_code::BadInput;
 use super::long_step::LongStep;
 use super::output_format::Format;
+use super::trace_args::TraceArgs;
 use super::workload_args::read_plan;
 use super::workload_source::is_workload;
 use super::{Exit, run, terminal};
@@ -16,18 +16,16 @@ use crate::report::Figures;
 use crate::report::simulation::Simulation;
 use crate::simulate::server_memory::ServerMemory;
 use crate::simulate::{self, CacheSetting, Policy, SimulateError, variants};
-use crate::trace::recognize;
-use crate::workload::plan::{Action, Plan, Target, TraceFormat};
+use crate::workload::plan::{Plan, Target};
 use crate::workload::{self, Overrides, words};
 
 #[derive(Debug, clap::Args)]
 pub(super) struct Arguments {
-    /// A trace, possibly compressed, a workload file (.yaml), or the name of an example
+    /// A trace, possibly compressed, a workload file (.yaml), or the name of an example; `-` is stdin
     #[arg(value_name = "TRACE|WORKLOAD.yaml")]
     source: PathBuf,
-    /// Format of the trace [default: recognized by its content]
-    #[arg(long, value_enum, value_name = "FORMAT")]
-    trace_format: Option<Known>,
+    #[command(flatten)]
+    trace: TraceArgs,
     /// Eviction policies, separated by commas: published ones such as lru, clock, s3-fifo or arc, those of Redis such as
     /// allkeys-lfu, or belady, the optimal choice [default: the policies of the workload, or lru]
     #[arg(long, value_name = "POLICY,...", value_delimiter = ',')]
@@ -56,41 +54,14 @@ pub(super) struct Arguments {
     format: Format,
 }
 
-/// The trace formats that `--trace-format` accepts. Other formats, such as CSV, need settings and therefore a workload file.
-#[derive(Debug, Clone, Copy, clap::ValueEnum)]
-pub(super) enum Known {
-    /// libCacheSim's oracleGeneral
-    OracleGeneral,
-    /// libCacheSim's lcs
-    Lcs,
-    /// Twitter's cache traces
-    Twitter,
-    /// The kvcache traces of Meta's CacheLib
-    Kvcache,
-    /// A text file with one key per line
-    Ids,
-    /// The output of `redis-cli MONITOR`
-    Monitor,
-}
-
-impl From<Known> for TraceFormat {
-    fn from(known: Known) -> Self {
-        match known {
-            Known::OracleGeneral => Self::OracleGeneral,
-            Known::Lcs => Self::Lcs,
-            Known::Twitter => Self::Twitter,
-            Known::Kvcache => Self::Kvcache,
-            Known::Ids => Self::Ids,
-            Known::Monitor => Self::Monitor,
-        }
-    }
-}
-
 pub(super) fn run(arguments: &Arguments) -> anyhow::Result<Exit> {
     let is_workload = is_workload(&arguments.source);
+    if is_workload {
+        arguments.trace.refuse_for(&arguments.source)?;
+    }
     let mut plan = match is_workload {
         true => read_plan(&arguments.source, &arguments.overrides())?,
-        false => plan_of_trace(&arguments.source, arguments.trace_format)?,
+        false => arguments.trace.plan(&arguments.source)?,
     };
     let settings = arguments.settings(&mut plan, is_workload)?;
     let work = || simulate::simulate(&plan, &settings, arguments.sample, run::own_command());
@@ -119,47 +90,6 @@ fn save_and_print(recording: &Recording, arguments: &Arguments) -> anyhow::Resul
         ))?;
     }
     Ok(run::exit_of(recording))
-}
-
-/// Returns a plan that replays a trace, in which every miss is followed by a write. Without a `format`, the content of the trace
-/// tells its format.
-pub(super) fn plan_of_trace(trace: &Path, format: Option<Known>) -> anyhow::Result<Plan> {
-    let name = trace.display().to_string();
-    let format = match format {
-        Some(format) => format.into(),
-        None => recognized(trace, &name)?,
-    };
-    // With a template for values, the sizes that the trace does not tell are unknown instead of those of generated values.
-    let yaml = r#"{ values: { template: "{i}" }, phases: [ replay: { file: trace, format: ids, on_miss: set } ] }"#;
-    let mut plan = workload::parse(yaml)?;
-    let file_name = trace.file_name().unwrap_or_default().to_string_lossy();
-    plan.name = file_name.split('.').next().unwrap_or_default().to_owned();
-    for phase in &mut plan.phases {
-        if let Action::Load(load) = &mut phase.action
-            && let Some(recorded) = &mut load.recorded
-        {
-            recorded.file = trace.to_owned();
-            recorded.format = format.clone();
-        }
-    }
-    Ok(plan)
-}
-
-fn recognized(trace: &Path, name: &str) -> anyhow::Result<TraceFormat> {
-    let file = File::open(trace).map_err(|error| {
-        BadInput(format!(
-            "cannot read the trace {name}: {error}; check the path"
-        ))
-    })?;
-    let format = recognize(name, file).map_err(|error| BadInput(error.to_string()))?;
-    format.ok_or_else(|| {
-        let message = format!(
-            "{name} is empty, or a table whose column with the keys is unknown; for a table, write a workload file that names \
-             the columns, for example `phases: [ replay: {{ file: {name}, format: csv, columns: {{ key: id, size: size }}, \
-             on_miss: set }} ]`, and give that file instead of the trace"
-        );
-        BadInput(message).into()
-    })
 }
 
 impl Arguments {

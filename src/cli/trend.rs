@@ -87,7 +87,7 @@ fn variant(asked: Option<&str>, newest: &Recording) -> anyhow::Result<usize> {
     })?)
 }
 
-/// Reads the recordings in `folder` and its subfolders, oldest first. Unreadable files are skipped with a warning, and other
+/// Reads the newest recordings in `folder` and its subfolders, oldest first. Unreadable files are skipped with a warning, and other
 /// results of cachebench, such as `gate.json`, without one.
 fn recordings(folder: &Path) -> anyhow::Result<Vec<(String, Recording)>> {
     let entries = std::fs::read_dir(folder).map_err(|error| {
@@ -96,7 +96,7 @@ fn recordings(folder: &Path) -> anyhow::Result<Vec<(String, Recording)>> {
             folder.display()
         ))
     })?;
-    let mut recordings = Vec::new();
+    let (mut recordings, mut older) = (Vec::<(String, Recording)>::new(), 0);
     for entry in entries {
         let path = entry?.path();
         let is_recording = path.join(RECORDING_FILE).is_file()
@@ -105,18 +105,25 @@ fn recordings(folder: &Path) -> anyhow::Result<Vec<(String, Recording)>> {
             continue;
         }
         match read::read(&path) {
-            Ok(recording) => recordings.push((path.display().to_string(), recording)),
+            Ok(recording) => {
+                let place = recordings
+                    .partition_point(|(_, other)| other.started_at <= recording.started_at);
+                recordings.insert(place, (path.display().to_string(), recording));
+            }
             Err(error) if error.is_other_result() => {}
             Err(error) => terminal::warning(&format!("a file was skipped: {error}")),
         }
         if recordings.len() > RECORDINGS_MAX {
-            return Err(BadInput(format!(
-                "there are more than {RECORDINGS_MAX} recordings in {}; move old ones to another folder",
-                folder.display()
-            ))
-            .into());
+            recordings.remove(0);
+            older += 1;
         }
     }
-    recordings.sort_by(|(_, a), (_, b)| a.started_at.cmp(&b.started_at));
+    if older > 0 {
+        terminal::warning(&format!(
+            "the trend shows the newest {RECORDINGS_MAX} of the {} recordings in {}; to see older ones, move them to another folder",
+            RECORDINGS_MAX + older,
+            folder.display()
+        ));
+    }
     Ok(recordings)
 }

@@ -1,11 +1,13 @@
 //! Finds the workload that a name on the command line stands for: a file of the user's, or else an example.
 
-use std::io::ErrorKind;
+use std::io::{ErrorKind, Read as _};
 use std::path::{Path, PathBuf};
 
 use super::exit_code::BadInput;
-use crate::input::is_stdin;
+use crate::input::{self, decode, is_stdin};
+use crate::trace;
 use crate::workload::examples::{self, BuiltIn};
+use crate::workload::limits;
 
 /// Where the text of a workload is.
 pub(super) enum WorkloadSource {
@@ -60,9 +62,20 @@ pub(super) fn is_workload(source: &Path) -> bool {
     };
     match WorkloadSource::find(source) {
         Ok(WorkloadSource::Example(_)) => true,
+        Ok(WorkloadSource::File(file)) if is_stdin(&file) => begins_like_a_workload(&file),
         Ok(WorkloadSource::File(file)) => has_ending(&file),
         Err(_) => has_ending(source),
     }
+}
+
+fn begins_like_a_workload(file: &Path) -> bool {
+    let mut begin = Vec::new();
+    let file = input::open(file).map(|file| file.take(limits::FILE_BYTES as u64));
+    let is_read = file
+        .and_then(|mut file| file.read_to_end(&mut begin))
+        .is_ok();
+    let text = decode(&begin).unwrap_or_default();
+    is_read && trace::is_workload(text.lines().map(str::as_bytes))
 }
 
 /// Returns a line that tells the user that `name` is an example, and not a file that changes could affect.

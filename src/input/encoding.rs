@@ -1,12 +1,14 @@
 //! Decodes the bytes of a text file: UTF-8 with or without a byte order mark, UTF-16, and Latin-1.
 
 use std::borrow::Cow;
+use std::io::{self, BufRead, BufReader, Cursor, Read};
 
 use encoding_rs::{Encoding, UTF_16BE, UTF_16LE, WINDOWS_1252};
+use encoding_rs_io::DecodeReaderBytesBuilder;
 use thiserror::Error;
 
 /// Editors on Windows write it at the start of a file in UTF-8.
-const BYTE_ORDER_MARK: &[u8] = b"\xef\xbb\xbf";
+pub(crate) const BYTE_ORDER_MARK: &[u8] = b"\xef\xbb\xbf";
 /// Number of characters by which UTF-16 without a byte order mark is recognized.
 const CHARACTERS_LOOKED_AT: usize = 64;
 
@@ -29,6 +31,53 @@ pub(crate) fn decode(bytes: &[u8]) -> Result<Cow<'_, str>, Binary> {
         true => text.replace('\r', "\n").into(),
         false => text,
     })
+}
+
+/// Like [`decode`], for a file of any size. Bytes that are not UTF-8 stay as they are, because they may belong to keys. Also returns the
+/// first `length` bytes, which the reader returns again.
+pub(crate) fn decoded(
+    bytes: Box<dyn BufRead + Send>,
+    length: u64,
+) -> io::Result<(Vec<u8>, Box<dyn BufRead + Send>)> {
+    let split = |mut bytes: Box<dyn BufRead + Send>| {
+        let mut begin = Vec::new();
+        let read = bytes.by_ref().take(length).read_to_end(&mut begin);
+        read.map(|_| (begin, bytes))
+    };
+    let (mut begin, mut rest) = split(bytes)?;
+    if let Some(encoding) = utf16_of(&begin) {
+        let mut decoder = DecodeReaderBytesBuilder::new();
+        let decoder = decoder.encoding(Some(encoding));
+        let decoder = decoder.build(Cursor::new(begin).chain(rest));
+        (begin, rest) = split(Box::new(BufReader::new(decoder)))?;
+    }
+    if begin.starts_with(BYTE_ORDER_MARK) {
+        begin.drain(..BYTE_ORDER_MARK.len());
+    }
+    if has_carriage_returns_only(&begin) {
+        to_line_feeds(&mut begin);
+        rest = Box::new(BufReader::new(WithLineFeeds(rest)));
+    }
+    Ok((begin.clone(), Box::new(Cursor::new(begin).chain(rest))))
+}
+
+struct WithLineFeeds<R>(R);
+
+impl<R: Read> Read for WithLineFeeds<R> {
+    fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
+        let read = self.0.read(buffer)?;
+        to_line_feeds(buffer.get_mut(..read).unwrap_or_default());
+        Ok(read)
+    }
+}
+
+fn to_line_feeds(text: &mut [u8]) {
+    let returns = text.iter_mut().filter(|byte| **byte == b'\r');
+    returns.for_each(|byte| *byte = b'\n');
+}
+
+pub(crate) fn is_utf16(begin: &[u8]) -> bool {
+    utf16_of(begin).is_some()
 }
 
 /// Returns the byte order of a file that begins like a text in UTF-16, in which PowerShell saves the output of programs.
@@ -88,6 +137,18 @@ mod tests {
             text.replace('\n', "\r").into_bytes(),
         ] {
             assert_eq!(decode(&bytes).unwrap(), text, "{bytes:?}");
+        }
+    }
+
+    #[test]
+    fn a_stream_is_decoded_beyond_its_first_bytes() {
+        let text = "größe\n".repeat(100);
+        let saved = format!("\u{feff}{}", text.replace('\n', "\r"));
+        let utf16 = saved.encode_utf16().flat_map(u16::to_le_bytes).collect();
+        for bytes in [utf16, saved.into_bytes()] {
+            let (begin, all) = decoded(Box::new(Cursor::new(bytes)), 15).unwrap();
+            assert!(begin.starts_with("größe\n".as_bytes()));
+            assert_eq!(io::read_to_string(all).unwrap(), text);
         }
     }
 

@@ -1,12 +1,23 @@
-//! Reads a whole text file, or the standard input, up to a limit.
+//! Opens a file or the standard input, and reads a whole text up to a limit.
 
 use std::fs::File;
-use std::io::{self, Read};
+use std::io::{self, Read, Seek as _, SeekFrom, Write as _};
 use std::path::Path;
+use std::sync::{LazyLock, Mutex, PoisonError};
 
+use tempfile::SpooledTempFile;
 use thiserror::Error;
 
 use super::encoding::decode;
+
+/// A longer standard input is kept in a temporary file.
+const STDIN_IN_MEMORY_BYTES: usize = 16 << 20;
+/// An endless standard input must not fill the disk.
+const STDIN_BYTES_MAX: u64 = 8 << 30;
+
+/// What was read from the standard input so far.
+static STDIN_COPY: LazyLock<Mutex<SpooledTempFile>> =
+    LazyLock::new(|| Mutex::new(SpooledTempFile::new(STDIN_IN_MEMORY_BYTES)));
 
 /// Why a text file cannot be read. Each message names the file and says what to do.
 #[derive(Debug, Error)]
@@ -30,6 +41,36 @@ pub(crate) fn is_stdin(path: &Path) -> bool {
     path.as_os_str() == "-"
 }
 
+/// Opens the file at `path`, or the standard input for `-`. Like a file, the standard input can be read from its start several times.
+pub(crate) fn open(path: &Path) -> io::Result<Box<dyn Read + Send>> {
+    Ok(match is_stdin(path) {
+        true => Box::new(Stdin { position: 0 }),
+        false => Box::new(File::open(path)?),
+    })
+}
+
+struct Stdin {
+    position: u64,
+}
+
+impl Read for Stdin {
+    fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
+        if self.position >= STDIN_BYTES_MAX {
+            let what = format!("stdin has {STDIN_BYTES_MAX} bytes or more, so save it to a file");
+            return Err(io::Error::new(io::ErrorKind::FileTooLarge, what));
+        }
+        let mut copy = STDIN_COPY.lock().unwrap_or_else(PoisonError::into_inner);
+        copy.seek(SeekFrom::Start(self.position))?;
+        let mut read = copy.read(buffer)?;
+        if read == 0 {
+            read = io::stdin().read(buffer)?;
+            copy.write_all(buffer.get(..read).unwrap_or_default())?;
+        }
+        self.position += read as u64;
+        Ok(read)
+    }
+}
+
 /// Reads and [decodes](decode) the file at `path`, or the standard input for `-`. It may have `limit` bytes. `kind` says in messages what
 /// the file should be, such as "a price list".
 pub(crate) fn read_text(
@@ -38,13 +79,10 @@ pub(crate) fn read_text(
     kind: &'static str,
 ) -> Result<String, TextError> {
     let mut bytes = Vec::new();
-    let mut read = |source: &mut dyn Read| source.take(limit as u64 + 1).read_to_end(&mut bytes);
-    let (name, result) = match is_stdin(path) {
-        true => ("stdin".to_owned(), read(&mut io::stdin())),
-        false => (
-            path.display().to_string(),
-            File::open(path).and_then(|mut file| read(&mut file)),
-        ),
+    let result = open(path).and_then(|file| file.take(limit as u64 + 1).read_to_end(&mut bytes));
+    let name = match is_stdin(path) {
+        true => "stdin".to_owned(),
+        false => path.display().to_string(),
     };
     if let Err(reason) = result {
         return Err(TextError::Io { name, reason });

@@ -1,6 +1,5 @@
 //! Reads `recording.json` and reports where it is invalid.
 
-use std::fs::File;
 use std::io::Read as _;
 use std::path::{Path, PathBuf};
 
@@ -9,7 +8,7 @@ use serde_json::error::Category;
 
 use super::model::{Recording, SCHEMA};
 use super::write::RECORDING_FILE;
-use crate::input::decode;
+use crate::input::{self, decode, is_stdin};
 
 /// Maximum size of a recording in bytes. One million keys need about 10 MB per repetition.
 pub const SIZE_MAX_BYTES: u64 = 512 << 20;
@@ -126,7 +125,7 @@ fn cure(error: &std::io::Error) -> &'static str {
     }
 }
 
-/// Reads the recording at `path`, which is a `recording.json` or the folder that contains one.
+/// Reads the recording at `path`, which is a `recording.json` or the folder that contains one, or `-` for the standard input.
 ///
 /// # Errors
 /// When the file cannot be read, is too large, truncated, not a recording, or of a newer schema.
@@ -159,23 +158,28 @@ fn load(path: &Path) -> Result<Vec<u8>, ReadError> {
         path: path.to_owned(),
         source,
     };
-    let metadata = std::fs::metadata(path).map_err(io)?;
-    if !metadata.is_file() {
-        return Err(ReadError::NotAFile {
-            path: path.to_owned(),
-        });
-    }
-    if metadata.len() > SIZE_MAX_BYTES {
-        return Err(ReadError::TooLarge {
-            path: path.to_owned(),
-            size: metadata.len(),
-        });
+    let too_large = |size| ReadError::TooLarge {
+        path: path.to_owned(),
+        size,
+    };
+    if !is_stdin(path) {
+        let metadata = std::fs::metadata(path).map_err(io)?;
+        if !metadata.is_file() {
+            return Err(ReadError::NotAFile {
+                path: path.to_owned(),
+            });
+        }
+        if metadata.len() > SIZE_MAX_BYTES {
+            return Err(too_large(metadata.len()));
+        }
     }
     let mut text = Vec::new();
-    File::open(path)
-        .and_then(|file| file.take(SIZE_MAX_BYTES).read_to_end(&mut text))
-        .map_err(io)?;
-    Ok(text)
+    let read =
+        input::open(path).and_then(|file| file.take(SIZE_MAX_BYTES + 1).read_to_end(&mut text));
+    match read.map_err(io)? as u64 {
+        0..=SIZE_MAX_BYTES => Ok(text),
+        size => Err(too_large(size)),
+    }
 }
 
 /// The fields of a recording that every schema version has.

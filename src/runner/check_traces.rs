@@ -125,16 +125,13 @@ fn wait(recorded: &RecordedTrace, (longest_ns, requests): (u64, u64)) -> Option<
 }
 
 fn content(recorded: &RecordedTrace) -> io::Result<TraceContent> {
-    let file = traces::file(recorded).map_err(io::Error::other)?;
-    let bytes = file.metadata()?.len();
-    let (mut hash, mut buffer) = (Xxh3::new(), vec![0; 1 << 18]);
-    let mut file = file.take(HASHED);
-    loop {
-        let read = file.read(&mut buffer)?;
-        if read == 0 {
-            break;
+    let (mut hash, mut buffer, mut bytes) = (Xxh3::new(), vec![0; 1 << 18], 0);
+    for path in traces::paths(recorded) {
+        bytes += traces::size(path)?;
+        let mut file = traces::bytes(path).map_err(io::Error::other)?.take(HASHED);
+        while let read @ 1.. = file.read(&mut buffer)? {
+            hash.update(buffer.get(..read).unwrap_or_default());
         }
-        hash.update(buffer.get(..read).unwrap_or_default());
     }
     Ok(TraceContent {
         bytes,

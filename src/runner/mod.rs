@@ -21,6 +21,7 @@ mod repetition;
 mod slot_load;
 mod threads;
 mod to_recording;
+pub(crate) mod trace_summary;
 pub mod traces;
 mod warm_up;
 mod warnings;

@@ -123,10 +123,10 @@ fn requests(load: &Load) -> f64 {
         .count()
         .map_or(f64::INFINITY, |count| count as f64);
     if let Some(recorded) = &load.recorded {
-        let file = traces::file(recorded).ok();
-        let bytes = file.and_then(|file| file.metadata().ok());
+        let files = traces::paths(recorded).into_iter();
+        let bytes: u64 = files.filter_map(|file| traces::size(file).ok()).sum();
         // Few traces have less than 8 bytes for a request, even compressed.
-        return count.min(bytes.map_or(0, |found| found.len()) as f64 / 8.0);
+        return count.min(bytes as f64 / 8.0);
     }
     let in_time = load.until.elapsed().zip(highest_rate(load));
     in_time.map_or(count, |(time, rate)| count.min(time.as_secs_f64() * rate))

@@ -1,40 +1,133 @@
 //! Opens and reads the traces that a plan replays.
 
-use std::collections::HashMap;
+use std::collections::{BTreeMap, HashMap};
 use std::fs::{self, File};
-use std::io::{self, Seek as _, Write as _};
+use std::io::{self, Read, Seek as _, Write as _};
+use std::ops::Range;
+use std::path::{Path, PathBuf};
+use std::sync::{Mutex, PoisonError};
+use std::time::SystemTime;
 
+use crate::input::{self, is_stdin};
 use crate::loadgen::replay::key_uses;
-use crate::trace::{Trace, TraceError};
+use crate::trace::{LOGS_MAX, Trace, TraceError, monitor_logs};
 use crate::traffic::belady::Use;
 use crate::workload::examples;
-use crate::workload::plan::RecordedTrace;
+use crate::workload::plan::{RecordedTrace, TraceFormat};
 
 /// Maximum number of requests to read in search of a timestamp that differs from the first.
 const TIMES_LOOKED_AT: u32 = 1 << 20;
 
+/// A file with its size and the time of its last change.
+type FileVersion = (PathBuf, Option<(u64, Option<SystemTime>)>);
+
+/// The logs of MONITOR in each file. Finding them reads the whole file, and a run opens its trace many times.
+static LOGS: Mutex<BTreeMap<FileVersion, Vec<Range<u64>>>> = Mutex::new(BTreeMap::new());
+
 /// Opens the trace that a phase replays.
 pub fn open(recorded: &RecordedTrace) -> Result<Trace, String> {
     let name = recorded.file.display().to_string();
-    let trace = Trace::new(&name, file(recorded)?, &recorded.format);
+    let trace = match &parts(recorded)?[..] {
+        [(path, _)] => Trace::new(&name, bytes(path)?, &recorded.format),
+        logs => {
+            let open = |(path, part): &(&Path, Range<u64>)| Ok((bytes(path)?, part.clone()));
+            Trace::of_logs(&name, logs.iter().map(open).collect::<Result<_, String>>()?)
+        }
+    };
     trace.map_err(|error: TraceError| error.to_string())
+}
+
+/// Whether a trace is read from the start of [one file](file) to its end.
+pub(crate) fn is_one_file(recorded: &RecordedTrace) -> bool {
+    matches!(parts(recorded).as_deref(), Ok([(path, _)]) if !is_stdin(path))
+}
+
+/// Returns the files of a trace. `-` is the standard input.
+pub(super) fn paths(recorded: &RecordedTrace) -> Vec<&Path> {
+    match recorded.file.exists() {
+        true => vec![&recorded.file],
+        false => recorded.files(),
+    }
+}
+
+/// Returns the parts of files that are read at the same time, and merged.
+fn parts(recorded: &RecordedTrace) -> Result<Vec<(&Path, Range<u64>)>, String> {
+    let (paths, mut parts) = (paths(recorded), Vec::new());
+    for path in &paths {
+        match recorded.format {
+            TraceFormat::Monitor => parts.extend(logs(path)?.into_iter().map(|log| (*path, log))),
+            _ if paths.len() == 1 => parts.push((*path, 0..u64::MAX)),
+            _ => {
+                bytes(path)?;
+                return Err(format!(
+                    "{}: only logs of MONITOR can be merged; join other traces to one file that is sorted by time",
+                    recorded.file.display()
+                ));
+            }
+        }
+        if parts.len() > LOGS_MAX {
+            return Err(format!(
+                "the trace has more than {LOGS_MAX} logs; merge them with `sort -s -n -k 1,1`, and give that file"
+            ));
+        }
+    }
+    Ok(parts)
+}
+
+fn logs(path: &Path) -> Result<Vec<Range<u64>>, String> {
+    let state = fs::metadata(path).map(|file| (file.len(), file.modified().ok()));
+    let version = (path.to_owned(), state.ok());
+    let known = || LOGS.lock().unwrap_or_else(PoisonError::into_inner);
+    if let Some(logs) = known().get(&version) {
+        return Ok(logs.clone());
+    }
+    let logs = monitor_logs(&path.display().to_string(), bytes(path)?);
+    let logs = logs.map_err(|error| error.to_string())?;
+    known().insert(version, logs.clone());
+    Ok(logs)
+}
+
+/// Opens one of the [`paths`] of a trace, which may be compressed.
+pub(super) fn bytes(path: &Path) -> Result<Box<dyn Read + Send>, String> {
+    match is_stdin(path) {
+        true => input::open(path).map_err(|error| unreadable(path, &error)),
+        false => Ok(Box::new(regular_file(path)?)),
+    }
+}
+
+/// Returns the size in bytes of one of the [`paths`] of a trace.
+pub(super) fn size(path: &Path) -> io::Result<u64> {
+    match is_stdin(path) {
+        true => io::copy(&mut input::open(path)?, &mut io::sink()),
+        false => Ok(regular_file(path)
+            .map_err(io::Error::other)?
+            .metadata()?
+            .len()),
+    }
 }
 
 /// Opens the file of the trace that a phase replays, which may be compressed.
 pub fn file(recorded: &RecordedTrace) -> Result<File, String> {
-    let name = recorded.file.display().to_string();
-    if let Some(built_in) = examples::at(&recorded.file) {
+    regular_file(&recorded.file)
+}
+
+fn unreadable(path: &Path, error: &io::Error) -> String {
+    format!(
+        "cannot read the trace {}: {error}; check the path (relative paths start at the workload's folder) and the file's \
+         permissions",
+        path.display()
+    )
+}
+
+fn regular_file(path: &Path) -> Result<File, String> {
+    let name = path.display();
+    if let Some(built_in) = examples::at(path) {
         return unnamed_file(built_in.text).map_err(|error| {
             format!("cannot copy the trace {name} to a temporary file: {error}; set TMPDIR to a writable folder")
         });
     }
-    let refused = |error: std::io::Error| {
-        format!(
-            "cannot read the trace {name}: {error}; check the path (relative paths start at the workload's folder) and the file's \
-             permissions"
-        )
-    };
-    let kind = fs::metadata(&recorded.file).map_err(refused)?.file_type();
+    let refused = |error| unreadable(path, &error);
+    let kind = fs::metadata(path).map_err(refused)?.file_type();
     if kind.is_dir() {
         return Err(format!(
             "{name} is a folder; write the path of a trace file after `file:`"
@@ -42,11 +135,11 @@ pub fn file(recorded: &RecordedTrace) -> Result<File, String> {
     }
     if !kind.is_file() {
         return Err(format!(
-            "{name} is a pipe or a device, but cachebench reads a trace more than once; save the trace to a file, and write the \
-             path of that file after `file:`"
+            "{name} is a pipe or a device, but cachebench reads a trace more than once; save the trace to a file, or send it \
+             to stdin and give `-` as its path"
         ));
     }
-    File::open(&recorded.file).map_err(refused)
+    File::open(path).map_err(refused)
 }
 
 /// Returns a file with `text` that has no name, so that nothing is left behind even if the process is killed.

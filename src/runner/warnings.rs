@@ -22,9 +22,11 @@ pub(super) fn counters_reset(variant: &str) -> String {
 
 /// Warns about commands in a trace that were not replayed.
 pub(super) fn left_out(commands: &BTreeMap<String, u64>) -> Option<String> {
-    let total: u64 = commands.values().sum();
-    let named: Vec<String> = commands
-        .iter()
+    // Every log has the commands with which clients connect, and nothing is missing without them.
+    let is_traffic = |(name, _): &(&String, &u64)| !["HELLO", "AUTH"].contains(&name.as_str());
+    let commands = || commands.iter().filter(is_traffic);
+    let total: u64 = commands().map(|(_, count)| count).sum();
+    let named: Vec<String> = commands()
         .map(|(name, count)| format!("{name} {count}"))
         .collect();
     (total > 0).then(|| {

@@ -16,6 +16,9 @@ type Unwanted = SendError<io::Result<Vec<u8>>>;
 
 /// Opens the trace that a phase replays. If the file is compressed, a thread decompresses it.
 pub(super) fn open(recorded: &RecordedTrace) -> Result<Trace, String> {
+    if !traces::is_one_file(recorded) {
+        return traces::open(recorded);
+    }
     let mut file = traces::file(recorded)?;
     let name = recorded.file.display().to_string();
     let unreadable = |error| format!("cannot read the trace {name}: {error}");

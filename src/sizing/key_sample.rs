@@ -2,11 +2,66 @@
 //!
 //! `cachebench capture` writes it as JSON, and `cachebench plan` reads it. It contains no key names, only their patterns.
 
+use std::io::{self, Read};
+
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
+use thiserror::Error;
+
+use crate::input::decode;
 
 /// The version of the data model that this program writes into the field `schema` of a sample.
 pub const SCHEMA: &str = "cachebench.capture/1";
+
+/// Maximum size of a sample in bytes, which is enough for millions of keys.
+const BYTES_MAX: u64 = 512 << 20;
+
+/// Why a file is no sample of keys.
+#[derive(Debug, Error)]
+pub(crate) enum SampleError {
+    #[error("{0}; check that the file is complete")]
+    Io(#[from] io::Error),
+    #[error(
+        "the file is larger than {BYTES_MAX} bytes, the limit for a sample of keys; capture fewer keys"
+    )]
+    TooLarge,
+    #[error(
+        "the file has the schema {}, but cachebench {} reads only {SCHEMA}; use the version that wrote it, or capture the server again",
+        .0.escape_debug(),
+        env!("CARGO_PKG_VERSION")
+    )]
+    Version(String),
+    #[error(
+        "the file is JSON, but no file of `cachebench capture`; capture a server, or give a trace as a table with headings such as \
+         time,key,size,op"
+    )]
+    Other,
+    #[error(
+        "cannot read it as a file of `cachebench capture`: {0}; capture the server again, or give a trace"
+    )]
+    Json(#[from] serde_json::Error),
+}
+
+/// Reads the file of `cachebench capture`.
+pub(crate) fn read(file: impl Read) -> Result<KeySample, SampleError> {
+    #[derive(Deserialize)]
+    struct Head {
+        #[serde(default)]
+        schema: String,
+    }
+    let mut bytes = Vec::new();
+    if file.take(BYTES_MAX + 1).read_to_end(&mut bytes)? as u64 > BYTES_MAX {
+        return Err(SampleError::TooLarge);
+    }
+    let decoded = decode(&bytes);
+    let text = decoded.as_deref().map_or(&bytes[..], str::as_bytes);
+    let Head { schema } = Head::deserialize(&mut serde_json::Deserializer::from_slice(text))?;
+    match schema.split('/').next() == SCHEMA.split('/').next() {
+        true if schema == SCHEMA => Ok(serde_json::from_slice(text)?),
+        true => Err(SampleError::Version(schema)),
+        false => Err(SampleError::Other),
+    }
+}
 
 /// A sample of the keys of a server.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]

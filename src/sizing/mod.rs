@@ -20,6 +20,7 @@ mod orders;
 pub mod plan;
 mod popularity;
 pub mod price_list;
+mod price_units;
 mod sale;
 pub mod sampled_keys;
 mod situation;

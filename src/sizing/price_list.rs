@@ -2,6 +2,12 @@
 
 use thiserror::Error;
 
+use super::price_units;
+use crate::input::cell::{Number, NumberError};
+use crate::input::number::DecimalMark;
+use crate::input::table::{Row, Table, is_blank};
+use crate::input::{decode, heading};
+
 /// A type of node that can be ordered.
 #[derive(Debug, Clone, PartialEq)]
 pub struct NodeType {
@@ -32,9 +38,9 @@ impl NodeType {
 /// A price list cannot be used.
 #[derive(Debug, Clone, PartialEq, Eq, Error)]
 pub enum PriceListError {
-    /// The file has another encoding than UTF-8.
+    /// The file is no text.
     #[error(
-        "the price list is not encoded in UTF-8; save it again as UTF-8, in Excel with the file type `CSV UTF-8`"
+        "the price list is not a text file; save it as CSV, in Excel with the file type `CSV UTF-8`"
     )]
     Encoding,
     /// The price list has no column `name`, `memory` or `price`.
@@ -73,155 +79,264 @@ pub enum PriceListError {
 }
 
 /// Reads a price list: CSV text with the columns `name`, `memory` (such as `26 GB`) and `price` (per month), and optionally
-/// `network` (Mbit/s) and `requests` (per second). Other columns are ignored.
+/// `network` (Mbit/s) and `requests` (per second). Headings and cells may have other units. Other columns are ignored.
 ///
 /// # Errors
 ///
-/// When the encoding is not UTF-8, when a required column is missing, or when a field cannot be read.
+/// When the file is no text, when a required column is missing, or when a field cannot be read.
 pub fn read_price_list(file: impl AsRef<[u8]>) -> Result<Vec<NodeType>, PriceListError> {
-    let text = std::str::from_utf8(file.as_ref()).map_err(|_| PriceListError::Encoding)?;
-    let header = text.lines().next().unwrap_or_default();
-    // Spreadsheets in countries with a decimal comma separate columns by semicolons.
-    let has_decimal_comma = header.contains(';') && !header.contains(',');
-    let separator = match has_decimal_comma {
-        true => b';',
-        false if header.contains('\t') => b'\t',
-        false => b',',
-    };
-    let mut reader = csv::ReaderBuilder::new()
-        .delimiter(separator)
-        .trim(csv::Trim::All)
-        .from_reader(text.as_bytes());
-    let header = reader
-        .headers()
-        .map_err(|error| PriceListError::Csv(error.to_string()))?
-        .clone();
-    let columns = Columns::new(&header)?;
-    let mut nodes = Vec::new();
-    for record in reader.records() {
-        let record = record.map_err(|error| PriceListError::Csv(error.to_string()))?;
-        // Spreadsheets write rows of separators below a table.
-        if !record.iter().all(str::is_empty) {
-            nodes.push(columns.node(&record, line_of(&record, text), has_decimal_comma)?);
-        }
-    }
-    if nodes.is_empty() {
-        return Err(PriceListError::Empty);
-    }
-    Ok(nodes)
+    let text = decode(file.as_ref()).map_err(|_| PriceListError::Encoding)?;
+    Ok(PriceList::read(&text)?.nodes)
 }
 
-/// The positions of the columns in a line of the price list. Columns may be in any order.
+#[derive(Debug)]
+pub(crate) struct PriceList {
+    pub(crate) nodes: Vec<NodeType>,
+    /// The headings of the columns that were not read.
+    pub(crate) unused: Vec<String>,
+}
+
+impl PriceList {
+    pub(crate) fn read(text: &str) -> Result<Self, PriceListError> {
+        let table = Table::with_headings(text, |headings| Columns::find(headings).is_ok())
+            .or_else(|| Table::with_headings(text, |headings| headings.len() > 2))
+            .or_else(|| Table::with_headings(text, |_| true))
+            .ok_or(PriceListError::Empty)?;
+        let mut columns = Columns::find(&table.headings)?;
+        let numeric: Vec<usize> = columns.numeric().map(|column| column.place).collect();
+        for column in columns.numeric() {
+            column.mark = table.decimal_mark(column.place, &numeric);
+        }
+        let rows = table.rows.iter().filter(|row| !columns.is_total(row));
+        let nodes = rows.map(|row| columns.node(row, table.headings.len()));
+        let nodes = nodes.collect::<Result<Vec<_>, _>>()?;
+        if nodes.is_empty() {
+            return Err(PriceListError::Empty);
+        }
+        columns.refuse_mixed_currencies(&table.rows)?;
+        let unused = table.headings.iter().zip(0..).filter(|(heading, place)| {
+            !heading.is_empty() && *place != columns.name && !numeric.contains(place)
+        });
+        let unused = unused.map(|(heading, _)| heading.escape_debug().to_string());
+        Ok(Self {
+            nodes,
+            unused: unused.collect(),
+        })
+    }
+}
+
+const NAME_HEADINGS: [&str; 7] = [
+    "name",
+    "node type",
+    "instance type",
+    "cache node type",
+    "node",
+    "instance",
+    "type",
+];
+
+/// A kind of column with numbers.
+struct Quantity {
+    /// The first one is its name in messages.
+    headings: &'static [&'static str],
+    /// Returns the factor that converts a unit to that of [`NodeType`].
+    unit: fn(&str) -> Option<f64>,
+    /// Whether a number needs a unit in its cell or in the heading.
+    needs_unit: bool,
+    /// Whether numbers are usually whole, so that the point in `100.000` is no decimal mark for sure.
+    is_count: bool,
+    expected: &'static str,
+}
+
+const MEMORY: Quantity = Quantity {
+    headings: &["memory", "memory size", "ram", "mem"],
+    unit: price_units::bytes,
+    needs_unit: true,
+    is_count: false,
+    expected: "a size with its unit, such as 26 GB, or give the heading a unit, as in `memory (GB)`",
+};
+const PRICE: Quantity = Quantity {
+    headings: &["price", "cost", "monthly price", "monthly cost"],
+    unit: price_units::per_month,
+    needs_unit: false,
+    is_count: false,
+    expected: "a number above 0, such as 1310.50",
+};
+const NETWORK: Quantity = Quantity {
+    headings: &[
+        "network",
+        "bandwidth",
+        "network bandwidth",
+        "baseline bandwidth",
+        "network performance",
+    ],
+    unit: price_units::mbit_per_s,
+    needs_unit: false,
+    is_count: true,
+    expected: "the Mbit/s that the node always has, such as 5000, or nothing",
+};
+const REQUESTS: Quantity = Quantity {
+    headings: &[
+        "requests",
+        "max requests",
+        "req",
+        "rps",
+        "qps",
+        "ops",
+        "operations",
+    ],
+    unit: price_units::per_s,
+    needs_unit: false,
+    is_count: true,
+    expected: "a number such as 5000, or nothing",
+};
+
+/// A column with numbers.
+struct Column {
+    quantity: &'static Quantity,
+    place: usize,
+    /// The factor of the unit in the heading.
+    scale: Option<f64>,
+    mark: Option<DecimalMark>,
+}
+
+impl Column {
+    fn find(headings: &[String], quantity: &'static Quantity) -> Option<Self> {
+        let unit = |words: &str| match words {
+            "" => Some(None),
+            words => (quantity.unit)(words).map(Some),
+        };
+        let (place, scale) = heading::find(headings, quantity.headings, unit)?;
+        Some(Self {
+            quantity,
+            place,
+            scale,
+            mark: None,
+        })
+    }
+
+    fn text<'a>(&self, row: &'a Row) -> &'a str {
+        row.cells.get(self.place).unwrap_or_default()
+    }
+
+    fn invalid(&self, row: &Row, expected: &'static str) -> PriceListError {
+        PriceListError::Value {
+            line: row.line,
+            text: self.text(row).to_owned(),
+            column: self.quantity.headings.first().unwrap_or(&""),
+            expected,
+        }
+    }
+
+    fn value(&self, row: &Row) -> Result<f64, PriceListError> {
+        let invalid = || self.invalid(row, self.quantity.expected);
+        let text = price_units::with_bytes_spelled(self.text(row));
+        let number = Number::within(&text).filter(|number| price_units::is_currency(number.before));
+        let number = number.ok_or_else(invalid)?;
+        let bare = self.scale.or((!self.quantity.needs_unit).then_some(1.0));
+        let scale = match heading::words(number.after) {
+            _ if price_units::is_currency(number.after) => bare,
+            unit if unit == "k" => bare.map(|scale| scale * 1e3),
+            unit => (self.quantity.unit)(&unit),
+        };
+        let scale = scale.ok_or_else(invalid)?;
+        let is_doubtful = self.quantity.is_count && scale == 1.0 && number.is_ambiguous();
+        let value = match number.value(self.mark) {
+            Ok(value) if is_doubtful && value < 1000.0 => Err(NumberError::Unclear),
+            value => value,
+        };
+        match value {
+            Ok(value) if value > 0.0 => Ok(value * scale),
+            Err(NumberError::Unclear) => Err(self.invalid(
+                row,
+                "it without a separator of thousands, or with one more decimal, because its point or comma can separate either",
+            )),
+            _ => Err(invalid()),
+        }
+    }
+}
+
+/// The columns of the price list, which may be in any order.
 struct Columns {
     name: usize,
-    memory: usize,
-    price: usize,
-    network: Option<usize>,
-    requests: Option<usize>,
+    memory: Column,
+    price: Column,
+    network: Option<Column>,
+    requests: Option<Column>,
 }
 
 impl Columns {
-    fn new(header: &csv::StringRecord) -> Result<Self, PriceListError> {
-        let find = |name: &str| {
-            header
-                .iter()
-                .position(|column| column.eq_ignore_ascii_case(name))
+    fn find(headings: &[String]) -> Result<Self, PriceListError> {
+        let missing = |missing| PriceListError::MissingColumn {
+            missing,
+            found: headings.join(", "),
         };
-        let require = |missing: &'static str| {
-            find(missing).ok_or_else(|| PriceListError::MissingColumn {
-                missing,
-                found: header.iter().collect::<Vec<_>>().join(", "),
-            })
-        };
+        let name = heading::find(headings, &NAME_HEADINGS, heading::no_unit);
+        let spelled = headings
+            .iter()
+            .map(|one| price_units::with_bytes_spelled(one));
+        let spelled: Vec<String> = spelled.collect();
+        let find = |quantity| Column::find(&spelled, quantity);
         Ok(Self {
-            name: require("name")?,
-            memory: require("memory")?,
-            price: require("price")?,
-            network: find("network"),
-            requests: find("requests"),
+            name: name.ok_or_else(|| missing("name"))?.0,
+            memory: find(&MEMORY).ok_or_else(|| missing("memory"))?,
+            price: find(&PRICE).ok_or_else(|| missing("price"))?,
+            network: find(&NETWORK),
+            requests: find(&REQUESTS),
         })
     }
 
-    fn node(
-        &self,
-        record: &csv::StringRecord,
-        line: usize,
-        has_decimal_comma: bool,
-    ) -> Result<NodeType, PriceListError> {
-        let text = |column: usize| record.get(column).unwrap_or_default();
-        // Where decimals have a comma, `1.310` is 1310.
-        let positive = |text: &str| positive(text, if has_decimal_comma { ".," } else { "," });
-        let bytes = |text: &str| bytes(text, positive);
-        let invalid =
-            |column: &'static str, text: &str, expected: &'static str| PriceListError::Value {
-                line,
-                text: text.to_owned(),
-                column,
-                expected,
-            };
-        let optional = |position: Option<usize>, column: &'static str| match position.map(text) {
-            None | Some("") => Ok(None),
-            Some(text) => positive(text)
-                .map(Some)
-                .ok_or_else(|| invalid(column, text, "a number such as 5000, or nothing")),
+    fn numeric(&mut self) -> impl Iterator<Item = &mut Column> {
+        let optional = self.network.iter_mut().chain(&mut self.requests);
+        [&mut self.memory, &mut self.price]
+            .into_iter()
+            .chain(optional)
+    }
+
+    /// Whether a row is the sum that a spreadsheet has below the table.
+    fn is_total(&self, row: &Row) -> bool {
+        let name = heading::words(row.cells.get(self.name).unwrap_or_default());
+        ["total", "sum"].contains(&name.as_str())
+    }
+
+    fn node(&self, row: &Row, width: usize) -> Result<NodeType, PriceListError> {
+        if row.cells.len() > width {
+            let (line, fields) = (row.line, row.cells.len());
+            return Err(PriceListError::Csv(format!(
+                "line {line} has {fields} fields for {width} headings"
+            )));
+        }
+        let optional = |column: &Option<Column>| {
+            let column = column
+                .as_ref()
+                .filter(|column| !is_blank(column.text(row).as_bytes()));
+            column.map(|column| column.value(row)).transpose()
         };
-        let (memory, price) = (text(self.memory), text(self.price));
-        let name = Some(text(self.name)).filter(|name| !name.is_empty());
-        let name = name.ok_or_else(|| invalid("name", "", "the name of the node type"))?;
+        let name = row.cells.get(self.name).filter(|name| !name.is_empty());
+        let name = name.ok_or(PriceListError::Value {
+            line: row.line,
+            text: String::new(),
+            column: "name",
+            expected: "the name of the node type",
+        })?;
         Ok(NodeType {
             name: name.to_owned(),
-            memory_bytes: bytes(memory)
-                .ok_or_else(|| invalid("memory", memory, "a size with its unit, such as 26 GB"))?,
-            price_per_month: positive(price).ok_or_else(|| {
-                invalid(
-                    "price",
-                    price,
-                    "a number without a currency or thousands separator, such as 1310.50",
-                )
-            })?,
-            network_mbit_per_s: optional(self.network, "network")?,
-            requests_per_s: optional(self.requests, "requests")?,
+            memory_bytes: self.memory.value(row)? as u64,
+            price_per_month: self.price.value(row)?,
+            network_mbit_per_s: optional(&self.network)?,
+            requests_per_s: optional(&self.requests)?,
         })
     }
-}
 
-/// Returns the number of the line in which `record` begins. The CSV reader gives the position at which the record before has ended, and
-/// empty lines can follow there.
-fn line_of(record: &csv::StringRecord, text: &str) -> usize {
-    let end = record.position().map_or(0, csv::Position::byte);
-    let before = (0..)
-        .zip(text.bytes())
-        .take_while(|(place, letter)| *place < end || b"\r\n".contains(letter));
-    1 + before.filter(|(_, letter)| *letter == b'\n').count()
-}
-
-/// Reads a number above 0, with a decimal point or a decimal comma. If one of the characters in `thousands` stands before exactly
-/// three digits, it may separate thousands, and the result is none.
-fn positive(text: &str, thousands: &str) -> Option<f64> {
-    let (whole, decimals) = text
-        .split_once(|letter| thousands.contains(letter))
-        .unwrap_or((text, ""));
-    if decimals.len() == 3 && whole != "0" {
-        return None;
+    fn refuse_mixed_currencies(&self, rows: &[Row]) -> Result<(), PriceListError> {
+        let currency = |row| Some((row, price_units::currency_in(self.price.text(row))?));
+        let mut currencies = rows.iter().filter_map(currency);
+        let first = currencies.next().map(|(_, currency)| currency);
+        match currencies.find(|(_, currency)| Some(*currency) != first) {
+            Some((row, _)) => Err(self.price.invalid(row, "all prices in one currency")),
+            None => Ok(()),
+        }
     }
-    text.replace(',', ".")
-        .parse()
-        .ok()
-        .filter(|number: &f64| number.is_finite() && *number > 0.0)
-}
-
-/// Reads a size with a unit, whose number `positive` reads. `GB` and `GiB` both mean 2^30 bytes, as in `redis.conf`.
-fn bytes(text: &str, positive: impl Fn(&str) -> Option<f64>) -> Option<u64> {
-    let text = text.to_ascii_lowercase();
-    let unit_start = text.find(|letter: char| letter.is_ascii_alphabetic())?;
-    let (number, unit) = text.split_at(unit_start);
-    let unit = match unit {
-        "mb" | "mib" => 1 << 20,
-        "gb" | "gib" => 1 << 30,
-        "tb" | "tib" => 1_u64 << 40,
-        _ => return None,
-    };
-    Some((positive(number.trim())? * unit as f64) as u64)
 }
 
 #[cfg(test)]
@@ -254,10 +369,11 @@ mod tests {
             (53 << 29, 310.5)
         );
         // These mean 1310 or 1.31, depending on the country.
-        for price in ["1,310", "1.310", "1.310,50"] {
+        for price in ["1,310", "1.310"] {
             let unclear = read_price_list(format!("name;memory;price\nlarge;26 GB;{price}\n"));
             assert!(unclear.is_err(), "{price}");
         }
+        assert!(read_price_list("name;memory;price\nlarge;6.38 GB;1.310\n").is_err());
         let hourly = read_price_list("name;memory;price\nsmall;2 GB;0,016\n;;\n").unwrap();
         assert_eq!((hourly.len(), hourly[0].price_per_month), (1, 0.016));
     }
@@ -271,9 +387,9 @@ mod tests {
     #[test]
     fn errors_say_what_to_write() {
         let message = |text: &str| read_price_list(text).unwrap_err().to_string();
-        let missing = message("name,ram,price\nlarge,26 GB,310\n");
+        let missing = message("name,disk,price\nlarge,26 GB,310\n");
         assert!(
-            missing.contains("no column `memory`; its columns are: name, ram, price"),
+            missing.contains("no column `memory`; its columns are: name, disk, price"),
             "{missing}"
         );
         let memory = message("name,memory,price\nlarge,26,310\n");
@@ -283,11 +399,45 @@ mod tests {
         );
         let windows = message("name,memory,price\r\nsmall,2 GB,10\r\n\r\nlarge,26,310\r\n");
         assert!(windows.starts_with("line 4 "), "{windows}");
-        assert!(message("name,memory,price\nlarge,26 GB,310 $\n").contains("without a currency"));
+        assert!(message("name,memory,price\na,2 GB,$3\nb,4 GB,5 €\n").contains("one currency"));
+        assert!(message("name,memory,price,requests\na,6.38 GB,3,100.000\n").contains("thousands"));
         assert!(message("name,memory,price\nlarge,26 GB,-1\n").contains("`price`"));
-        assert!(message("name,memory,price\nlarge,26 GB\n").contains("CSV"));
+        assert!(message("name,memory,price\nlarge,26 GB,1,310\n").contains("CSV"));
         assert!(message("name,memory,price\n").contains("no node types"));
-        let latin1 = read_price_list(b"name,memory,price\ngro\xdf,26 GB,310\n").unwrap_err();
-        assert!(latin1.to_string().contains("save it again as UTF-8"));
+    }
+
+    #[test]
+    fn lists_as_people_save_them_give_the_same_node() {
+        let large = NodeType {
+            name: "groß".into(),
+            memory_bytes: 53 << 29,
+            price_per_month: 1460.0,
+            network_mbit_per_s: Some(5000.0),
+            requests_per_s: Some(100_000.0),
+        };
+        for text in [
+            "name,memory,price,network (Mbit/s),requests (per second)\ngroß,26.5 GB,1460,5000,100000",
+            "Node type,Memory (GiB),Price per hour,bandwidth,requests/s\ngroß,26.5,$2.00,5 Gbit/s,100k",
+            "name,RAM [MB],price (USD/year),network (MB/s),QPS\ngroß,27136,17520 USD,625,1e5",
+            "Prices of May\n\n\"name\", \"memory\", \"price\", \"network\", \"requests\"\n  \n\"groß\", \"26.5Gi\", \"1,460.00\", \"5,000\", \"100,000\"",
+            "sep=;\nname;memory;price;network;requests\n;GB;€/month;Gbps;-\ngroß;26,5;1.460,00 €;5;100\u{a0}000\nTotal;;1460",
+            "name\tmemory\tprice\tnetwork\trequests\rgroß\t26,5 GB\t1.460\t5.000\t100.000\r",
+        ] {
+            assert_eq!(
+                read_price_list(text).as_deref(),
+                Ok(std::slice::from_ref(&large)),
+                "{text}"
+            );
+        }
+        let latin1 = read_price_list(b"name,memory,price\ngro\xdf,26 GB,310\n").unwrap();
+        assert_eq!(latin1[0].name, large.name);
+    }
+
+    #[test]
+    fn unused_columns_are_named() {
+        let list =
+            PriceList::read("name,vCPU,memory,price,requests per month\na,2,2 GB,10,5\n").unwrap();
+        assert_eq!(list.unused, ["vCPU", "requests per month"]);
+        assert_eq!(list.nodes[0].requests_per_s, None);
     }
 }

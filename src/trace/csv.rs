@@ -2,13 +2,15 @@
 
 use csv::ByteRecord;
 
-use super::csv_layout::{Layout, is_blank, is_empty, reader, without_gaps};
-use super::decompress::Limited;
+use super::amounts::{Amounts, whole};
+use super::csv_layout::{Layout, is_empty, reader, without_gaps};
+use super::decompress::{Gap, Limited};
 use super::operation::{Dialect, named};
 use super::text::Text;
 use super::time::Times;
+use super::time_unit::{self, Found};
 use super::{Access, Action, Columns, Fault, Key, Kind, Reader, Request, checked, shown};
-use crate::workload::plan::TimeUnit;
+use crate::workload::plan::TimeNotation;
 
 /// Maximum length in bytes to which keys are extended, which is memcached's limit for keys. Some traces contain
 /// shortened keys together with their original lengths.
@@ -23,6 +25,14 @@ pub(super) struct Records {
     /// Byte offset of the current row in the decompressed trace.
     offset: u64,
     layout: Layout,
+    /// The headings of the columns; empty if the table has none.
+    headings: Vec<String>,
+    /// The last row above the requests. Tables that were joined with `cat` repeat it.
+    header: ByteRecord,
+    sizes: Amounts,
+    ttls: Amounts,
+    /// Number of rows that were skipped as the workload says, or as repeated headings.
+    skipped: u64,
     dialect: Dialect,
     /// The operation for each name in the workload's `operations` setting; `None` if rows with this name are skipped.
     meanings: Vec<(String, Option<Kind>)>,
@@ -37,36 +47,102 @@ pub(super) struct Records {
 
 impl Records {
     pub(super) fn twitter(text: Text) -> Result<Self, Fault> {
-        let layout = Layout::twitter(&text.sample);
-        let times = Times::new(Some(TimeUnit::S));
+        let layout = Layout::twitter(text.sample());
+        let times = Times::new(Some(TimeNotation::S));
         Self::new(text, layout, Dialect::Memcached, times)
     }
 
     pub(super) fn kvcache(text: Text) -> Result<Self, Fault> {
-        let layout = Layout::kvcache(&text.sample);
+        let layout = Layout::kvcache(text.sample());
         Self::new(text, layout, Dialect::Memcached, Times::new(None))
     }
 
     /// Opens a table whose columns are given by their names in the first line, or by their positions. If the table may
     /// be read differently than intended, also returns a note for the user.
     pub(super) fn csv(text: Text, columns: &Columns) -> Result<(Self, Option<String>), Fault> {
-        let layout = Layout::found(&text.sample, columns)?;
-        if columns.time_unit.is_none() {
-            layout.check_times(&text.sample)?;
-        }
-        let remark = layout.remark(&text.sample);
-        let times = Times::new(columns.time_unit);
+        let (columns, notation) = columns.without_time_notation();
+        let layout = Layout::found(text.sample(), &columns)?;
+        let (headings, requests) = layout.split(text.sample());
+        let column = |place: Option<usize>| {
+            let heading = place.and_then(|place| headings.get(place));
+            let cells = requests.iter().filter_map(|row| cell(row, place));
+            let cells = cells.filter_map(|cell| std::str::from_utf8(cell).ok());
+            (
+                heading.map_or("", String::as_str),
+                cells.collect::<Vec<_>>(),
+            )
+        };
+        let (heading, times) = column(layout.places.time);
+        let found = match notation {
+            Some(_) => Found::default(),
+            None => time_unit::find(heading, &times).map_err(|what| Fault::malformed(0, what))?,
+        };
+        let times = Times::new(notation.or(found.notation));
         let mut records = Self::new(text, layout, Dialect::Redis, times)?;
-        records.meanings.clone_from(&columns.operations);
+        let (heading, cells) = column(layout.places.size);
+        records.sizes = Amounts::sizes(heading, &cells);
+        let (heading, cells) = column(layout.places.ttl);
+        records.ttls = Amounts::ttls(heading, &cells);
+        records.meanings = columns.operations;
+        let remark = found.remark.or_else(|| layout.remark(&headings));
+        records.headings = headings;
         Ok((records, remark))
+    }
+
+    /// Says which column is used for what, such as ``key `id`, time `ts` in seconds``.
+    pub(super) fn description(&self) -> String {
+        let used = self.used().map(|(what, place)| {
+            let name = match self.headings.get(place) {
+                Some(heading) => shown(heading.as_bytes()),
+                None => (place + 1).to_string(),
+            };
+            match Some(place) == self.layout.places.time {
+                true => format!("{what} from column {name} {}", self.times.description()),
+                false => format!("{what} from column {name}"),
+            }
+        });
+        used.collect::<Vec<_>>().join(", ")
+    }
+
+    /// Returns the headings of the columns that are not read.
+    pub(super) fn unused_columns(&self) -> Vec<String> {
+        let unused = self.headings.iter().zip(0..).filter(|(heading, place)| {
+            !heading.is_empty() && self.used().all(|(_, used)| used != *place)
+        });
+        unused
+            .map(|(heading, _)| heading.escape_debug().to_string())
+            .collect()
+    }
+
+    pub(super) fn skipped_lines(&self) -> u64 {
+        self.skipped
+    }
+
+    fn used(&self) -> impl Iterator<Item = (&'static str, usize)> {
+        let places = self.layout.places;
+        let all = [
+            ("keys", Some(places.key)),
+            ("times", places.time),
+            ("sizes", places.size),
+            ("operations", places.operation),
+            ("TTLs", places.ttl),
+            ("repetitions", places.count),
+        ];
+        all.into_iter()
+            .filter_map(|(what, place)| Some((what, place?)))
     }
 
     fn new(text: Text, layout: Layout, dialect: Dialect, times: Times) -> Result<Self, Fault> {
         let mut records = Self {
-            rows: reader(Limited::new(text.bytes), layout.separator),
+            rows: reader(Limited::new(text.bytes, layout.separator), layout.separator),
             row: ByteRecord::new(),
             offset: 0,
             layout,
+            headings: Vec::new(),
+            header: ByteRecord::new(),
+            sizes: Amounts::sizes("", &[]),
+            ttls: Amounts::ttls("", &[]),
+            skipped: 0,
             dialect,
             meanings: Vec::new(),
             times,
@@ -77,15 +153,21 @@ impl Records {
         for _ in 0..layout.headers {
             records.read_row()?;
         }
+        records.header = records.row.clone();
         Ok(records)
     }
 
     /// Reads the next row that is not empty. Returns false at the end of the trace.
     fn read_row(&mut self) -> Result<bool, Fault> {
+        let mut gap = Gap::default();
         while self.read_any_row()? {
             if !is_empty(&self.row) {
-                return Ok(true);
+                if self.row.len() == 1 || self.row.as_slice() != self.header.as_slice() {
+                    return Ok(true);
+                }
+                self.skipped += 1;
             }
+            gap.widen(self.offset)?;
         }
         Ok(false)
     }
@@ -122,18 +204,20 @@ impl Records {
             None => self.times.latest_ns(),
         };
         if kind.is_none() {
+            self.skipped += 1;
             return Ok(0);
         }
-        let count = small(&self.row, places.count, "count")?;
+        let count = small(whole(cell(&self.row, places.count), "count")?, "count")?;
         Ok(count.unwrap_or(1))
     }
 
     fn access(&mut self) -> Result<Access<'_>, String> {
         let places = self.layout.places;
         let kind = self.kind()?.unwrap_or(Kind::Get);
-        let size = whole(&self.row, places.size, "size")?;
+        let size = self.sizes.of(cell(&self.row, places.size))?;
         let size = size.map(checked).transpose()?;
-        let ttl_s = small(&self.row, places.ttl, "time to live")?.filter(|ttl_s| *ttl_s > 0);
+        let ttl_s = self.ttls.of(cell(&self.row, places.ttl))?;
+        let ttl_s = small(ttl_s, "time to live")?.filter(|ttl_s| *ttl_s > 0);
         if kind == Kind::Expire && ttl_s.is_none() {
             let name = cell(&self.row, places.operation).unwrap_or_default();
             let word = String::from_utf8_lossy(name);
@@ -158,7 +242,8 @@ impl Records {
         }
         self.key.clear();
         self.key.extend_from_slice(key);
-        if let Some(length) = small(&self.row, places.key_size, "key size")? {
+        let length = whole(cell(&self.row, places.key_size), "key size")?;
+        if let Some(length) = small(length, "key size")? {
             let length = (length as usize).min(KEY_SIZE_MAX).max(self.key.len());
             self.key.resize(length, PADDING);
         }
@@ -235,28 +320,8 @@ fn bare(cell: &[u8]) -> &[u8] {
         .unwrap_or(cell)
 }
 
-/// Parses a cell as an integer. Returns `None` if the cell is empty.
-fn whole(row: &ByteRecord, place: Option<usize>, what: &str) -> Result<Option<u64>, String> {
-    let Some(cell) = cell(row, place) else {
-        return Ok(None);
-    };
-    let text = std::str::from_utf8(cell).unwrap_or_default();
-    if is_blank(cell) {
-        return Ok(None);
-    }
-    let number = text.parse().ok().or_else(|| written_as_fraction(text));
-    let number = number.ok_or_else(|| {
-        format!(
-            "the {what} is {}, not a whole number; check the trace format and its columns",
-            shown(cell)
-        )
-    });
-    number.map(Some)
-}
-
-/// Parses a cell as a 32-bit integer. Returns `None` if the cell is empty.
-fn small(row: &ByteRecord, place: Option<usize>, what: &str) -> Result<Option<u32>, String> {
-    let number = whole(row, place, what)?;
+/// Converts the number in a cell to 32 bits.
+fn small(number: Option<u64>, what: &str) -> Result<Option<u32>, String> {
     let small = number.map(u32::try_from).transpose();
     small.map_err(|_| {
         format!(
@@ -265,18 +330,4 @@ fn small(row: &ByteRecord, place: Option<usize>, what: &str) -> Result<Option<u3
             u32::MAX
         )
     })
-}
-
-/// Parses an integer that some tools write as a fraction, such as `10.0` or `1e3`. Three zeros after the point are
-/// rejected, because `10.000` may mean ten thousand.
-fn written_as_fraction(text: &str) -> Option<u64> {
-    const EXACT_MAX: f64 = 9e15;
-    if let Some((whole, fraction)) = text.split_once(['.', ',']) {
-        let is_zero = !fraction.is_empty() && fraction.bytes().all(|digit| digit == b'0');
-        if is_zero && fraction.len() != 3 {
-            return whole.parse().ok();
-        }
-    }
-    let number: f64 = text.contains(['e', 'E']).then(|| text.parse().ok())??;
-    (number.fract() == 0.0 && (0.0..EXACT_MAX).contains(&number)).then_some(number as u64)
 }

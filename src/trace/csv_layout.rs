@@ -3,21 +3,15 @@
 use csv::ByteRecord;
 
 use super::operation::{Dialect, named};
-use super::time::{instant, is_relative, is_time};
+use super::time::{instant, is_time};
 use super::{Columns, Fault, shown};
+use crate::input::table::{ROWS_TO_HEADINGS_MAX, append_units, are_units, is_blank, is_fence};
+use crate::input::{decode, heading};
 
 /// Possible separators of columns. The first one is used if all of them fit the lines equally well.
-const SEPARATORS: [u8; 5] = [b'\t', b';', b'|', b',', b' '];
-/// Minimum number of requests that are needed to judge by their rate whether times without a unit can be seconds.
-const TIMES_MIN: usize = 100;
-/// Minimum number of requests per second in a plausible trace. A lower rate means that times without a unit are not in
-/// seconds.
-const RATE_MIN: f64 = 10.0;
-/// Number of rows among which the column names are searched, because spreadsheets have titles above their tables, and some exports
-/// a line such as `sep=;`.
-const ROWS_TO_HEADER_MAX: usize = 10;
+pub(super) const SEPARATORS: [u8; 5] = [b'\t', b';', b'|', b',', b' '];
 /// The name of the column in CacheLib's traces that says how often a row is repeated.
-const REPEATS: &[u8] = b"op_count";
+const REPEATS: &str = "op_count";
 
 /// For each kind of data, such as keys or times, the position of its column, counted from 0.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -128,32 +122,39 @@ impl Layout {
             let places = places(columns, number).ok_or_else(|| missing(sample, columns))?;
             return Ok(Self::placed(sample, places));
         }
-        let named = SEPARATORS.iter().find_map(|separator| {
-            let rows = rows(sample, *separator).into_iter();
-            let mut candidates = rows.take(ROWS_TO_HEADER_MAX).zip(1..);
+        let named = SEPARATORS.iter().filter_map(|separator| {
+            let rows = rows(sample, *separator);
+            let mut candidates = rows.iter().take(ROWS_TO_HEADINGS_MAX).zip(1..);
             candidates.find_map(|(header, headers)| {
-                let places = places(columns, |column| {
-                    number(column)
-                        .or_else(|| find(&header, column))
-                        .filter(|place| *place < header.len())
-                })?;
-                Some(Self {
+                let place = |column: &str| place(header, column);
+                let places = places(columns, place)?;
+                let units = rows.get(headers).filter(|row| is_units(row, &places));
+                let layout = Self {
                     separator: *separator,
-                    headers,
+                    headers: headers + usize::from(units.is_some()),
                     places,
-                })
+                };
+                Some((header.len(), layout))
             })
         });
-        named.ok_or_else(|| missing(sample, columns))
+        // With a wrong separator, the whole line is one heading, which may begin with the name of a column.
+        let named = named.min_by_key(|(width, _)| *width == 1);
+        Ok(named.ok_or_else(|| missing(sample, columns))?.1)
     }
 
     /// Detects the separator of a table with known column positions. Keys may contain other separators. So only
     /// separators that give several columns in nearly all rows, with numbers in the expected columns, are considered,
     /// and the most plausible one is chosen.
     fn placed(sample: &[u8], places: Places) -> Self {
+        let is_title = |row: &ByteRecord| row.len() == 1 && places.columns(true) > 1;
         let fits = |separator: &&u8| {
             let mut rows = rows(sample, **separator);
             rows.retain(|row| !is_comment(row));
+            let titles = rows
+                .iter()
+                .take(ROWS_TO_HEADINGS_MAX)
+                .take_while(|row| is_title(row));
+            rows.drain(..titles.count().min(rows.len() / 2));
             let separated = rows.iter().filter(|row| row.len() > 1).count();
             // The middle row is checked, because the first one may be a header and the last one may be incomplete.
             let row = rows.get(rows.len() / 2);
@@ -166,7 +167,11 @@ impl Layout {
         let fitting = SEPARATORS.iter().rev().filter(fits);
         let separator = fitting.max_by_key(likeness).copied().unwrap_or(b',');
         let rows = rows(sample, separator);
-        let comments = rows.iter().take_while(|row| is_comment(row)).count();
+        let is_table = rows.get(rows.len() / 2).is_some_and(|row| row.len() > 1);
+        let comments = rows
+            .iter()
+            .take_while(|row| is_comment(row) || is_table && is_title(row));
+        let comments = comments.count();
         let rest = rows.get(comments..).unwrap_or_default();
         Self {
             separator,
@@ -175,43 +180,32 @@ impl Layout {
         }
     }
 
+    /// Returns the headings of the columns with their units, which are empty if the table has none, and the first requests.
+    pub(super) fn split(&self, sample: &[u8]) -> (Vec<String>, Vec<ByteRecord>) {
+        let mut rows = rows(sample, self.separator);
+        let requests = rows.split_off(self.headers.min(rows.len()));
+        let headings = match &rows[..] {
+            [.., header, units] if is_units(units, &self.places) => {
+                let mut headings = texts(header);
+                append_units(&mut headings, &texts(units));
+                headings
+            }
+            [.., header] if header.len() >= self.places.columns(false) => texts(header),
+            _ => Vec::new(),
+        };
+        (headings, requests)
+    }
+
     /// Returns a note for the user if the table has a column that says how often a row is repeated, but the workload
     /// does not use this column.
-    pub(super) fn remark(&self, sample: &[u8]) -> Option<String> {
-        let rows = rows(sample, self.separator);
-        let header = rows.get(self.headers.checked_sub(1)?)?;
+    pub(super) fn remark(&self, headings: &[String]) -> Option<String> {
         let is_left_out = self.places.count.is_none()
-            && header.iter().any(|name| name.eq_ignore_ascii_case(REPEATS));
+            && headings
+                .iter()
+                .any(|name| name.eq_ignore_ascii_case(REPEATS));
         is_left_out.then(|| {
             "the column `op_count` (repetitions per row) is ignored and every row is sent once; to use it, write columns: { count: op_count } or format: kvcache".to_owned()
         })
-    }
-
-    /// Returns an error if times without a unit would mean very few requests per second. Then their unit is probably
-    /// smaller than seconds.
-    pub(super) fn check_times(&self, sample: &[u8]) -> Result<(), Fault> {
-        let rows = rows(sample, self.separator);
-        let requests = rows.get(self.headers..).unwrap_or_default();
-        let time = |row: Option<&ByteRecord>| {
-            let cell = std::str::from_utf8(row?.get(self.places.time?)?).ok()?;
-            cell.parse::<f64>().ok().filter(|_| is_relative(cell))
-        };
-        // Times with fractions are usually in seconds, so a lower request rate is accepted for them.
-        let mut times = requests.iter().filter_map(|row| time(Some(row)));
-        let has_fractions = times.any(|time| time.fract() != 0.0);
-        let (Some(first), Some(last)) = (time(requests.first()), time(requests.last())) else {
-            return Ok(());
-        };
-        let (count, length) = (requests.len() as f64, last - first);
-        let rate_min = if has_fractions { 1.0 } else { RATE_MIN };
-        if requests.len() < TIMES_MIN || count >= length * rate_min {
-            return Ok(());
-        }
-        let what = format!(
-            "the unit of the times is unclear: in seconds, the first {count} requests would take {length} s; write \
-             time_unit: ms if the times are in milliseconds, or time_unit: s if they are in seconds"
-        );
-        Err(Fault::malformed(0, what))
     }
 }
 
@@ -238,7 +232,7 @@ pub(super) fn without_gaps(row: ByteRecord, separator: u8) -> ByteRecord {
     row.iter().filter(|cell| !cell.is_empty()).collect()
 }
 
-fn rows(sample: &[u8], separator: u8) -> Vec<ByteRecord> {
+pub(super) fn rows(sample: &[u8], separator: u8) -> Vec<ByteRecord> {
     let rows = reader(sample, separator).into_byte_records();
     rows.map_while(Result::ok)
         .map(|row| without_gaps(row, separator))
@@ -246,9 +240,26 @@ fn rows(sample: &[u8], separator: u8) -> Vec<ByteRecord> {
         .collect()
 }
 
-/// Whether a row has only empty cells. Spreadsheets write such rows of separators below and between tables.
+/// Whether a row has no content. Spreadsheets write rows of separators below and between tables.
 pub(super) fn is_empty(row: &ByteRecord) -> bool {
-    row.iter().all(<[u8]>::is_empty)
+    row.as_slice().is_empty() || is_fence(row.as_slice())
+}
+
+pub(super) fn texts(row: &ByteRecord) -> Vec<String> {
+    let text = |cell| {
+        decode(cell)
+            .unwrap_or_default()
+            .trim_matches('"')
+            .to_owned()
+    };
+    row.iter().map(text).collect()
+}
+
+/// Whether the row below the headings contains units, such as `ms,,bytes`.
+fn is_units(row: &ByteRecord, places: &Places) -> bool {
+    let is_word = |place| row.get(place).is_some_and(|cell| !is_blank(cell));
+    let has_key = is_word(places.key);
+    are_units(row.as_slice()) && !has_key && places.figures().iter().any(Option::is_some)
 }
 
 /// Parses the position of a column, which workloads count from 1. Returns `None` for a name.
@@ -274,28 +285,27 @@ fn places(columns: &Columns, place: impl Fn(&str) -> Option<usize>) -> Option<Pl
     })
 }
 
-/// Returns the position of the column called `name`. A `#` before a name in the header is ignored.
+/// Returns the position of the column called `name`. A unit after a name in the header is ignored, as in `time (ms)` and `size [KB]`.
 fn find(header: &ByteRecord, name: &str) -> Option<usize> {
-    header.iter().position(|column| {
-        let column = column.strip_prefix(b"#").unwrap_or(column);
-        column.trim_ascii().eq_ignore_ascii_case(name.as_bytes())
-    })
+    let (headings, words) = (texts(header), heading::words(name));
+    let position = |is_it: &dyn Fn(&String) -> bool| headings.iter().position(is_it);
+    let is_named = |text: &str| !words.is_empty() && heading::words(text) == words;
+    position(&|text| text.eq_ignore_ascii_case(name))
+        .or_else(|| position(&|text| is_named(text)))
+        .or_else(|| position(&|text| text.split(['(', '[']).next().is_some_and(is_named)))
+}
+
+/// Returns the position of a column that the workload gives by its name or its number.
+fn place(header: &ByteRecord, column: &str) -> Option<usize> {
+    let place = number(column).or_else(|| find(header, column));
+    place.filter(|place| *place < header.len())
 }
 
 fn is_comment(row: &ByteRecord) -> bool {
     row.get(0).is_some_and(|cell| cell.starts_with(b"#"))
 }
 
-/// Words that tables contain instead of a missing number.
-const NO_NUMBER: [&str; 6] = ["nan", "null", "none", "na", "n/a", "-"];
-
-/// Whether a cell is empty or contains a word for a missing number.
-pub(super) fn is_blank(cell: &[u8]) -> bool {
-    let is_it = |word: &&str| cell.eq_ignore_ascii_case(word.as_bytes());
-    cell.is_empty() || NO_NUMBER.iter().any(is_it)
-}
-
-fn is_figure(cell: &[u8]) -> bool {
+pub(super) fn is_figure(cell: &[u8]) -> bool {
     std::str::from_utf8(cell).is_ok_and(|cell| cell.parse::<f64>().is_ok() || is_time(cell))
 }
 
@@ -354,10 +364,7 @@ fn missing(sample: &[u8], columns: &Columns) -> Fault {
         columns.count.as_ref(),
     ];
     let mut given = given.into_iter().flatten();
-    let absent = given.find(|column| {
-        let place = number(column).or_else(|| find(&header, column));
-        place.is_none_or(|place| place >= header.len())
-    });
+    let absent = given.find(|column| place(&header, column).is_none());
     let there: Vec<_> = header.iter().map(shown).collect();
     let what = format!(
         "the file has no column `{}`; write a name from its first line ({}) or, if the file has no column names, a position, as in \

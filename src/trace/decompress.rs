@@ -1,6 +1,7 @@
 //! Reads the bytes of a trace and decompresses them if necessary.
 
 use std::io::{self, BufRead, BufReader, Cursor, Read, Seek};
+use std::ops::Range;
 
 use xz4rust::{XzDecoder, XzError};
 
@@ -8,6 +9,10 @@ use super::Fault;
 
 /// Maximum length in bytes of a line in a trace. The longest valid lines are MONITOR commands with large values.
 const LONGEST_LINE: u64 = 64 << 20;
+/// Maximum number of separators in a row of a table, because each cell needs memory.
+const SEPARATORS_MAX: usize = 1 << 20;
+/// Maximum number of lines without a request that follow each other. It is twice the number of rows of a spreadsheet.
+const GAP_LINES_MAX: u32 = 1 << 21;
 /// Number of bytes to read for detecting the type of a file. The signature of a tar archive is at byte 257.
 const BEGIN: u64 = 512;
 /// Maximum dictionary size in bytes of an xz file, twice that of the strongest preset.
@@ -229,7 +234,12 @@ fn detect_compression(begin: &[u8]) -> Compression {
 }
 
 /// The signatures of file types that are no traces, with the name of the type and advice for the user.
-const OTHERS: [(&[u8], &str, &str); 14] = [
+const OTHERS: [(&[u8], &str, &str); 15] = [
+    (
+        b"version https://git-lfs.",
+        "a pointer of Git LFS, not the trace itself",
+        "download the trace with git lfs pull",
+    ),
     (
         b"PK\x03\x04",
         "a zip archive",
@@ -319,34 +329,72 @@ pub(super) fn fill(bytes: &mut Bytes, record: &mut [u8]) -> io::Result<usize> {
     Ok(read)
 }
 
+/// Counts lines without a request that follow each other, so that a small compressed file cannot keep a reader busy for hours.
+#[derive(Default)]
+pub(super) struct Gap {
+    lines: u32,
+    start: Option<u64>,
+}
+
+impl Gap {
+    /// Adds the line at `offset`.
+    pub(super) fn widen(&mut self, offset: u64) -> Result<(), Fault> {
+        let start = *self.start.get_or_insert(offset);
+        self.lines += 1;
+        if self.lines <= GAP_LINES_MAX && offset - start <= LONGEST_LINE {
+            return Ok(());
+        }
+        let what = format!(
+            "more than {GAP_LINES_MAX} lines or {LONGEST_LINE} bytes contain no request; check that the file is a trace, or remove \
+             its empty lines"
+        );
+        Err(Fault::malformed(start, what))
+    }
+}
+
 /// A reader for tables that returns an error if a row is too long, for example because of a missing quote.
 pub(super) struct Limited {
     bytes: Bytes,
+    separator: u8,
     left: u64,
+    separators: usize,
 }
 
 impl Limited {
-    pub(super) fn new(bytes: Bytes) -> Self {
+    pub(super) fn new(bytes: Bytes, separator: u8) -> Self {
         Self {
             bytes,
+            separator,
             left: LONGEST_LINE,
+            separators: 0,
         }
     }
 
     /// Starts to count the bytes of a new row, whose length is limited.
     pub(super) fn begin_line(&mut self) {
-        self.left = LONGEST_LINE;
+        (self.left, self.separators) = (LONGEST_LINE, 0);
     }
 }
 
 impl Read for Limited {
     fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
+        let refused = |what| Err(io::Error::new(io::ErrorKind::Unsupported, what));
         if self.left == 0 {
-            return Err(io::Error::other(format!(
-                "a row has more than {LONGEST_LINE} bytes, perhaps because a closing quote is missing"
-            )));
+            return refused(format!(
+                "a row with the empty lines before it has more than {LONGEST_LINE} bytes; check for a missing closing quote"
+            ));
+        }
+        if self.separators > SEPARATORS_MAX {
+            return refused(format!(
+                "a row has more than {SEPARATORS_MAX} columns; check that the file is a table with one request per line"
+            ));
         }
         let read = self.bytes.by_ref().take(self.left).read(buffer)?;
+        // Rows of a usual length need at most one call.
+        if self.left < LONGEST_LINE {
+            let bytes = buffer.iter().take(read);
+            self.separators += bytes.filter(|byte| **byte == self.separator).count();
+        }
         self.left -= read as u64;
         Ok(read)
     }
@@ -368,6 +416,15 @@ impl Lines {
         }
     }
 
+    /// Reads only the lines in `part` of the text.
+    pub(super) fn within(mut bytes: Bytes, part: &Range<u64>) -> io::Result<Self> {
+        io::copy(&mut bytes.by_ref().take(part.start), &mut io::sink())?;
+        Ok(Self {
+            next_offset: part.start,
+            ..Self::new(Box::new(bytes.take(part.end - part.start)))
+        })
+    }
+
     /// Whether the last line ended without a line break, so that its end may be missing.
     pub(super) fn is_unfinished(&self) -> bool {
         !self.line.ends_with(b"\n") && (self.line.len() as u64) < LONGEST_LINE
@@ -375,6 +432,7 @@ impl Lines {
 
     /// Returns the next line that is not blank, with its byte offset. Spaces around the line are removed.
     pub(super) fn next(&mut self) -> Result<Option<(u64, &[u8])>, Fault> {
+        let mut gap = Gap::default();
         loop {
             let offset = self.next_offset;
             self.line.clear();
@@ -396,6 +454,7 @@ impl Lines {
             if !self.line.trim_ascii().is_empty() {
                 return Ok(Some((offset, self.line.trim_ascii())));
             }
+            gap.widen(offset)?;
         }
     }
 }

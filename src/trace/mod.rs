@@ -2,8 +2,10 @@
 //!
 //! There is one file per trace format. [`csv_layout`] detects the layout of tables, [`time`] parses times in any unit,
 //! and [`decompress`] detects compression. An invalid record is an error that names the file, the record number and the
-//! byte offset. Nothing is skipped silently, except for the last line of a MONITOR log if it is cut off.
+//! byte offset. Lines that are no requests, such as the messages of redis-cli in a MONITOR log, are skipped and counted.
 
+mod amounts;
+mod columns;
 mod csv;
 mod csv_layout;
 mod decompress;
@@ -15,18 +17,21 @@ mod oracle_general;
 mod recognize;
 mod text;
 mod time;
+mod time_unit;
 pub mod timestamps;
 
 use std::fmt;
 use std::io::Read;
-use std::ops::ControlFlow;
+use std::ops::{ControlFlow, Range};
 
 use thiserror::Error;
 
 pub use crate::workload::plan::{TraceColumns as Columns, TraceFormat as Format};
 pub use decompress::{decompressed, is_compressed};
+pub(crate) use monitor::LOGS_MAX;
 pub use monitor::ttl_option;
 pub use operation::Kind;
+pub(crate) use recognize::is_workload;
 pub use recognize::recognize;
 
 #[doc(hidden)]
@@ -211,6 +216,51 @@ impl Trace {
         })
     }
 
+    /// Opens several logs of MONITOR, whose commands are merged by time. Each is a part of a file, as [`monitor_logs`] finds them.
+    pub(crate) fn of_logs(
+        file: &str,
+        logs: Vec<(impl Read + Send + 'static, Range<u64>)>,
+    ) -> Result<Self, TraceError> {
+        let open =
+            |(bytes, part)| monitor::Log::new(text::text(decompress::unpacked(bytes)?)?, &part);
+        let logs: Result<_, Fault> = logs.into_iter().map(open).collect();
+        let logs = logs.map_err(|fault| located(file, 0, fault))?;
+        Ok(Self {
+            file: file.to_owned(),
+            records: Records::Monitor(monitor::Records::new(logs)),
+            read: 0,
+            remark: None,
+        })
+    }
+
+    /// Says how the requests so far were read, beyond the name of the format.
+    pub(crate) fn description(&self) -> Option<String> {
+        match &self.records {
+            Records::Columns(records) => Some(records.description()),
+            Records::Monitor(records) if records.logs() > 1 => {
+                Some(format!("{} logs, merged by time", records.logs()))
+            }
+            _ => None,
+        }
+    }
+
+    /// Returns the headings of the columns that are not read.
+    pub(crate) fn unused_columns(&self) -> Vec<String> {
+        match &self.records {
+            Records::Columns(records) => records.unused_columns(),
+            _ => Vec::new(),
+        }
+    }
+
+    /// Returns the number of lines so far that were neither empty nor requests.
+    pub(crate) fn skipped_lines(&self) -> u64 {
+        match &self.records {
+            Records::Columns(records) => records.skipped_lines(),
+            Records::Monitor(records) => records.skipped_lines(),
+            _ => 0,
+        }
+    }
+
     /// Returns a note for the user if the trace may have been read differently than intended.
     #[must_use]
     pub fn remark(&self) -> Option<&str> {
@@ -258,6 +308,17 @@ impl Trace {
     }
 }
 
+/// Reads a whole file with the output of MONITOR, and returns its parts that are logs of their own.
+pub(crate) fn monitor_logs(
+    file: &str,
+    bytes: impl Read + Send + 'static,
+) -> Result<Vec<Range<u64>>, TraceError> {
+    let text = decompress::unpacked(bytes).and_then(text::text);
+    Ok(monitor::logs_in(
+        text.map_err(|fault| located(file, 0, fault))?,
+    ))
+}
+
 fn for_each(
     records: &mut impl Reader,
     read: &mut u64,
@@ -281,14 +342,17 @@ fn records(bytes: decompress::Bytes, format: &Format) -> Result<(Records, Option
         Format::Lcs => Records::Lcs(lcs::Records::new(bytes)?),
         Format::Twitter => Records::Columns(Box::new(csv::Records::twitter(text::text(bytes)?)?)),
         Format::Kvcache => Records::Columns(Box::new(csv::Records::kvcache(text::text(bytes)?)?)),
-        Format::Monitor => Records::Monitor(monitor::Records::new(text::text(bytes)?)),
+        Format::Monitor => {
+            let log = monitor::Log::new(text::text(bytes)?, &(0..u64::MAX))?;
+            Records::Monitor(monitor::Records::new(vec![log]))
+        }
         Format::Csv(columns) => {
             let (records, remark) = csv::Records::csv(text::text(bytes)?, columns)?;
             return Ok((Records::Columns(Box::new(records)), remark));
         }
         Format::Ids => {
             let text = text::text(bytes)?;
-            let remark = key_list::remark(&text.sample);
+            let remark = recognize::doubt_about_key_list(&text);
             return Ok((Records::Ids(key_list::Ids::new(text)), remark));
         }
     };

@@ -1,76 +1,240 @@
 //! Reads traces recorded with MONITOR, such as `1339518083.107412 [0 127.0.0.1:60866] "set" "key" "value"`.
 
-use super::decompress::Lines;
-use super::text::Text;
+use std::borrow::Cow;
+use std::ops::Range;
+
+use super::decompress::{Gap, Lines};
+use super::text::{Text, lines};
 use super::time::seconds_to_ns;
 use super::{Action, Fault, Reader, Request, SinceFirst, shown};
+use crate::input::BYTE_ORDER_MARK;
+use crate::input::table::is_fence;
 
+/// Maximum number of lines before the first command, such as a prompt, the reply to HELLO, or half a command.
+const INTRODUCTION_LINES_MAX: usize = 100;
+/// Where the time goes back by more than this, the log of another server begins. Less can be a correction of the clock.
+const STEP_BACK_MAX_NS: u128 = 100_000_000;
+/// Maximum number of logs that are merged. Each is an open file with a buffer.
+pub(crate) const LOGS_MAX: usize = 256;
+
+/// Merges the logs of one or more servers by time.
 pub(super) struct Records {
-    lines: Lines,
-    arguments: Vec<Vec<u8>>,
+    logs: Vec<Log>,
     times: SinceFirst,
 }
 
+/// The output of one `redis-cli MONITOR`.
+pub(super) struct Log {
+    lines: Lines,
+    /// Number of lines that still must be skipped before the first command.
+    introduction: usize,
+    /// Number of lines that were no commands, apart from the reply `OK`.
+    skipped: u64,
+    state: State,
+    arguments: Vec<Vec<u8>>,
+}
+
+#[derive(Clone, Copy)]
+enum State {
+    Unread,
+    /// The next command is in `arguments`, and began at this offset.
+    Ready(u64, Head),
+    Ended,
+}
+
 impl Records {
-    pub(super) fn new(text: Text) -> Self {
+    pub(super) fn new(logs: Vec<Log>) -> Self {
         Self {
-            lines: Lines::new(text.bytes),
-            arguments: Vec::new(),
+            logs,
             times: SinceFirst::default(),
         }
     }
 
-    /// Reads the next command into `arguments`. Returns its offset, time and database, or `None` at the end of the trace.
-    fn read(&mut self) -> Result<Option<(u64, Head)>, Fault> {
-        loop {
-            let Some((offset, line)) = self.lines.next()? else {
-                return Ok(None);
-            };
-            // redis-cli prints the server's reply `OK` before the first command, so this line is skipped.
-            if line == b"OK" || line == b"+OK" {
-                continue;
-            }
-            let malformed = |what| Fault::malformed(offset, what);
-            let (head, rest) = head(line).ok_or_else(|| {
-                malformed(format!(
-                    "{} does not start with a time and [database client], like the output of redis-cli MONITOR; check that the trace format is right, or \
-                     remove the line",
-                    shown(line)
-                ))
-            })?;
-            self.arguments.clear();
-            unquote(rest, &mut self.arguments).map_err(malformed)?;
-            expire_after(&mut self.arguments, head.time_ns);
-            return Ok(Some((offset, head)));
-        }
+    pub(super) fn logs(&self) -> usize {
+        self.logs.len()
+    }
+
+    pub(super) fn skipped_lines(&self) -> u64 {
+        self.logs.iter().map(|log| log.skipped).sum()
     }
 }
 
 impl Reader for Records {
     fn next(&mut self) -> Result<Option<Request<'_>>, Fault> {
-        let head = match self.read() {
-            // A recording that was stopped, for example with Ctrl-C, often ends within a line.
-            Err(Fault::Malformed { .. }) if self.lines.is_unfinished() => return Ok(None),
-            head => head?,
-        };
-        let Some((offset, head)) = head else {
+        let mut earliest: Option<(u64, Head, &mut Log)> = None;
+        for log in &mut self.logs {
+            if let Some((offset, head)) = log.peek()?
+                && (earliest.as_ref()).is_none_or(|(_, other, _)| head.time_ns < other.time_ns)
+            {
+                earliest = Some((offset, head, log));
+            }
+        }
+        let Some((offset, head, log)) = earliest else {
             return Ok(None);
         };
+        log.state = State::Unread;
         let at_ns = self.times.at(head.time_ns);
         Ok(Some(Request {
             at_ns: at_ns.map_err(|what| Fault::malformed(offset, what))?,
             database: head.database,
-            action: Action::Command(&self.arguments),
+            action: Action::Command(&log.arguments),
         }))
     }
 }
 
-/// Whether a line starts like a command in the output of MONITOR.
-pub(super) fn is_command(line: &[u8]) -> bool {
-    head(line).is_some()
+impl Log {
+    /// Opens the log in `part` of `text`.
+    pub(super) fn new(text: Text, part: &Range<u64>) -> Result<Self, Fault> {
+        let introduction = introduction(&text.begin).filter(|_| part.start == 0);
+        Ok(Self {
+            lines: Lines::within(text.bytes, part)?,
+            introduction: introduction.unwrap_or(0),
+            skipped: 0,
+            state: State::Unread,
+            arguments: Vec::new(),
+        })
+    }
+
+    /// Returns the offset, time and database of the next command, or `None` at the end of the log.
+    fn peek(&mut self) -> Result<Option<(u64, Head)>, Fault> {
+        if let State::Unread = self.state {
+            self.state = match self.read() {
+                // A recording that was stopped, for example with Ctrl-C, often ends within a line.
+                Err(Fault::Malformed { .. }) if self.lines.is_unfinished() => {
+                    self.skipped += 1;
+                    State::Ended
+                }
+                state => state?,
+            };
+        }
+        Ok(match self.state {
+            State::Ready(offset, head) => Some((offset, head)),
+            State::Unread | State::Ended => None,
+        })
+    }
+
+    /// Reads the next command into `arguments`.
+    fn read(&mut self) -> Result<State, Fault> {
+        let mut gap = Gap::default();
+        while let Some((offset, line)) = self.lines.next()? {
+            let line = unwrapped(line);
+            if self.introduction > 0 {
+                self.introduction -= 1;
+            } else {
+                match command(&line, &mut self.arguments) {
+                    Ok(head) => return Ok(State::Ready(offset, head)),
+                    Err(_) if is_message(&line) => {}
+                    Err(what) => return Err(Fault::malformed(offset, what)),
+                }
+            }
+            self.skipped += u64::from(!matches!(&*line, b"OK" | b"+OK"));
+            gap.widen(offset)?;
+        }
+        Ok(State::Ended)
+    }
+}
+
+/// Parses a line with a command into `arguments`.
+fn command(line: &[u8], arguments: &mut Vec<Vec<u8>>) -> Result<Head, String> {
+    let (head, rest) = head(line).ok_or_else(|| {
+        format!(
+            "{} does not start with a time and [database client], like the output of redis-cli MONITOR; check that the trace format is right, or \
+             remove the line",
+            shown(line)
+        )
+    })?;
+    arguments.clear();
+    unquote(rest, arguments)?;
+    expire_after(arguments, head.time_ns);
+    Ok(head)
+}
+
+/// Returns the parts of `text` that are logs of their own, because they were joined with `cat`. A text with too many such parts is
+/// not sorted, and counts as one. The last part includes all that cannot be read, so that its reader reports it.
+pub(super) fn logs_in(text: Text) -> Vec<Range<u64>> {
+    let (mut lines, mut starts) = (Lines::new(text.bytes), vec![0]);
+    let (mut latest_ns, mut gap, mut follows_message) = (0, Gap::default(), false);
+    while let Ok(Some((offset, line))) = lines.next() {
+        let Some(head) = head(&unwrapped(line)).map(|(head, _)| head) else {
+            follows_message = true;
+            match gap.widen(offset) {
+                Ok(()) => continue,
+                Err(_) => break,
+            }
+        };
+        let allowed_ns = if follows_message { 0 } else { STEP_BACK_MAX_NS };
+        if head.time_ns + allowed_ns < latest_ns {
+            starts.push(offset);
+            latest_ns = 0;
+        }
+        if starts.len() > LOGS_MAX {
+            starts.truncate(1);
+            break;
+        }
+        (latest_ns, gap, follows_message) = (latest_ns.max(head.time_ns), Gap::default(), false);
+    }
+    let ends = starts.iter().skip(1).chain([&u64::MAX]);
+    let parts = starts.iter().zip(ends);
+    parts.map(|(start, end)| *start..*end).collect()
+}
+
+/// Returns the number of lines before the first command, or `None` if the start of a file has no command.
+pub(super) fn introduction(begin: &[u8]) -> Option<usize> {
+    let time_s = |line| head(&unwrapped(line)).map(|(head, _)| head.time_ns / 1_000_000_000);
+    let times: Vec<_> = lines(begin)
+        .take(INTRODUCTION_LINES_MAX)
+        .map(time_s)
+        .collect();
+    let first = times.iter().position(Option::is_some)?;
+    // If the file begins within a line, the first time can lack its first digits.
+    let is_cut = matches!(times[..], [Some(cut), Some(next), ..] if cut < 1_000_000_000 && next > cut + 500_000_000);
+    Some(first + usize::from(is_cut))
+}
+
+/// Whether a line that is no command comes from redis-cli or a terminal. If a log ends within a line, the first line of the next log
+/// follows in the same line.
+fn is_message(line: &[u8]) -> bool {
+    let line = String::from_utf8_lossy(line);
+    let begins = [
+        "Error: ",
+        "(error) ",
+        "Reading messages",
+        "Could not connect",
+        "^C",
+    ];
+    // After Ctrl-C, redis-cli says how long the command took.
+    let is_duration = line.starts_with('(') && line.ends_with("s)");
+    let is_prompt = |word: &str| word.ends_with(['>', '$', '#', '%']);
+    line.trim_end_matches('"').ends_with("OK")
+        || line.contains("Warning: Using a password")
+        || begins.iter().any(|begin| line.starts_with(begin))
+        || line.split(' ').next().is_some_and(is_prompt)
+        || is_duration
+        || is_fence(line.as_bytes())
+}
+
+/// Removes the quotes in which `redis-cli --csv` and `--json` print each line, and those of a spreadsheet. Also removes the byte order
+/// mark of a file that was appended to another.
+fn unwrapped(line: &[u8]) -> Cow<'_, [u8]> {
+    let line = line.strip_prefix(BYTE_ORDER_MARK).unwrap_or(line);
+    let Some(inner) = line.strip_prefix(b"\"") else {
+        return line.into();
+    };
+    let before_quote = inner.split(|byte| *byte == b'"').next();
+    let escape = match before_quote.is_some_and(|before| before.ends_with(b"] ")) {
+        true => b'"',
+        false => b'\\',
+    };
+    let mut bytes = inner.strip_suffix(b"\"").unwrap_or(inner).iter();
+    let next = || match *bytes.next()? {
+        byte if byte == escape => bytes.next().copied(),
+        byte => Some(byte),
+    };
+    std::iter::from_fn(next).collect::<Vec<u8>>().into()
 }
 
 /// The time and the database number at the start of a line from MONITOR.
+#[derive(Clone, Copy)]
 struct Head {
     time_ns: u128,
     database: u32,

@@ -249,9 +249,7 @@ fn files_of_other_types_are_rejected_with_their_type() {
         (b"REDIS0011rest", "a dump of keys"),
         (&tar, "a tar archive"),
         (&tar_gz, "a tar archive"),
-        (b"\xff\xfea\0\n\0", "UTF-16"),
         (b"a\0b\n", "the file is binary"),
-        (b"a\rb\rc", "a carriage return only"),
     ] {
         let error = failure(bytes, &Format::Ids);
         assert!(error.contains(name), "{error}");
@@ -416,6 +414,7 @@ fn sizes_are_whole_and_fit_into_a_server() {
         ("10.0", "Some(10)"),
         ("536870912", "Some(536870912)"),
         ("1e3", "Some(1000)"),
+        ("4KB", "Some(4096)"),
         ("nan", "None"),
         ("", "None"),
     ] {
@@ -429,9 +428,9 @@ fn sizes_are_whole_and_fit_into_a_server() {
         ("536870913", "exceeds the limit of servers (536870912)"),
         ("536870913", "or end the file before this record"),
         ("10.5", "not a whole number"),
-        ("1.000", "not a whole number"),
+        ("1.000", "can separate thousands or decimals"),
         ("-1", "not a whole number"),
-        ("4KB", "not a whole number"),
+        ("4 apples", "not a whole number"),
     ] {
         let error = size(wrong).expect_err(wrong).to_string();
         assert!(error.contains(why), "{error}");
@@ -533,6 +532,126 @@ fn expiry_dates_in_monitor_logs_become_relative() {
             "1500000000 `RESTORE` `b` `8000` `x` `REPLACE`"
         ]
     );
+}
+
+/// Reads a trace in the format that is recognized.
+fn recognized(bytes: &[u8]) -> Vec<String> {
+    let format = recognize("t", std::io::Cursor::new(bytes.to_vec())).unwrap();
+    all(bytes, &format.expect("a known format")).unwrap()
+}
+
+fn utf16(text: &str) -> Vec<u8> {
+    let marked = format!("\u{feff}{text}");
+    marked.encode_utf16().flat_map(u16::to_le_bytes).collect()
+}
+
+#[test]
+fn tables_are_read_by_their_headings() {
+    let expected = [
+        "0 Set `a` Some(2048) Some(60)",
+        "1000000000 Get `b` Some(512) None",
+    ];
+    let plain = "time,key,size,op,ttl\n5,a,2048,set,60\n6,b,512,get,\n";
+    for text in [
+        plain,
+        &format!("Monday\n\n# key figures\n{plain}"),
+        &format!("```csv\n{}```\n", plain.replace(',', ", ")),
+        &plain.replace('\n', "\r"),
+        &plain.replace("6,b", "time,key,size,op,ttl\n6,b"),
+        "elapsed_ms;cacheKey;Size (KB);Command;ttl_ms\n0;a;2;SET;60000\n1000;b;0,5;GET;\n",
+        "time,key,size,op,ttl\nms,,KB,,min\n0,a,2,set,1\n1000,b,0.5,get,\n",
+        "ts\tkey\tbytes\top\tttl\n11/14/2023 11:59:59 PM\ta\t2,048\tset\t1m\n11/15/2023 12:00:00 AM\tb\t512\tget\t\n",
+        "time,key,size,op,ttl\n45244.92592593,a,2048,set,60\n45244.92593750,b,512,get,\n",
+    ] {
+        assert_eq!(recognized(text.as_bytes()), expected, "{text}");
+    }
+    assert_eq!(recognized(&utf16(plain)), expected);
+    assert_eq!(recognized(b"key\na,b\nc\nd\n").len(), 3);
+}
+
+#[test]
+fn a_title_above_a_table_without_headings_is_skipped() {
+    let requests = all(b"Monday\n5;a\n6;b\n", &Format::Csv(table("2", "1", "", "")));
+    let expected = ["0 Get `a` None None", "1000000000 Get `b` None None"];
+    assert_eq!(requests.unwrap(), expected);
+}
+
+/// The forms with quotes and messages are those of redis-cli 7.0.
+#[test]
+fn monitor_logs_are_read_as_terminals_save_them() {
+    let plain = r#"1700000000.000001 [0 127.0.0.1:5] "set" "a \"b\" \xc3\xbc" "1"
+1700000001.000001 [0 127.0.0.1:5] "get" "c"
+"#;
+    let csv = r#""OK"
+"1700000000.000001 [0 127.0.0.1:5] \"set\" \"a \\\"b\\\" \\xc3\\xbc\" \"1\""
+"1700000001.000001 [0 127.0.0.1:5] \"get\" \"c\""
+"#;
+    let quoted = |line: &str| format!("\"{}\"\r\n", line.replace('"', "\"\""));
+    let expected = [r#"0 `set` `a \"b\" ü` `1`"#, "1000000000 `get` `c`"];
+    for text in [
+        csv.to_owned(),
+        plain.lines().map(quoted).collect(),
+        plain.replace('\n', "\r"),
+        format!(
+            "Warning: Using a password with '-a' or '-u' option on the command line interface may not be safe.\nOK\n{plain}"
+        ),
+        format!(
+            "127.0.0.1:6379> hello 3\n1# \"server\" => \"redis\"\n127.0.0.1:6379> monitor\nOK\n{plain}^C\n(1.52s)\n127.0.0.1:6379> \n"
+        ),
+        format!("0.1:5] \"get\" \"x\"\n{plain}Error: Server closed the connection\n"),
+        format!("9999.000001 [0 127.0.0.1:5] \"get\" \"x\"\n{plain}"),
+    ] {
+        assert_eq!(recognized(text.as_bytes()), expected, "{text}");
+    }
+    assert_eq!(recognized(&utf16(plain)), expected);
+    let damaged = failure(format!("{plain}what\n{plain}").as_bytes(), &Format::Monitor);
+    assert!(damaged.contains("record 3"), "{damaged}");
+}
+
+#[test]
+fn joined_logs_are_merged_by_time() {
+    let line = |time: &str, key: &str| format!("17000000{time} [0 c] \"get\" \"{key}\"\n");
+    let first = [
+        "OK\n",
+        &line("01.0", "b"),
+        &line("40.0", "e"),
+        "1700000041.0 [0 c] \"ge",
+    ];
+    let second = [
+        "OK\n",
+        &line("00.0", "a"),
+        &line("02.05", "d"),
+        "Error: Server closed the connection\n",
+    ];
+    let text = [first.concat(), second.concat(), line("02.0", "c")].concat();
+    let bytes = || std::io::Cursor::new(utf16(&text));
+    let logs = monitor_logs("t", bytes()).unwrap().into_iter();
+    let mut trace = Trace::of_logs("t", logs.map(|log| (bytes(), log)).collect()).unwrap();
+    let requests: Vec<_> = std::iter::from_fn(|| trace.next().unwrap().map(told)).collect();
+    let expected = [
+        (0_u64, "a"),
+        (1000, "b"),
+        (2000, "c"),
+        (2050, "d"),
+        (40_000, "e"),
+    ];
+    let expected = expected.map(|(ms, key)| format!("{} `get` `{key}`", ms * 1_000_000));
+    assert_eq!(requests, expected);
+    assert_eq!(trace.skipped_lines(), 2);
+}
+
+#[test]
+fn endless_rows_and_endless_empty_lines_are_refused() {
+    let error = |begin: &'static str, byte: u8, format: &Format| {
+        let endless = begin.as_bytes().chain(std::io::repeat(byte));
+        let mut trace = Trace::new("t", endless, format).unwrap();
+        let mut errors = std::iter::repeat_with(|| trace.next().err());
+        errors.find_map(|error| error).unwrap().to_string()
+    };
+    let commas = error("key,n\na,1\n", b',', &Format::Csv(table("key", "", "", "")));
+    assert!(commas.contains("more than 1048576 columns"), "{commas}");
+    let empty = error("a\n", b'\n', &Format::Ids);
+    assert!(empty.contains("contain no request"), "{empty}");
 }
 
 proptest! {

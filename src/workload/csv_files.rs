@@ -3,14 +3,14 @@
 
 use std::cell::RefCell;
 
-use csv::StringRecord;
-
 use super::from_yaml::{FromText, Spanned};
 use super::limits;
-use super::number::{DecimalMark, with_decimal_point};
 use super::problem::{ProblemList, Source, Span};
 
 use super::words;
+use crate::input::heading;
+use crate::input::number::{DecimalMark, with_decimal_point};
+use crate::input::table::{Row, Table};
 
 /// A function that returns the text of the file with a given name. The error is a message for the user.
 pub type ReadFile<'a> = dyn Fn(&str) -> Result<String, String> + 'a;
@@ -68,47 +68,57 @@ impl<'a> CsvFiles<'a> {
     }
 }
 
-/// Possible separators of columns. Spreadsheets in countries with a decimal comma use semicolons.
-const SEPARATORS: [char; 3] = [';', '\t', ','];
-
 /// Parses the lines of a CSV file, which has the index `source` in the list of all sources. Empty lines and lines that
-/// begin with `#` are skipped. The first other line can name the columns, which may then be in any order, with other columns between them.
+/// begin with `#` are skipped. Headings can name the columns, which may then be in any order, with other columns between them.
 fn rows<A: FromText, B: FromText>(
     text: &str,
     source: usize,
-    columns: [&str; 2],
+    names: [&str; 2],
     problems: &ProblemList,
 ) -> Vec<(A, B, Span)> {
-    let separator = separator(text);
-    let shown = shown_mark(text, separator);
-    let (mut start, mut rows, mut places) = (0, Vec::new(), None);
-    for line in text.split('\n') {
+    let table = Table::with_headings(text, |headings| places(headings, names).is_some());
+    let table = table.unwrap_or_else(|| Table::without_headings(text));
+    let places = places(&table.headings, names).unwrap_or([0, 1]);
+    let columns = places.map(|place| Column {
+        place,
+        unit: table
+            .headings
+            .get(place)
+            .map_or(String::new(), |one| unit_in(one)),
+        mark: table.decimal_mark(place, &places),
+        separator: table.separator,
+    });
+    let mut rows = Vec::new();
+    for line in &table.rows {
         let span = Span {
             source,
-            start,
-            length: line.trim_end().len(),
+            start: line.bytes.start,
+            length: line.bytes.len(),
         };
-        start += line.len() + 1;
-        let cells = cells(line, separator);
-        if cells.is_empty() || line.starts_with('#') {
-            continue;
-        }
-        if rows.is_empty() && places.is_none() {
-            places = header(&cells, columns);
-            if places.is_some() {
-                continue;
-            }
-        }
         if rows.len() == limits::ROWS {
             let message = format!(
                 "the file has more than {} lines; merge lines with similar values into one line, and add up their `{}`",
                 limits::ROWS,
-                columns[1]
+                names[1]
             );
             problems.report(span, message);
             break;
         }
-        match row(&cells, columns, places, separator, shown) {
+        let is_too_wide = table.headings.is_empty() && line.cells.len() > 2;
+        if is_too_wide || places.iter().any(|place| *place >= line.cells.len()) {
+            let found = words::counted(line.cells.len() as u64, "value");
+            let message = format!(
+                "the line has {found}; write two values with a comma between them: `{}` and `{}`",
+                names[0], names[1]
+            );
+            problems.report(span, message);
+            continue;
+        }
+        let [first, second] = &columns;
+        match first
+            .value(line)
+            .and_then(|first| Ok((first, second.value(line)?)))
+        {
             Ok((first, second)) => rows.push((first, second, span)),
             Err(message) => problems.report(span, message),
         }
@@ -116,78 +126,49 @@ fn rows<A: FromText, B: FromText>(
     rows
 }
 
-/// Returns the separator of the columns in the first line that is neither empty nor a comment.
-fn separator(text: &str) -> char {
-    let is_content = |line: &&str| !line.trim().is_empty() && !line.starts_with('#');
-    let first = text.lines().find(is_content).unwrap_or_default();
-    let mut separators = SEPARATORS.into_iter();
-    separators
-        .find(|separator| first.contains(*separator))
-        .unwrap_or(',')
+/// Returns the positions of the columns if `headings` contains their names.
+fn places(headings: &[String], names: [&str; 2]) -> Option<[usize; 2]> {
+    let unit = |words: &str| (words.is_empty() || size_unit(words).is_some()).then_some(());
+    let [first, second] = names.map(|name| heading::find(headings, &[name], unit));
+    Some([first?.0, second?.0])
 }
 
-/// Returns the positions of the columns if `cells` contains their names.
-fn header(cells: &StringRecord, columns: [&str; 2]) -> Option<[usize; 2]> {
-    let place = |column: &str| {
-        cells
-            .iter()
-            .position(|cell| cell.eq_ignore_ascii_case(column))
-    };
-    Some([place(columns[0])?, place(columns[1])?])
+fn size_unit(word: &str) -> Option<&str> {
+    let unit = heading::symbol(word);
+    let is_word = unit.chars().all(char::is_alphabetic);
+    (is_word && super::quantity::bytes(&format!("1{unit}")).is_ok()).then_some(unit)
 }
 
-/// Splits a line, whose cells can be in quotes. Empty cells at its end are left out.
-fn cells(line: &str, separator: char) -> StringRecord {
-    let mut reader = csv::ReaderBuilder::new()
-        .delimiter(separator as u8)
-        .has_headers(false)
-        .trim(csv::Trim::All)
-        .from_reader(line.as_bytes());
-    let record = reader.records().next().and_then(Result::ok);
-    let mut record = record.unwrap_or_default();
-    let filled = record.iter().zip(1..).filter(|(cell, _)| !cell.is_empty());
-    let length = filled.last().map_or(0, |(_, length)| length);
-    record.truncate(length);
-    record
+/// Returns the unit in a heading such as `size (KB)` or `keys (%)`, or nothing.
+fn unit_in(heading: &str) -> String {
+    let word = heading::last_word(heading).unwrap_or_default();
+    match heading.contains('%') {
+        true => "%".to_owned(),
+        false => size_unit(&word).unwrap_or_default().to_owned(),
+    }
 }
 
-fn row<A: FromText, B: FromText>(
-    cells: &StringRecord,
-    columns: [&str; 2],
-    places: Option<[usize; 2]>,
-    separator: char,
-    shown: Option<DecimalMark>,
-) -> Result<(A, B), String> {
-    let places = places.or_else(|| (cells.len() == 2).then_some([0, 1]));
-    let values = places.and_then(|[first, second]| Some((cells.get(first)?, cells.get(second)?)));
-    let Some((first, second)) = values else {
-        let found = words::counted(cells.len() as u64, "value");
-        return Err(format!(
-            "the line has {found}; write two values with a comma between them: `{}` and `{}`",
-            columns[0], columns[1]
-        ));
-    };
-    let plain = |cell: &str| with_decimal_point(cell, decimal_mark(cell, separator, shown));
-    Ok((
-        A::from_text(&plain(first)?)?,
-        B::from_text(&plain(second)?)?,
-    ))
+struct Column {
+    place: usize,
+    /// The unit of the numbers that have none.
+    unit: String,
+    mark: Option<DecimalMark>,
+    separator: u8,
 }
 
-/// The decimal mark that the numbers of a file show.
-fn shown_mark(text: &str, separator: char) -> Option<DecimalMark> {
-    let lines = text.lines().filter(|line| !line.starts_with('#'));
-    let cells = lines.flat_map(|line| line.split(separator));
-    DecimalMark::shown_by(cells.map(|cell| cell.trim_matches('"')))
-}
-
-/// The decimal mark of a `cell` with two readings, such as `1.200`. The result is none if the file does not decide it.
-fn decimal_mark(cell: &str, separator: char, shown: Option<DecimalMark>) -> Option<DecimalMark> {
-    match (separator, cell.contains(',')) {
-        (';', true) => Some(DecimalMark::Comma),
-        (';', false) => shown.filter(|mark| *mark == DecimalMark::Comma),
-        ('\t', true) => shown,
-        _ => shown.or(Some(DecimalMark::Point)),
+impl Column {
+    fn value<T: FromText>(&self, row: &Row) -> Result<T, String> {
+        let text = row.cells.get(self.place).unwrap_or_default();
+        let usual = match (self.separator, text.contains(',')) {
+            (b';', true) => Some(DecimalMark::Comma),
+            (b'\t', false) => Some(DecimalMark::Point),
+            _ => None,
+        };
+        let mut plain = with_decimal_point(text, self.mark.or(usual))?;
+        if plain.ends_with(|letter: char| letter.is_ascii_digit()) {
+            plain.push_str(&self.unit);
+        }
+        T::from_text(&plain)
     }
 }
 
@@ -237,6 +218,10 @@ mod tests {
         );
         assert_eq!(read("size\tweight\n100b\t0.3\n2kb\t0.7\n"), expected);
         assert_eq!(
+            read("Sizes of May\nSize (bytes);Weight (%)\n100;30,0\n2.048;70,0\n"),
+            expected
+        );
+        assert_eq!(
             read("# sampled\nweight,note,size\n0.3,small,100b\n0.7,,2kb,\n"),
             expected
         );
@@ -245,7 +230,7 @@ mod tests {
     #[test]
     fn points_that_may_separate_thousands_are_reported() {
         let problems = ProblemList::default();
-        let text = "size;weight\n100b;1.200\n4kb;800\n1kb;0.125\n";
+        let text = "size;weight\n100b;1.200\n4kb;800\n1kb;125\n";
         let rows: Vec<(Size, Weight, Span)> = rows(text, 0, COLUMNS, &problems);
         assert_eq!(rows.len(), 2);
         let problems = problems.into_problems();

@@ -23,7 +23,6 @@ mod from_yaml;
 mod json_schema;
 pub mod limits;
 pub(crate) mod nominal_rate;
-mod number;
 pub mod objectives;
 mod overrides;
 pub mod permission;
@@ -54,7 +53,6 @@ pub use warnings::warnings;
 pub(crate) use warnings::{directive, has_times};
 
 pub(crate) use directives::POLICY;
-pub(crate) use number::{DecimalMark, with_decimal_point};
 pub(crate) use quantity::{count, factor, number};
 
 use std::cell::RefCell;

@@ -12,11 +12,11 @@ use serde_json::{Value, json};
 use super::from_yaml::{FromText, FromYaml, Quantity, from_text};
 use super::json_schema::{Definitions, join};
 use super::limits;
-use super::number::{Decimal, Numeral};
 use super::plan::{Capacity, Speed, Template, Threads};
 use super::problem::ProblemList;
 use super::words;
 use super::yaml::Node;
+use crate::input::number::{Decimal, Numeral};
 
 /// The error message for a text that is not a valid `T`, such as a duration.
 fn invalid<T: FromText>(text: &str) -> String {

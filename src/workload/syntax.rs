@@ -16,7 +16,7 @@ use super::json_schema::{Definitions, join, schema_of};
 use super::limits;
 use super::plan::{
     self, Balance, CachePlace, ClockKind, Effect, KeyChoice, LostReplies, OnWrite, Protocol, Rate,
-    ReadFrom, Resend, Speed, Subscription, SurvivalCsv, Template, Threads, TimeUnit,
+    ReadFrom, Resend, Speed, Subscription, SurvivalCsv, Template, Threads, TimeNotation,
     TraceOperation, Ttl, Verification,
 };
 use super::quantity::{
@@ -343,17 +343,17 @@ settings! {
         /// The name of the phase. The default is `replay`, with a number if necessary.
         name: Name;
         /// The trace file. A relative path starts at the folder of the workload file. Files in the formats zstd, gzip,
-        /// xz and bzip2 are decompressed.
-        file: String, missing "`file` is missing; write which trace to replay, as in file: traces/web.csv";
+        /// xz and bzip2 are decompressed. The logs of MONITOR from several servers can be given as a list.
+        file: TraceFiles, missing "`file` is missing; write which trace to replay, as in file: traces/web.csv";
         /// The format of the trace: `oracle_general` or `lcs` (libCacheSim), `csv`, `twitter`, `kvcache` (CacheLib),
         /// `ids` (one key per line) or `monitor` (the output of `redis-cli MONITOR`).
         format: Format, missing "`format` is missing; write the format of the trace: oracle_general, lcs, csv, twitter, kvcache, ids or monitor";
         /// The columns of a CSV trace, each given by its name in the first line or by its number, counted from 1, as in
         /// `{ key: 2, time: 1 }`.
         columns: Columns;
-        /// The unit of the times in a CSV trace: `s`, `ms`, `us`, `ns` or `100ns`. If the first time is a date, no unit
-        /// is needed.
-        time_unit: TimeUnit;
+        /// The unit of the times in a CSV trace: `s`, `ms`, `us`, `ns`, `100ns` or `days`, or for dates such as `01/02/2026`
+        /// `day_first` or `month_first`. By default, the heading of the column or the first times tell it.
+        time_unit: TimeNotation;
         /// The operations that words in the operation column of a CSV trace stand for, as in `{ "0": get, "1": set,
         /// "2": skip }`. Names of operations, such as `get`, need no entry.
         operations: Entries<Meaning>;
@@ -824,7 +824,7 @@ plain_words! {
     SurvivalCsv: "survival_csv", "value of `csv`";
     LostReplies: "lost_replies", "value of `lost_replies`";
     Resend: "resend", "value of `resend`";
-    TimeUnit: "time_unit", "time unit";
+    TimeNotation: "time_unit", "time unit";
     Verification: "verify", "value of `verify`";
     Permission: "permission", "permission";
     Format: "trace_format", "trace format";
@@ -906,6 +906,28 @@ pub(super) enum Format {
     Ids,
     /// The output of `redis-cli MONITOR`. Dangerous commands and commands with unknown keys are skipped.
     Monitor,
+}
+
+/// The files of a trace.
+#[derive(Debug, Clone, Default)]
+pub(super) struct TraceFiles(pub(super) Vec<String>);
+
+impl FromYaml for TraceFiles {
+    const NAME: &'static str = "trace_files";
+
+    fn from_yaml(node: &Node, problems: &ProblemList) -> Option<Self> {
+        match node.content {
+            Content::List(_) => Vec::from_yaml(node, problems).map(Self),
+            _ => String::from_yaml(node, problems).map(|only| Self(vec![only])),
+        }
+    }
+
+    fn schema(definitions: &mut Definitions) -> Value {
+        json!({
+            "description": "The path of a trace, or a list of logs of MONITOR, which are merged by time.",
+            "anyOf": [definitions.of::<String>(), definitions.of::<Vec<String>>()]
+        })
+    }
 }
 
 /// The meaning of a word in the operation column of a trace. It is none if lines with this word are skipped.

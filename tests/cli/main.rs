@@ -20,6 +20,7 @@ mod metrics;
 mod mishaps;
 mod old_paths;
 mod redis_cli;
+mod saved_files;
 mod secrets;
 mod serve;
 mod tool;

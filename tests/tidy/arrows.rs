@@ -19,7 +19,15 @@ const ROOT: &[Arrows] = &[
     ("mask", &["url"]),
     ("workload", &["input", "url"]),
     ("traffic", &["workload"]),
-    ("trace", &["input", "workload::plan"]),
+    (
+        "trace",
+        &[
+            "input",
+            "workload::bytes",
+            "workload::duration",
+            "workload::plan",
+        ],
+    ),
     ("stats", &["recording::model", "workload::plan"]),
     (
         "recording",
@@ -102,6 +110,7 @@ const ROOT: &[Arrows] = &[
             "application",
             "loadgen",
             "gate",
+            "input",
             "origin",
             "parts",
             "recording",
@@ -128,7 +137,16 @@ const ROOT: &[Arrows] = &[
     ),
     (
         "sizing",
-        &["input", "simulate", "stats", "trace", "traffic"],
+        &[
+            "input",
+            "simulate",
+            "stats",
+            "trace",
+            "traffic",
+            "workload::bytes",
+            "workload::duration",
+            "workload::number",
+        ],
     ),
     (
         "capture",

@@ -3,6 +3,7 @@
 use std::path::{Path, PathBuf};
 
 use super::load::{clients, until};
+use crate::input::is_stdin;
 use crate::workload::context::Context;
 use crate::workload::from_yaml::Spanned;
 use crate::workload::plan::{
@@ -11,7 +12,7 @@ use crate::workload::plan::{
 };
 use crate::workload::problem::Span;
 use crate::workload::quantity::CommandText;
-use crate::workload::syntax::{self, Columns, Format, Meaning};
+use crate::workload::syntax::{self, Columns, Format, Meaning, TraceFiles};
 use crate::workload::{permission, words};
 
 /// The operations under which a replay counts the replies. The requests of most traces are single operations on keys.
@@ -64,14 +65,21 @@ pub(super) fn replay(phase: &syntax::Replay, keys: u64, cx: &Context<'_>) -> Loa
 }
 
 /// The path of the trace file. A relative path starts at the folder of the workload file.
-fn file(file: &Spanned<String>, cx: &Context<'_>) -> PathBuf {
-    if let Some((_, span)) = file.get().filter(|(file, _)| file.is_empty()) {
+fn file(file: &Spanned<TraceFiles>, cx: &Context<'_>) -> PathBuf {
+    let Some((TraceFiles(files), span)) = file.get() else {
+        return PathBuf::new();
+    };
+    if files.is_empty() || files.iter().any(String::is_empty) {
         cx.report(
             span,
             "`file` is empty; write which trace to replay, as in file: traces/web.csv",
         );
     }
-    cx.folder.join(Path::new(&file.value()))
+    let path = |file: &String| match is_stdin(Path::new(file)) {
+        true => file.into(),
+        false => cx.folder.join(file),
+    };
+    RecordedTrace::joined(&files.iter().map(path).collect::<Vec<_>>())
 }
 
 fn format(phase: &syntax::Replay, cx: &Context<'_>) -> TraceFormat {
@@ -126,9 +134,10 @@ fn columns(phase: &syntax::Replay, span: Span, cx: &Context<'_>) -> TraceColumns
         operation: column(|columns| &columns.operation),
         ttl: column(|columns| &columns.ttl),
         count: column(|columns| &columns.count),
-        time_unit: phase.time_unit.get().map(|(unit, _)| *unit),
+        time_unit: None,
         operations: meanings.collect(),
     }
+    .with_time_notation(phase.time_unit.get().map(|(unit, _)| *unit))
 }
 
 /// The speed of the replay. By default, requests are sent at their recorded times if the trace has them.

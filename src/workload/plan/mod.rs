@@ -15,6 +15,7 @@ mod old_versions;
 mod operation;
 mod survival_csv;
 mod target;
+mod trace_source;
 
 use std::ops::Range;
 use std::time::Duration;
@@ -46,6 +47,7 @@ pub use target::{
     Address, Authority, ClockKind, Directive, Endpoint, Identity, Protocol, Target, Tls,
     TlsSettings, Verification,
 };
+pub(crate) use trace_source::TimeNotation;
 
 #[doc(hidden)]
 pub use crate::old_paths::in_workload_plan::*;

@@ -1,6 +1,6 @@
 //! The digits of a number as people write them: `1500`, `1,500.5`, `1.500,5`, `1 500`, `1_500`, `1.5e3`.
 //!
-//! [`quantity`](super::quantity) adds the units.
+//! `workload::quantity` adds the units.
 
 /// The characters that separate thousands and never decimals: the space in three widths, and the apostrophes of Switzerland.
 const GAPS: [char; 6] = [' ', '\u{a0}', '\u{202f}', '\u{2009}', '\'', '’'];
@@ -62,7 +62,7 @@ pub(crate) fn with_decimal_point(text: &str, mark: Option<DecimalMark>) -> Resul
 
 /// A number as it is written. It has no sign, because no quantity is negative.
 #[derive(Debug, Clone, Copy)]
-pub(super) struct Numeral<'a> {
+pub(crate) struct Numeral<'a> {
     /// The digits with all separators.
     digits: &'a str,
     exponent: i16,
@@ -70,14 +70,14 @@ pub(super) struct Numeral<'a> {
 
 /// A number whose only separator can stand before thousands or before decimals, such as `1,500`.
 #[derive(Debug)]
-pub(super) struct Unclear<'a> {
+pub(crate) struct Unclear<'a> {
     before: &'a str,
     after: &'a str,
 }
 
 impl Unclear<'_> {
     /// The error message for `text`, which consists of this number and `unit`.
-    pub(super) fn message(&self, text: &str, unit: &str) -> String {
+    pub(crate) fn message(&self, text: &str, unit: &str) -> String {
         let Self { before, after } = self;
         // With three decimals, the advice would be as unclear as the number.
         let decimals = match after.trim_end_matches('0') {
@@ -94,7 +94,7 @@ impl Unclear<'_> {
 
 impl<'a> Numeral<'a> {
     /// Splits a text such as `1.5e3 kb` into its number and the rest. The result is none if it does not begin with a number.
-    pub(super) fn split(text: &'a str) -> Option<(Self, &'a str)> {
+    pub(crate) fn split(text: &'a str) -> Option<(Self, &'a str)> {
         let text = text.strip_prefix('+').unwrap_or(text);
         let belongs =
             |letter: char| matches!(letter, '0'..='9' | '.' | ',' | '_') || GAPS.contains(&letter);
@@ -112,7 +112,7 @@ impl<'a> Numeral<'a> {
     ///
     /// If the number `counts` things, as `10,000` keys do, three decimals make no sense: a comma then separates thousands, and
     /// `10.000` is unclear, because it means ten thousand in countries with a decimal comma.
-    pub(super) fn typed(self, counts: bool) -> Result<Option<Decimal>, Unclear<'a>> {
+    pub(crate) fn typed(self, counts: bool) -> Result<Option<Decimal>, Unclear<'a>> {
         let is_clear = match self.digits.contains(',') {
             true => counts,
             false => !(counts && self.digits.ends_with(".000")),
@@ -121,7 +121,7 @@ impl<'a> Numeral<'a> {
     }
 
     /// The value of the number, or none if its separators fit no convention. `mark` decides if they fit both.
-    fn read(self, mark: Option<DecimalMark>) -> Result<Option<Decimal>, Unclear<'a>> {
+    pub(super) fn read(self, mark: Option<DecimalMark>) -> Result<Option<Decimal>, Unclear<'a>> {
         let (point, comma) = (
             self.plain(DecimalMark::Point),
             self.plain(DecimalMark::Comma),
@@ -170,7 +170,7 @@ fn exponent(text: &str) -> Option<(i16, &str)> {
 
 /// The exact value of a number.
 #[derive(Debug, Clone)]
-pub(super) struct Decimal {
+pub(crate) struct Decimal {
     /// Digits with at most one decimal point.
     digits: String,
     exponent: i16,
@@ -178,13 +178,13 @@ pub(super) struct Decimal {
 
 impl Decimal {
     /// The nearest floating-point number, if it is finite.
-    pub(super) fn float(&self) -> Option<f64> {
+    pub(crate) fn float(&self) -> Option<f64> {
         let number = format!("{}e{}", self.digits, self.exponent).parse().ok();
         number.filter(|number: &f64| number.is_finite())
     }
 
     /// The number multiplied by `scale`, if the product is a whole number.
-    pub(super) fn times(&self, scale: u64) -> Option<u64> {
+    pub(crate) fn times(&self, scale: u64) -> Option<u64> {
         let (numerator, denominator) = self.fraction(scale)?;
         let is_whole = numerator.is_multiple_of(denominator);
         u64::try_from(numerator / denominator)
@@ -193,7 +193,7 @@ impl Decimal {
     }
 
     /// The number multiplied by `scale`, and rounded to a whole number.
-    pub(super) fn rounded_times(&self, scale: u64) -> Option<u64> {
+    pub(crate) fn rounded_times(&self, scale: u64) -> Option<u64> {
         let (numerator, denominator) = self.fraction(scale)?;
         u64::try_from(numerator.checked_add(denominator / 2)? / denominator).ok()
     }
