@@ -9,7 +9,7 @@ use std::os::fd::AsRawFd;
 
 use anyhow::Context;
 
-use super::Exit;
+use super::exit_code::Exit;
 
 /// Which of the two processes [`fork`] has returned in.
 pub(super) enum Forked {

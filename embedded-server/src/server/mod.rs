@@ -260,10 +260,7 @@ impl Server {
             log,
             restore: _,
         } = options;
-        let mut random = match config.seed {
-            0 => StdRng::seed_from_u64(system_random()),
-            seed => StdRng::seed_from_u64(seed),
-        };
+        let mut random = random_from(config.seed);
         let now_us = clock.now_us();
         let now_ms = milliseconds(now_us);
         let identity = Identity {
@@ -850,6 +847,11 @@ fn published(reply: &mut Reply, pattern: Option<&[u8]>, channel: &[u8], message:
     }
     reply.bulk(channel);
     reply.bulk(message);
+}
+
+/// A random number generator for a value of the directive `seed`, in which 0 stands for none.
+fn random_from(seed: u64) -> StdRng {
+    StdRng::seed_from_u64(if seed == 0 { system_random() } else { seed })
 }
 
 /// A random seed from the operating system, which the standard library provides through the keys of its hash maps.
