@@ -1439,7 +1439,7 @@ w.yaml:3:9: `url` is missing; write it, as in endpoint: { url: redis://localhost
   |
 3 | target: { endpoint: { allow: [flsh] } }
   |         ^
-w.yaml:3:31: unknown permission `flsh`; known: flush, config, cluster; did you mean `flush`?
+w.yaml:3:31: unknown permission `flsh`; known: flush, config, cluster, evict; did you mean `flush`?
   |
 3 | target: { endpoint: { allow: [flsh] } }
   |                               ^^^^
@@ -1677,7 +1677,7 @@ fn targets_from_the_command_line() {
     refused_with(
         GOOD,
         &allow,
-        "--allow: unknown permission `flsh`; known: flush, config, cluster; did you mean `flush`?\n  |\n1 | flsh\n  | ^^^^",
+        "--allow: unknown permission `flsh`; known: flush, config, cluster, evict; did you mean `flush`?\n  |\n1 | flsh\n  | ^^^^",
     );
 }
 
