@@ -3,13 +3,13 @@
 use std::path::PathBuf;
 
 use super::exit_code::BadInput;
-use super::output_format::Format;
-use super::{Exit, run, terminal};
+use super::output_format::ReportFormat;
+use super::{Exit, run};
 use crate::gate::comparable::{Aspect, Difference, differences, matching_variants};
 use crate::recording::model::{Outcome, Recording};
 use crate::recording::read;
 use crate::report::comparison;
-use crate::report::comparison::{ComparisonFigures, text};
+use crate::report::comparison::ComparisonFigures;
 
 /// Maximum number of recordings in a comparison, which is the number of distinguishable colours in a plot.
 const RECORDINGS_MAX: usize = 7;
@@ -26,7 +26,7 @@ pub(super) struct Arguments {
     #[arg(long, value_name = "DIR")]
     out: Option<PathBuf>,
     #[command(flatten)]
-    format: Format,
+    format: ReportFormat,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, clap::ValueEnum)]
@@ -63,19 +63,14 @@ pub(super) fn run(arguments: &Arguments) -> anyhow::Result<Exit> {
     let name = format!("compare-{}", figures.workload);
     let folder = run::folder(arguments.out.as_deref(), &name);
     let files = comparison::write(&recordings, &figures, &folder)?;
-    if arguments.format.is_json() {
-        figures.files = files
-            .iter()
-            .map(|file| file.display().to_string())
-            .collect();
-        arguments.format.print(&figures)?;
-    } else {
-        let summary = text::summary(&figures, terminal::columns());
-        terminal::result(&format!(
-            "{summary}\n\nWritten to {}: compare.html, plots",
-            folder.display()
-        ))?;
-    }
+    figures.files = files
+        .iter()
+        .map(|file| file.display().to_string())
+        .collect();
+    let written = format!("Written to {}: compare.html, plots", folder.display());
+    arguments
+        .format
+        .print(&figures, &figures.describe(&[]), Some(written))?;
     Ok(Exit::Done)
 }
 

@@ -1,8 +1,9 @@
-//! `--output-format`: prints a result as text, or as one JSON document.
+//! `--output-format`: prints a result as text or as one JSON document, and a report also as Markdown.
 
 use serde::Serialize;
 
 use super::terminal;
+use crate::report::document::{self, Document};
 
 /// The `--output-format` option, shared by the subcommands that print a result.
 #[derive(Debug, Clone, Copy, clap::Args)]
@@ -31,11 +32,57 @@ impl Format {
     ///
     /// When stdout is closed.
     pub(super) fn print(self, figures: &impl Serialize) -> anyhow::Result<()> {
-        let text = serde_json::to_string_pretty(figures).map_err(|error| {
-            anyhow::anyhow!(
-                "cannot format the result as JSON: {error}; use --output-format text instead"
-            )
-        })?;
-        Ok(terminal::result(&crate::mask::in_json(&text))?)
+        print_json(figures)
     }
+}
+
+/// The `--output-format` option of the subcommands whose result is a report.
+#[derive(Debug, Clone, Copy, clap::Args)]
+pub(super) struct ReportFormat {
+    /// Format of the result on stdout
+    #[arg(long, value_enum, default_value = "text", value_name = "FORMAT")]
+    output_format: ReportChoice,
+}
+
+#[derive(Debug, Clone, Copy, clap::ValueEnum)]
+enum ReportChoice {
+    /// A summary for people
+    Text,
+    /// One JSON document for programs; `cachebench schema` prints its schema
+    Json,
+    /// The whole report without plots, for a ticket or a pull request
+    Markdown,
+}
+
+impl ReportFormat {
+    /// Prints `figures` as JSON, or else `report`. In the terminal, `written` follows it and says where the files are.
+    ///
+    /// # Errors
+    ///
+    /// When stdout is closed.
+    pub(super) fn print(
+        self,
+        figures: &impl Serialize,
+        report: &Document,
+        written: Option<String>,
+    ) -> anyhow::Result<()> {
+        let text = match self.output_format {
+            ReportChoice::Json => return print_json(figures),
+            ReportChoice::Markdown => document::markdown::render(report),
+            ReportChoice::Text => {
+                let summary = document::terminal::render(report, terminal::columns());
+                format!("{summary}\n\n{}", written.unwrap_or_default())
+            }
+        };
+        Ok(terminal::result(text.trim_end())?)
+    }
+}
+
+fn print_json(figures: &impl Serialize) -> anyhow::Result<()> {
+    let text = serde_json::to_string_pretty(figures).map_err(|error| {
+        anyhow::anyhow!(
+            "cannot format the result as JSON: {error}; use --output-format text instead"
+        )
+    })?;
+    Ok(terminal::result(&crate::mask::in_json(&text))?)
 }

@@ -11,7 +11,7 @@ use embedded_server::text::glob;
 
 use super::exit_code::BadInput;
 use super::long_step::LongStep;
-use super::output_format::Format;
+use super::output_format::ReportFormat;
 use super::simulate::server_named;
 use super::trace_args::TraceArgs;
 use super::workload_args::read_plan;
@@ -86,7 +86,7 @@ pub(super) struct Arguments {
     #[arg(long, value_name = "DIR")]
     out: Option<PathBuf>,
     #[command(flatten)]
-    format: Format,
+    format: ReportFormat,
 }
 
 /// Far more than the list of any provider needs.
@@ -175,20 +175,17 @@ pub(super) fn run(arguments: &Arguments) -> anyhow::Result<Exit> {
         .to_string_lossy();
     let folder = run::folder(arguments.out.as_deref(), &format!("plan-{name}"));
     let files = report::write(&answer, &folder)?;
-    if arguments.format.is_json() {
-        answer.files = files
-            .iter()
-            .map(|file| file.display().to_string())
-            .collect();
-        arguments.format.print(&answer)?;
-    } else {
-        let summary = report::text::summary(&answer, terminal::columns());
-        terminal::result(&format!(
-            "{summary}\n\nWritten to {}: {}, plots",
-            folder.display(),
-            report::PAGE_FILE
-        ))?;
-    }
+    answer.files = files
+        .iter()
+        .map(|file| file.display().to_string())
+        .collect();
+    let written = format!(
+        "Written to {}: {}, plots",
+        folder.display(),
+        report::PAGE_FILE
+    );
+    let report = report::sections::describe(&answer, &[]);
+    arguments.format.print(&answer, &report, Some(written))?;
     Ok(Exit::Done)
 }
 

@@ -4,7 +4,7 @@ use std::path::{Path, PathBuf};
 
 use super::exit_code::BadInput;
 use super::long_step::LongStep;
-use super::output_format::Format;
+use super::output_format::ReportFormat;
 use super::{Exit, terminal};
 use crate::recording::model::Recording;
 use crate::recording::read;
@@ -27,7 +27,7 @@ pub(super) struct Arguments {
 #[derive(Debug, clap::Args)]
 pub(super) struct Output {
     #[command(flatten)]
-    format: Format,
+    format: ReportFormat,
 }
 
 /// Creates the report again. The recording is read first: if it is invalid, nothing is written.
@@ -75,16 +75,11 @@ impl Output {
         files: &[PathBuf],
     ) -> anyhow::Result<()> {
         let mut figures = Figures::of(recording);
-        if self.format.is_json() {
-            let names = files.iter().map(|file| file.display().to_string());
-            figures.files = names.collect();
-            return self.format.print(&figures);
-        }
-        let summary = report::text::summary(recording, &figures, terminal::columns());
-        Ok(terminal::result(&format!(
-            "{summary}\n\n{}",
-            describe_files(folder, files)
-        ))?)
+        let names = files.iter().map(|file| file.display().to_string());
+        figures.files = names.collect();
+        let report = report::describe(recording, &figures, None);
+        self.format
+            .print(&figures, &report, Some(describe_files(folder, files)))
     }
 }
 

@@ -5,11 +5,11 @@ use std::process::Command;
 
 use super::exit_code::BadInput;
 use super::long_step::LongStep;
-use super::output_format::Format;
+use super::output_format::ReportFormat;
 use super::trace_args::TraceArgs;
 use super::workload_args::read_plan;
 use super::workload_source::is_workload;
-use super::{Exit, run, terminal};
+use super::{Exit, run};
 use crate::recording::model::Recording;
 use crate::report;
 use crate::report::Figures;
@@ -51,7 +51,7 @@ pub(super) struct Arguments {
     #[arg(long, value_name = "DIR")]
     out: Option<PathBuf>,
     #[command(flatten)]
-    format: Format,
+    format: ReportFormat,
 }
 
 pub(super) fn run(arguments: &Arguments) -> anyhow::Result<Exit> {
@@ -76,19 +76,14 @@ fn save_and_print(recording: &Recording, arguments: &Arguments) -> anyhow::Resul
     let files = super::report::write_report(recording, folder, false)?;
     let files: Vec<PathBuf> = [saved.path.clone()].into_iter().chain(files).collect();
     let simulation = Simulation::of(recording, &files);
-    if arguments.format.is_json() {
-        arguments.format.print(&simulation)?;
-    } else {
-        let columns = terminal::columns();
-        let summary = match is_workload(&arguments.source) {
-            true => report::text::summary(recording, &Figures::of(recording), columns),
-            false => simulation.text(columns),
-        };
-        terminal::result(&format!(
-            "{summary}\n\n{}",
-            super::report::describe_files(folder, &files)
-        ))?;
-    }
+    let report = match is_workload(&arguments.source) {
+        true => report::describe(recording, &Figures::of(recording), None),
+        false => simulation.describe(),
+    };
+    let written = super::report::describe_files(folder, &files);
+    arguments
+        .format
+        .print(&simulation, &report, Some(written))?;
     Ok(run::exit_of(recording))
 }
 

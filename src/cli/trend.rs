@@ -3,12 +3,12 @@
 use std::path::{Path, PathBuf};
 
 use super::exit_code::BadInput;
-use super::output_format::Format;
+use super::output_format::ReportFormat;
 use super::{Exit, terminal};
 use crate::recording::model::Recording;
 use crate::recording::read;
 use crate::recording::write::RECORDING_FILE;
-use crate::report::trend::{Question, TrendFigures, summary, write};
+use crate::report::trend::{Question, TrendFigures, describe, write};
 use crate::workload::{objectives, words};
 
 /// Maximum number of recordings in a trend.
@@ -29,7 +29,7 @@ pub(super) struct Arguments {
     #[arg(long, value_name = "FILE.svg")]
     out: Option<PathBuf>,
     #[command(flatten)]
-    format: Format,
+    format: ReportFormat,
 }
 
 pub(super) fn run(arguments: &Arguments) -> anyhow::Result<Exit> {
@@ -58,16 +58,10 @@ pub(super) fn run(arguments: &Arguments) -> anyhow::Result<Exit> {
         .iter()
         .map(|file| file.display().to_string())
         .collect();
-    if arguments.format.is_json() {
-        arguments.format.print(&figures)?;
-    } else {
-        let drawn = match figures.files.as_slice() {
-            [] => String::new(),
-            files => format!("\n\nWritten to {}", files.join(", ")),
-        };
-        let summary = summary(&figures, terminal::columns());
-        terminal::result(&format!("{summary}{drawn}"))?;
-    }
+    let written = (!written.is_empty()).then(|| format!("Written to {}", figures.files.join(", ")));
+    arguments
+        .format
+        .print(&figures, &describe(&figures, None), written)?;
     Ok(Exit::Done)
 }
 

@@ -1,12 +1,11 @@
-//! Compares the places where an application can cache its pages: the numbers, the lines for the terminal, and the tables
-//! for the HTML page.
+//! Compares the places where an application can cache its pages.
 
 use std::time::Duration;
 
-use maud::{Markup, html};
 use schemars::JsonSchema;
 use serde::Serialize;
 
+use super::document::{Column, MISSING, Section, TableOf, brief, either};
 use super::figures::{Estimate, LoadFigures, VariantFigures, estimate};
 use crate::recording::application::{ApplicationRecord, ApplicationServer};
 use crate::recording::model::{PhaseRecord, Recording, VariantRecord};
@@ -294,23 +293,7 @@ fn bytes(estimate: Option<Estimate>) -> String {
 }
 
 fn none() -> String {
-    "–".to_owned()
-}
-
-/// Returns the comparison for the terminal: a header, and one row for each variant.
-pub(super) fn text_rows(variants: &[VariantFigures]) -> Vec<Vec<String>> {
-    let results = results(variants);
-    let Some((phase, ..)) = results.first() else {
-        return Vec::new();
-    };
-    let shown = || ROWS.iter().filter(|row| !row.short.is_empty());
-    let header = shown().map(|row| row.short.to_owned());
-    let header = std::iter::once(format!("phase {phase}")).chain(header);
-    let rows = results.iter().map(|(_, label, one)| {
-        let values = shown().map(|row| (row.value)(one));
-        std::iter::once((*label).to_owned()).chain(values).collect()
-    });
-    std::iter::once(header.collect()).chain(rows).collect()
+    MISSING.to_owned()
 }
 
 /// Returns the name of the main phase, the label and the results of each variant.
@@ -322,53 +305,45 @@ fn results(variants: &[VariantFigures]) -> Vec<(&str, &str, &ApplicationFigures)
     results.collect()
 }
 
-/// Returns the comparison and the results of each application server, for the HTML page.
-pub(super) fn tables(variants: &[VariantFigures]) -> Markup {
+pub(super) fn section(variants: &[VariantFigures]) -> Section {
     let results = results(variants);
     let Some((phase, _, first)) = results.first() else {
-        return html! {};
+        return Section::default();
     };
-    html! {
-        h2 { "Where the pages were cached" }
-        div.card {
-            p.caption { "Phase " (phase) ". The objective is that 95% of the requests are answered within " (format::seconds(first.objective_s)) "." }
-            div.scroll { table {
-                thead { tr { th scope="col" {} @for (_, label, _) in &results { th scope="col" { (label) } } } }
-                tbody { @for row in &ROWS { tr {
-                    th scope="row" { (row.name) small.why { (row.meaning) } }
-                    @for (.., one) in &results { td { ((row.value)(one)) } }
-                } } }
-            } }
-            details {
-                summary { "Page views by application server" }
-                (servers_table(&results))
-            }
-        }
-    }
-}
-
-fn servers_table(results: &[(&str, &str, &ApplicationFigures)]) -> Markup {
-    let columns = [
-        "page views",
-        "from its own cache",
-        "from the shared cache",
-        "from the database",
-        "pages in its own cache",
-        "size",
-    ];
-    html! {
-        div.scroll { table {
-            thead { tr {
-                th scope="col" { "variant" }
-                th scope="col" { "server" }
-                @for column in columns { th scope="col" { (column) } }
-            } }
-            @for (_, label, one) in results { tbody { @for (index, server) in one.servers.iter().enumerate() { tr {
-                @if index == 0 { th scope="rowgroup" rowspan=(one.servers.len()) { (label) } }
-                td { (index + 1) }
-                @for count in [server.views, server.local_hits, server.shared_hits, server.misses, server.cached_pages] { td { (format::count(count)) } }
-                td { (format::bytes(server.cached_bytes as f64)) }
-            } } } }
-        } }
-    }
+    let names =
+        TableOf::new(&results).column(brief(format!("phase {phase}")), |(_, label, _)| *label);
+    let comparison = ROWS.iter().fold(names, |table, row| {
+        let column = Column::figures(either(row.name, row.short)).meaning(row.meaning);
+        let column = match row.short {
+            "" => column.detail(),
+            _ => column,
+        };
+        table.column(column, |(.., one)| (row.value)(one))
+    });
+    let servers = results.iter().flat_map(|(_, label, one)| {
+        let numbered = (1..).zip(&one.servers);
+        numbered.map(|(number, server)| (*label, number, server))
+    });
+    let servers = TableOf::new(servers)
+        .by_variant(|(label, ..)| label)
+        .column("server", |(_, number, _)| format::count(*number))
+        .column("page views", |(.., one)| format::count(one.views))
+        .column("from its own cache", |(.., one)| {
+            format::count(one.local_hits)
+        })
+        .column("from the shared cache", |(.., one)| {
+            format::count(one.shared_hits)
+        })
+        .column("from the database", |(.., one)| format::count(one.misses))
+        .column("pages in its own cache", |(.., one)| {
+            format::count(one.cached_pages)
+        })
+        .column("size", |(.., one)| format::bytes(one.cached_bytes as f64));
+    Section::new("Where the pages were cached")
+        .caption(format!(
+            "Phase {phase}. The objective is that 95% of the requests are answered within {}.",
+            format::seconds(first.objective_s)
+        ))
+        .with(comparison.turned())
+        .folded("Page views by application server", servers)
 }

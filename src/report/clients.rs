@@ -1,15 +1,12 @@
 //! Compares what applications notice of a cluster's failures in each variant, for example with different client libraries: failed
 //! requests, the longest request, the recovery, lost writes, and how often the server executed a request whose reply was lost.
 
-use maud::{Markup, html};
-
-use super::text;
+use super::document::{self, MISSING, Section, TableOf, either};
 use super::unit::Unit;
 use crate::recording::model::{LongestRecovery, PhaseRecord, Recording, Repetition, VariantRecord};
 use crate::stats::format;
 use crate::workload::plan::{Client, LostReplies, Phase, Plan, Variant};
 
-const MISSING: &str = "–";
 /// The text for requests or messages that did not succeed again before the end of the phase.
 const NEVER: &str = "never";
 
@@ -26,7 +23,7 @@ struct Column<'a> {
 }
 
 /// Whether a client library sends the requests in any variant.
-pub(super) fn has_library(plan: &Plan) -> bool {
+fn has_library(plan: &Plan) -> bool {
     let mut variants = plan.variants.iter();
     variants.any(|variant| !plan.client_of(variant).is_plain())
 }
@@ -259,54 +256,60 @@ fn rows(recording: &Recording, columns: &[Column<'_>]) -> Vec<(String, Vec<Strin
     variants.map(row).collect()
 }
 
-/// Returns the comparison for the terminal. It is empty if there is nothing to compare, or if nothing failed.
-pub(super) fn text_table(recording: &Recording, width: usize) -> String {
-    let mut columns = columns(&recording.plan);
-    if !is_compared(&recording.plan) || columns.is_empty() {
-        return String::new();
+const CAPTION: &str = "Failed: the number of requests for which the application got an error. Longest: the longest time that \
+    it waited for a single request. Recovery: the time from the event until a request for the affected keys succeeded again, \
+    or \u{201c}never\u{201d} if none did before the end of the phase. Old rate: the time until as many requests succeeded as \
+    before.";
+
+pub(super) fn section(recording: &Recording) -> Section {
+    let (plan, columns) = (&recording.plan, columns(&recording.plan));
+    if !is_compared(plan) || columns.is_empty() {
+        return Section::default();
     }
-    let mut rows = text_rows(recording, &columns);
-    if text::width(&rows) > width {
-        columns.retain(|column| !column.is_detail);
-        rows = text_rows(recording, &columns);
+    let mut table =
+        TableOf::new(rows(recording, &columns)).column(first_title(plan), |(name, _)| name.clone());
+    for (index, column) in columns.iter().enumerate() {
+        let head = document::Column::figures(either(column.title.replace('_', " "), &column.title));
+        let head = if column.is_detail {
+            head.if_room()
+        } else {
+            head
+        };
+        table = table.column(head, |(_, cells)| {
+            cells.get(index).cloned().unwrap_or_default()
+        });
     }
-    text::table(rows, width)
+    let explanations = [
+        (true, CAPTION),
+        (
+            columns.iter().any(|one| one.title.ends_with("duplicates")),
+            "Duplicates: how often the server executed a request without acknowledging it.",
+        ),
+        (
+            plan.phases.iter().any(loses_replies),
+            "Lost replies: how often the server executed each request, because the client sent it again.",
+        ),
+        (
+            plan.phases.iter().any(Phase::publishes),
+            "Messages: when all subscribers had subscribed again.",
+        ),
+        (
+            has_library(plan),
+            "The client libraries are emulated with their default settings.",
+        ),
+    ];
+    let needed = explanations.into_iter().filter(|(is_needed, _)| *is_needed);
+    let caption: Vec<&str> = needed.map(|(_, sentence)| sentence).collect();
+    Section::new("What the application notices")
+        .caption(caption.join(" "))
+        .with(table)
 }
 
-/// Returns the header and the rows of the comparison for the terminal.
-fn text_rows(recording: &Recording, columns: &[Column<'_>]) -> Vec<Vec<String>> {
-    let titles = columns.iter().map(|column| column.title.clone());
-    let first = first_title(&recording.plan).to_owned();
-    let header = std::iter::once(first).chain(titles).collect();
-    let rows = rows(recording, columns).into_iter();
-    let rows = rows.map(|(name, cells)| {
-        let name = text::strip_control(&name);
-        std::iter::once(name).chain(cells).collect()
-    });
-    std::iter::once(header).chain(rows).collect()
-}
-
-/// Returns the comparison for the HTML page.
-pub(super) fn table(recording: &Recording) -> Markup {
-    let columns = columns(&recording.plan);
-    html! {
-        @if is_compared(&recording.plan) && !columns.is_empty() {
-            h2 { "What the application notices" }
-            div.card {
-                p.caption { "Failed: the number of requests for which the application got an error. Longest: the longest time that it waited for a single request. Recovery: the time from the event until a request for the affected keys succeeded again, or \u{201c}never\u{201d} if none did before the end of the phase. Old rate: the time until as many requests succeeded as before. " @if columns.iter().any(|column| column.title.ends_with("duplicates")) { "Duplicates: how often the server executed a request without acknowledging it. " } @if recording.plan.phases.iter().any(loses_replies) { "Lost replies: how often the server executed each request, because the client sent it again. " } @if recording.plan.phases.iter().any(Phase::publishes) { "Messages: when all subscribers had subscribed again. " } @if has_library(&recording.plan) { "The client libraries are emulated with their default settings." } }
-                div.scroll { table {
-                    thead { tr {
-                        th scope="col" { (first_title(&recording.plan)) }
-                        @for column in &columns { th scope="col" { (column.title.replace('_', " ")) } }
-                    } }
-                    tbody { @for (name, cells) in rows(recording, &columns) { tr {
-                        th scope="row" { (name) }
-                        @for cell in cells { td { (cell) } }
-                    } } }
-                } }
-            }
-        }
-    }
+/// Whether the section compares several client libraries. It then has the essence of the sentences about each variant, which would
+/// be many.
+pub(super) fn compares_libraries(recording: &Recording) -> bool {
+    let plan = &recording.plan;
+    has_library(plan) && recording.variants.len() != 1 && !columns(plan).is_empty()
 }
 
 /// Returns a sentence that compares the longest recovery in any phase with different clients. `None` if the workload compares no
@@ -391,7 +394,11 @@ compare: { replicas: [1, 2] }
         });
         recording.variants.push(other);
         let lines = |width| -> Vec<Vec<String>> {
-            let table = text_table(&recording, width);
+            let document = document::Document {
+                sections: vec![section(&recording)],
+                ..document::Document::default()
+            };
+            let table = document::terminal::render(&document, width);
             let plain = anstream::adapter::strip_str(&table).to_string();
             let cells = |line: &str| {
                 line.split("  ")

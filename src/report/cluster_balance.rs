@@ -1,9 +1,7 @@
 //! Describes how the requests of each phase were distributed over the nodes of a cluster: the share of the busiest
 //! node, the redirections, and the hash slot with the most requests.
 
-use maud::{Markup, html};
-
-use super::text;
+use super::document::{Cell, Column, MISSING, Section, TableOf, either};
 use crate::recording::model::{ClusterRecord, HotSlot, Recording, VariantRecord};
 use crate::stats::format;
 
@@ -47,7 +45,7 @@ impl PhaseLoad<'_> {
 }
 
 fn missing() -> String {
-    "–".to_owned()
+    MISSING.to_owned()
 }
 
 fn share(hot: &HotSlot) -> f64 {
@@ -79,70 +77,31 @@ fn phases_of(variant: &VariantRecord) -> Vec<PhaseLoad<'_>> {
         .collect()
 }
 
-/// Returns the table of the load on the cluster nodes for the terminal, with one row per phase of each variant. It is
-/// empty if the target was not a cluster.
-pub(super) fn text_table(recording: &Recording, columns: usize) -> String {
-    let phases = phases(recording);
-    if phases.is_empty() {
-        return String::new();
-    }
-    let header = [
-        "requests by node",
-        "busiest",
-        "mean",
-        "MOVED",
-        "ASK",
-        "max CPU time",
-        "hottest slot",
-    ];
-    let row = |load: &PhaseLoad<'_>| {
-        let name = match recording.variants.len() {
-            1 => load.phase.to_owned(),
-            _ => format!("{}: {}", load.variant, load.phase),
-        };
-        vec![
-            text::strip_control(&name),
-            load.busiest_share(),
-            format::percent(load.mean_share()),
-            format::count(load.counters.moved),
-            format::count(load.counters.asked),
-            load.busiest_cpu_time(),
-            load.hottest_slot(),
-        ]
-    };
-    let header = header.map(str::to_owned).to_vec();
-    let rows = std::iter::once(header).chain(phases.iter().map(row));
-    text::table(rows.collect(), columns)
-}
+const CAPTION: &str = "Busiest node: the share of the phase's requests that went to the node with the most requests. Mean \
+    node: the mean share of all nodes that got requests. MOVED and ASK: the number of requests that a node redirected with \
+    this reply. Hottest slot: the hash slot with the most requests, and its share. Only the first repetition is shown.";
 
-/// Returns the table of the load on the cluster nodes for the HTML page, with one row per phase of each variant.
-pub(super) fn table(recording: &Recording) -> Markup {
-    let phases = phases(recording);
-    html! {
-        @if !phases.is_empty() {
-            h2 { "Load of the cluster nodes" }
-            div.card {
-                p.caption { "Busiest node: the share of the phase's requests that went to the node with the most requests. Mean node: the mean share of all nodes that got requests. MOVED and ASK: the number of requests that a node redirected with this reply. Hottest slot: the hash slot with the most requests, and its share. Only the first repetition is shown." }
-                div.scroll { table {
-                    thead { tr {
-                        th scope="col" { "variant" }
-                        th.word scope="col" { "phase" }
-                        @for name in ["busiest node", "mean node", "MOVED", "ASK", "CPU time of the busiest node", "hottest slot"] { th scope="col" { (name) } }
-                    } }
-                    tbody { @for load in &phases { tr {
-                        th scope="row" { (load.variant) }
-                        td.word { (load.phase) }
-                        td { (load.busiest_share()) }
-                        td { (format::percent(load.mean_share())) }
-                        td { (format::count(load.counters.moved)) }
-                        td { (format::count(load.counters.asked)) }
-                        td { (load.busiest_cpu_time()) }
-                        td { (load.hottest_slot()) @if let Some(key) = load.hottest.and_then(|hot| hot.key.as_ref()) { small.why { "hottest key " (key) } } }
-                    } } }
-                } }
-            }
-        }
-    }
+pub(super) fn section(recording: &Recording) -> Section {
+    let cpu_time = either("CPU time of the busiest node", "max CPU time");
+    let table = TableOf::new(phases(recording))
+        .by_variant(|load| load.variant)
+        .column(Column::words(either("phase", "requests by node")), |load| {
+            load.phase
+        })
+        .column(either("busiest node", "busiest"), PhaseLoad::busiest_share)
+        .column(either("mean node", "mean"), |load| {
+            format::percent(load.mean_share())
+        })
+        .column("MOVED", |load| format::count(load.counters.moved))
+        .column("ASK", |load| format::count(load.counters.asked))
+        .column(cpu_time, PhaseLoad::busiest_cpu_time)
+        .column("hottest slot", |load| {
+            let key = load.hottest.and_then(|hot| hot.key.as_ref());
+            Cell::from(load.hottest_slot()).remarks(key.map(|key| format!("hottest key {key}")))
+        });
+    Section::new("Load of the cluster nodes")
+        .caption(CAPTION)
+        .with(table)
 }
 
 #[cfg(test)]

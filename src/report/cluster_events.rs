@@ -1,10 +1,10 @@
 //! Describes the events of a cluster run, such as failovers: when each started, how long it took, and whether it
 //! failed.
 
-use maud::{Markup, html};
 use schemars::JsonSchema;
 use serde::Serialize;
 
+use super::document::{Cell, Column, Section, TableOf};
 use super::figures::{Estimate, estimate};
 use crate::recording::model::{
     EventRecord, LongestRecovery, Recording, RecoveryRecord, Repetition, VariantRecord,
@@ -64,14 +64,13 @@ fn events(recording: &Recording) -> impl Iterator<Item = (String, &EventRecord)>
     })
 }
 
-/// Returns one line per cluster event for the terminal.
-pub(super) fn lines(recording: &Recording) -> Vec<String> {
+pub(super) fn section(recording: &Recording) -> Section {
     let is_single_run = recording.variants.len() == 1
         && recording
             .variants
             .iter()
             .all(|variant| variant.repetitions.len() == 1);
-    let line = |(place, event): (String, &EventRecord)| {
+    let sentence = |(place, event): &(String, &EventRecord)| {
         let place = match is_single_run {
             true => String::new(),
             false => format!("{place}: "),
@@ -80,12 +79,24 @@ pub(super) fn lines(recording: &Recording) -> Vec<String> {
         let recovery = recovery(event).map_or_else(String::new, |text| format!("; {text}"));
         let failure = event.failure.as_ref();
         let failure = failure.map_or_else(String::new, |why| format!(" failed: {why}"));
-        format!(
+        Some(format!(
             "{place}{} at {:.1} s{duration}{failure}{recovery}",
             event.what, event.at_s
-        )
+        ))
     };
-    events(recording).map(line).collect()
+    let table = TableOf::new(events(recording))
+        .by_variant(|(place, _)| place)
+        .column(Column::words("event"), |(_, event)| {
+            let failure = event.failure.iter().map(|why| format!("failed: {why}"));
+            Cell::from(&event.what).remarks(failure)
+        })
+        .column("started at", |(_, event)| format!("{:.1} s", event.at_s))
+        .column("duration", |(_, event)| Cell::or_missing(duration(event)))
+        .column(Column::words("recovery"), |(_, event)| {
+            Cell::or_missing(recovery(event))
+        })
+        .sentences(sentence);
+    Section::new("Cluster events").with(table)
 }
 
 fn duration(event: &EventRecord) -> Option<String> {
@@ -113,35 +124,11 @@ fn recovery(event: &EventRecord) -> Option<String> {
     (!all.is_empty()).then(|| all.join("; "))
 }
 
-/// Returns the table of all cluster events for the HTML page.
-pub(super) fn table(recording: &Recording) -> Markup {
-    html! {
-        @if events(recording).next().is_some() {
-            h2 { "Cluster events" }
-            div.card { div.scroll { table {
-                thead { tr {
-                    th scope="col" { "variant" }
-                    th.word scope="col" { "event" }
-                    th scope="col" { "started at" }
-                    th scope="col" { "duration" }
-                    th.word scope="col" { "recovery" }
-                } }
-                tbody { @for (place, event) in events(recording) { tr {
-                    th scope="row" { (place) }
-                    td.word { (event.what) @if let Some(why) = &event.failure { small.why { "failed: " (why) } } }
-                    td { (format!("{:.1} s", event.at_s)) }
-                    td { (duration(event).unwrap_or_else(|| "–".to_owned())) }
-                    td.word { (recovery(event).unwrap_or_else(|| "–".to_owned())) }
-                } } }
-            } } }
-        }
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
     use crate::recording::fixture;
+    use crate::report::document::{Document, html, terminal};
 
     #[test]
     fn a_failed_event_is_listed_with_its_reason() {
@@ -156,11 +143,15 @@ mod tests {
             failure: Some("no such node".to_owned()),
             recoveries: Vec::new(),
         }];
+        let document = Document {
+            sections: vec![section(&recording)],
+            ..Document::default()
+        };
         assert_eq!(
-            lines(&recording),
-            ["kill master 1 at 3.0 s (took 1.5 s) failed: no such node"]
+            terminal::render(&document, 80),
+            "kill master 1 at 3.0 s (took 1.5 s) failed: no such node"
         );
-        let page = table(&recording).into_string();
+        let page = html::render(&document);
         assert!(page.contains("failed: no such node"), "{page}");
     }
 }

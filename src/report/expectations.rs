@@ -1,10 +1,29 @@
 //! Formats the expectations of a workload with the observed values.
 
-use super::figures::ExpectationFigures;
+use super::document::{Check, Mark, Section, Text, literal};
+use super::figures::{ExpectationFigures, Figures};
 use super::unit::Unit;
 use crate::recording::merge::is_left_out;
 use crate::recording::model::{Recording, Verdict};
 use crate::workload::plan::{Comparison, Expectation, Metric, Operand};
+
+pub(super) fn section(figures: &Figures) -> Section {
+    let title = match (figures.failed_expectations(), figures.expectations.len()) {
+        (0, 1) => "The expectation was met".to_owned(),
+        (0, all) => format!("All {all} expectations were met"),
+        (1, 1) => "The expectation was not met".to_owned(),
+        (failed, all) => format!("{failed} of {all} expectations were not met"),
+    };
+    let check = |one: &ExpectationFigures| Check {
+        mark: if one.held { Mark::Passed } else { Mark::Failed },
+        name: match figures.variants.len() {
+            0 | 1 => literal(&one.text),
+            _ => Text::from(&one.variant) + ": " + literal(&one.text),
+        },
+        observed: Some(one.observed.clone()),
+    };
+    Section::checks(title, figures.expectations.iter().map(check).collect())
+}
 
 /// Returns one table row per expectation and variant.
 pub(super) fn rows(recording: &Recording) -> Vec<ExpectationFigures> {

@@ -73,14 +73,14 @@ struct Samples {
     evictions: Vec<Option<f64>>,
 }
 
-/// Returns the section with the charts, or nothing if the recording has no timeline.
-pub(super) fn section(recording: &Recording) -> Markup {
+/// Returns the charts, or nothing if the recording has no timeline.
+pub(super) fn charts(recording: &Recording) -> Option<Markup> {
     let (runs, left_out) = runs(recording);
     if runs.is_empty() {
-        return html! {};
+        return None;
     }
     let names: Vec<&str> = runs.iter().map(|run| run.name.as_str()).collect();
-    html! {
+    Some(html! {
         section #closer hidden {
             h2 { "Details over time" }
             div.card {
@@ -98,7 +98,7 @@ pub(super) fn section(recording: &Recording) -> Markup {
         }
         script #recorded type="application/json" { (PreEscaped(json(&Recorded { runs }))) }
         script { (PreEscaped(SCRIPT)) }
-    }
+    })
 }
 
 /// Returns the chart data as JSON that is safe inside a `script` element.

@@ -1,12 +1,12 @@
-//! Describes how often each key was requested, and the optimal hit ratio for these requests: the numbers, the lines for
-//! the terminal, and the table for the HTML page.
+//! How often each key was requested, and the optimal hit ratio for these requests.
 
-use maud::{Markup, html};
 use schemars::JsonSchema;
 use serde::Serialize;
 
-use super::figures::{Estimate, LoadFigures, VariantFigures, estimate};
-use super::html::estimate as variant_of;
+use super::cells::{count, mean, with_range};
+use super::document::{Cell, Column, Section, TableOf};
+use super::figures::{Estimate, VariantFigures, estimate};
+use super::phase_rows;
 use crate::recording::model::{Census, Drawn, VariantRecord};
 use crate::stats::format;
 
@@ -61,26 +61,59 @@ impl DrawnFigures {
     }
 }
 
-/// Returns one line for the terminal per phase that reads. Only the first variant is described, because all variants
-/// get the same requests. If variants have caches of different sizes, the line also contains the optimal hit ratio for the largest one.
-pub(super) fn lines(variants: &[VariantFigures]) -> Vec<String> {
-    let phases = variants.first().map_or(&[][..], |variant| &variant.phases);
-    let reading = phases.iter().filter(|phase| phase.hit_ratio.is_some());
+const CAPTION: &str = "Hottest key: its share of the requests. Hottest 1%: the share of the requests for the most requested \
+    1% of the keys. Zipf exponent: 0 if all keys are equally popular; the higher it is, the fewer keys get most of the \
+    requests. Optimal hit ratio (Belady): the upper bound for all eviction policies, for a cache with room for the given \
+    number of keys. It is not computed for phases in which keys expired.";
+
+/// Only the reading phases of the first variant get a sentence, because all variants get the same requests.
+pub(super) fn section(variants: &[VariantFigures]) -> Section {
+    let rows = || phase_rows::rows(variants, |phase| phase.drawn.as_ref());
     let largest = |name: &str| {
-        let phases = variants.iter().flat_map(|variant| &variant.phases);
-        let same = phases.filter(|phase| phase.name == name);
-        same.filter_map(|phase| phase.drawn.as_ref())
+        let same = rows().filter(|row| row.phase.name == name);
+        same.map(|row| row.figures)
             .max_by_key(|drawn| drawn.ideal_room_keys)
     };
-    reading
-        .filter_map(|phase| {
-            let drawn = phase.drawn.as_ref()?;
-            Some(line(&phase.name, drawn, largest(&phase.name)))
+    let table = TableOf::new(rows())
+        .by_variant(|row| &row.variant.label)
+        .column(Column::words("phase"), |row| {
+            Cell::from(&row.phase.name).remarks(&row.figures.left_out)
         })
-        .collect()
+        .column("distinct keys", |row| {
+            with_range(row.figures.distinct, count)
+        })
+        .column("hottest key", |row| {
+            with_range(row.figures.hottest_share, format::percent)
+        })
+        .column("hottest 1%", |row| {
+            with_range(row.figures.hottest_percent_share, format::percent)
+        })
+        .column("Zipf exponent", |row| {
+            with_range(row.figures.exponent, |value| format!("{value:.2}"))
+        })
+        .column("hit ratio", |row| {
+            with_range(row.phase.hit_ratio, format::percent)
+        })
+        .column("optimal hit ratio", |row| {
+            let room = row.figures.ideal_room_keys.map(format::count);
+            mean(row.figures.ideal_hit_ratio, format::percent)
+                .note(room.map(|room| format!("with room for {room} keys")))
+        })
+        .sentences(|row| {
+            let (name, is_first) = (
+                &row.phase.name,
+                std::ptr::eq(row.variant, variants.first()?),
+            );
+            (is_first && row.phase.hit_ratio.is_some())
+                .then(|| sentence(name, row.figures, largest(name)))
+        });
+    Section::new("Distribution of requests over keys")
+        .caption(CAPTION)
+        .with(table)
 }
 
-fn line(name: &str, drawn: &DrawnFigures, largest: Option<&DrawnFigures>) -> String {
+/// If variants have caches of different sizes, the sentence also has the optimal hit ratio of the `largest` one.
+fn sentence(name: &str, drawn: &DrawnFigures, largest: Option<&DrawnFigures>) -> String {
     let (Some(distinct), Some(key), Some(keys)) = (
         drawn.distinct,
         drawn.hottest_share,
@@ -91,7 +124,7 @@ fn line(name: &str, drawn: &DrawnFigures, largest: Option<&DrawnFigures>) -> Str
     };
     let mut text = format!(
         "{name}: {} distinct keys; the hottest key got {} of the requests, the hottest 1% of the keys got {}",
-        count(distinct),
+        count(distinct.mean),
         format::percent(key.mean),
         format::percent(keys.mean),
     );
@@ -125,55 +158,4 @@ fn line(name: &str, drawn: &DrawnFigures, largest: Option<&DrawnFigures>) -> Str
         _ => {}
     }
     text
-}
-
-/// Returns the table of how requests were distributed over keys for the HTML page, with one row per phase of each
-/// variant.
-pub(super) fn table(variants: &[VariantFigures]) -> Markup {
-    let counted = |variant: &VariantFigures| {
-        let phases = variant.phases.iter();
-        let phases = phases.filter_map(|phase| Some((phase.clone(), phase.drawn.clone()?)));
-        phases.collect::<Vec<_>>()
-    };
-    let rows: Vec<_> = variants
-        .iter()
-        .map(|variant| (variant, counted(variant)))
-        .collect();
-    html! {
-        @if rows.iter().any(|(_, phases)| !phases.is_empty()) {
-            h2 { "Distribution of requests over keys" }
-            div.card {
-                p.caption { "Hottest key: its share of the requests. Hottest 1%: the share of the requests for the most requested 1% of the keys. Zipf exponent: 0 if all keys are equally popular; the higher it is, the fewer keys get most of the requests. Optimal hit ratio (Belady): the upper bound for all eviction policies, for a cache with room for the given number of keys. It is not computed for phases in which keys expired." }
-                div.scroll { table {
-                    thead { tr {
-                        th scope="col" { "variant" }
-                        th.word scope="col" { "phase" }
-                        @for name in ["distinct keys", "hottest key", "hottest 1%", "Zipf exponent", "hit ratio", "optimal hit ratio"] { th scope="col" { (name) } }
-                    } }
-                    @for (variant, phases) in &rows { tbody { @for (index, (phase, drawn)) in phases.iter().enumerate() {
-                        tr { @if index == 0 { th scope="rowgroup" rowspan=(phases.len()) { (variant.label) } } (row(phase, drawn)) }
-                    } } }
-                } }
-            }
-        }
-    }
-}
-
-fn row(phase: &LoadFigures, drawn: &DrawnFigures) -> Markup {
-    html! {
-        td.word { (phase.name) @if let Some(why) = &drawn.left_out { small.why { (why) } } }
-        (variant_of(drawn.distinct, |value| format::count(value.round() as u64)))
-        (variant_of(drawn.hottest_share, format::percent))
-        (variant_of(drawn.hottest_percent_share, format::percent))
-        (variant_of(drawn.exponent, |value| format!("{value:.2}")))
-        (variant_of(phase.hit_ratio, format::percent))
-        td {
-            (drawn.ideal_hit_ratio.map_or("–".to_owned(), |ratio| format::percent(ratio.mean)))
-            @if let Some(room) = drawn.ideal_room_keys { small { "with room for " (format::count(room)) " keys" } }
-        }
-    }
-}
-
-fn count(estimate: Estimate) -> String {
-    format::count(estimate.mean.max(0.0).round() as u64)
 }

@@ -1,10 +1,11 @@
-//! Describes whether acknowledged writes were still present at the end: the numbers, the lines for the terminal, and
-//! the tables for the HTML page.
+//! Whether acknowledged writes were still present at the end.
 
-use maud::{Markup, html};
+use std::iter::repeat;
+
 use schemars::JsonSchema;
 use serde::Serialize;
 
+use super::document::{Cell, Column, Section, TableOf};
 use super::figures::VariantFigures;
 use crate::recording::lost_writes;
 use crate::recording::lost_writes::{FoundValue, LostWrite};
@@ -169,133 +170,116 @@ fn rows(variants: &[VariantFigures]) -> impl Iterator<Item = (&str, &ReadBackFig
         .filter_map(|variant| Some((variant.label.as_str(), variant.read_back.as_ref()?)))
 }
 
-/// Returns one line for the terminal per variant whose writes were read back.
-pub(super) fn lines(variants: &[VariantFigures]) -> Vec<String> {
-    let line = |(variant, figures): (&str, &ReadBackFigures)| {
-        let place = match variants.len() {
-            1 => String::new(),
-            _ => format!("{variant}: "),
-        };
-        let first = figures.first.first().map_or_else(String::new, |first| {
-            let slot = first
-                .slot
-                .map_or_else(String::new, |slot| format!(", slot {slot}"));
-            format!(
-                "; first lost write: {}{slot}, written at {:.3} s; at the end, the key contained {}",
-                first.key, first.written_s, first.holds
-            )
-        });
-        let aside = match figures.left_out {
-            0 => String::new(),
-            count => format!(
-                "; not checked: {} keys with a TTL, or deleted or changed by other commands",
-                format::count(count)
-            ),
-        };
-        format!(
-            "{place}{} acknowledged writes on {} keys: {}{first}{aside}",
-            format::count(figures.acknowledged),
-            format::count(figures.keys),
-            figures.outcome()
-        )
-    };
-    let written = rows(variants).filter(|(_, figures)| figures.has_writes());
-    let counted = rows(variants).flat_map(|(variant, figures)| {
-        let applied = figures.applied.iter();
-        let differing = applied.filter(|AppliedFigures { record, .. }| {
-            record.duplicates > 0 || record.lost > 0 || record.undetermined > 0
-        });
-        differing.map(move |one| {
-            let AppliedRecord {
-                acknowledged,
-                duplicates,
-                lost,
-                undetermined,
-                ..
-            } = one.record;
-            let evicted = match undetermined {
-                0 => String::new(),
-                count => format!(", {} possibly evicted", format::count(count)),
-            };
-            format!(
-                "{variant}: {}: {} acknowledged increments; {} were applied without an acknowledgement, and {} were lost{evicted}",
-                one.phase,
-                format::count(acknowledged),
-                format::count(duplicates),
-                format::count(lost)
-            )
+const WRITES_CAPTION: &str = "After the last phase, every key with an acknowledged write was read. Lost: the key is missing \
+    or has an older value. A lost write is not noticed if the key was written again later. Undetermined: the key may have \
+    been evicted, or overwritten by a delayed write without a reply. Unreadable: the key could not be read after the last \
+    phase. Not checked: the key had a TTL, or other commands deleted or changed it.";
+
+const COUNTERS_CAPTION: &str = "After the last phase, the counters and lists were read. They tell how often the server \
+    applied the requests. Applied without an acknowledgement: the client sent a request again after its reply was lost, or \
+    got an error although the server had applied the request. Lost: an acknowledged request is missing, or its key could not \
+    be read. Possibly evicted: it is missing, but the server has evicted keys.";
+
+pub(super) fn section(variants: &[VariantFigures]) -> Section {
+    if !rows(variants).any(|(_, figures)| figures.has_writes()) {
+        return Section::default();
+    }
+    let table = TableOf::new(rows(variants))
+        .column("variant", |(variant, _)| *variant)
+        .column("acknowledged writes", |(_, one)| {
+            format::count(one.acknowledged)
         })
+        .column("keys read back", |(_, one)| format::count(one.keys))
+        .column("lost", |(_, one)| format::count(one.lost))
+        .column("undetermined", |(_, one)| format::count(one.undetermined))
+        .column("unreadable", |(_, one)| format::count(one.unread))
+        .column("not checked", |(_, one)| format::count(one.left_out))
+        .sentences(|(variant, one)| {
+            one.has_writes().then(|| match variants.len() {
+                1 => sentence(one),
+                _ => format!("{variant}: {}", sentence(one)),
+            })
+        });
+    let lost = || rows(variants).flat_map(|(variant, one)| repeat(variant).zip(&one.first));
+    let has_slots = lost().any(|(_, one)| one.slot.is_some());
+    let first = TableOf::new(lost())
+        .by_variant(|(variant, _)| variant)
+        .column(Column::words("key"), |(_, one)| one.key.clone())
+        .column_if(has_slots, "slot", |(_, one)| {
+            Cell::or_missing(one.slot.map(|slot| slot.to_string()))
+        })
+        .column("written at", |(_, one)| format!("{:.3} s", one.written_s))
+        .column(Column::words("content at the end"), |(_, one)| {
+            one.holds.clone()
+        });
+    Section::new("Acknowledged writes")
+        .caption(WRITES_CAPTION)
+        .with(table)
+        .folded("Lost writes (lost_writes.csv has the complete list)", first)
+}
+
+fn sentence(figures: &ReadBackFigures) -> String {
+    let first = figures.first.first().map_or_else(String::new, |first| {
+        let slot = first
+            .slot
+            .map_or_else(String::new, |slot| format!(", slot {slot}"));
+        format!(
+            "; first lost write: {}{slot}, written at {:.3} s; at the end, the key contained {}",
+            first.key, first.written_s, first.holds
+        )
     });
-    written.map(line).chain(counted).collect()
-}
-
-/// Returns the tables for the HTML page, with the counts per variant and with some of the lost writes.
-pub(super) fn table(variants: &[VariantFigures]) -> Markup {
-    html! {
-        (counted(variants))
-        @if rows(variants).any(|(_, figures)| figures.has_writes()) {
-            h2 { "Acknowledged writes" }
-            div.card {
-                p.caption { "After the last phase, every key with an acknowledged write was read. Lost: the key is missing or has an older value. A lost write is not noticed if the key was written again later. Undetermined: the key may have been evicted, or overwritten by a delayed write without a reply. Unreadable: the key could not be read after the last phase. Not checked: the key had a TTL, or other commands deleted or changed it." }
-                div.scroll { table {
-                    thead { tr {
-                        th scope="col" { "variant" }
-                        @for name in ["acknowledged writes", "keys read back", "lost", "undetermined", "unreadable", "not checked"] { th scope="col" { (name) } }
-                    } }
-                    tbody { @for (variant, figures) in rows(variants) { tr {
-                        th scope="row" { (variant) }
-                        @for count in [figures.acknowledged, figures.keys, figures.lost, figures.undetermined, figures.unread, figures.left_out] { td { (format::count(count)) } }
-                    } } }
-                } }
-                @if rows(variants).any(|(_, figures)| !figures.first.is_empty()) { (first(variants)) }
-            }
-        }
-    }
-}
-
-/// Returns the table of counters and lists for the HTML page.
-fn counted(variants: &[VariantFigures]) -> Markup {
-    let rows = || {
-        rows(variants)
-            .flat_map(|(variant, figures)| figures.applied.iter().map(move |one| (variant, one)))
+    let aside = match figures.left_out {
+        0 => String::new(),
+        count => format!(
+            "; not checked: {} keys with a TTL, or deleted or changed by other commands",
+            format::count(count)
+        ),
     };
-    html! {
-        @if rows().next().is_some() {
-            h2 { "Counters and lists" }
-            div.card {
-                p.caption { "After the last phase, the counters and lists were read. They tell how often the server applied the requests. Applied without an acknowledgement: the client sent a request again after its reply was lost, or got an error although the server had applied the request. Lost: an acknowledged request is missing, or its key could not be read. Possibly evicted: it is missing, but the server has evicted keys." }
-                div.scroll { table {
-                    thead { tr {
-                        th scope="col" { "variant" } th.word scope="col" { "phase" }
-                        @for name in ["acknowledged", "failed", "applied", "applied without an acknowledgement", "lost", "possibly evicted"] { th scope="col" { (name) } }
-                    } }
-                    tbody { @for (variant, AppliedFigures { phase, record }) in rows() { tr {
-                        th scope="row" { (variant) } td.word { (phase) }
-                        @for count in [record.acknowledged, record.failed, record.applied, record.duplicates, record.lost, record.undetermined] { td { (format::count(count)) } }
-                    } } }
-                } }
-            }
-        }
-    }
+    format!(
+        "{} acknowledged writes on {} keys: {}{first}{aside}",
+        format::count(figures.acknowledged),
+        format::count(figures.keys),
+        figures.outcome()
+    )
 }
 
-fn first(variants: &[VariantFigures]) -> Markup {
-    let has_slots =
-        rows(variants).any(|(_, figures)| figures.first.iter().any(|one| one.slot.is_some()));
-    html! {
-        details { summary { "Lost writes (lost_writes.csv has the complete list)" }
-            div.scroll { table {
-                thead { tr {
-                    th scope="col" { "variant" } th.word scope="col" { "key" }
-                    @if has_slots { th scope="col" { "slot" } }
-                    th scope="col" { "written at" } th.word scope="col" { "content at the end" }
-                } }
-                tbody { @for (variant, figures) in rows(variants) { @for one in &figures.first { tr {
-                    th scope="row" { (variant) } td.word { (one.key) }
-                    @if has_slots { td { (one.slot.map_or("–".to_owned(), |slot| slot.to_string())) } }
-                    td { (format!("{:.3} s", one.written_s)) } td.word { (one.holds) }
-                } } } }
-            } }
-        }
-    }
+pub(super) fn counters_section(variants: &[VariantFigures]) -> Section {
+    let phases = rows(variants).flat_map(|(variant, one)| repeat(variant).zip(&one.applied));
+    let table = TableOf::new(phases)
+        .by_variant(|(variant, _)| variant)
+        .column(Column::words("phase"), |(_, one)| one.phase.clone())
+        .column("acknowledged", |(_, one)| {
+            format::count(one.record.acknowledged)
+        })
+        .column("failed", |(_, one)| format::count(one.record.failed))
+        .column("applied", |(_, one)| format::count(one.record.applied))
+        .column("applied without an acknowledgement", |(_, one)| {
+            format::count(one.record.duplicates)
+        })
+        .column("lost", |(_, one)| format::count(one.record.lost))
+        .column("possibly evicted", |(_, one)| {
+            format::count(one.record.undetermined)
+        })
+        .sentences(|(variant, one)| counters_sentence(variant, one));
+    Section::new("Counters and lists")
+        .caption(COUNTERS_CAPTION)
+        .with(table)
+}
+
+/// Returns `None` if the server applied exactly the acknowledged requests.
+fn counters_sentence(variant: &str, figures: &AppliedFigures) -> Option<String> {
+    let record = &figures.record;
+    let evicted = match record.undetermined {
+        0 => String::new(),
+        count => format!(", {} possibly evicted", format::count(count)),
+    };
+    (record.duplicates > 0 || record.lost > 0 || record.undetermined > 0).then(|| {
+        format!(
+            "{variant}: {}: {} acknowledged increments; {} were applied without an acknowledgement, and {} were lost{evicted}",
+            figures.phase,
+            format::count(record.acknowledged),
+            format::count(record.duplicates),
+            format::count(record.lost)
+        )
+    })
 }

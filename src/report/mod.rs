@@ -1,17 +1,20 @@
 //! Creates reports from recordings. Only [`write`] accesses files.
 //!
-//! [`figures`] computes all numbers once. [`text`] formats them for the terminal and [`html`] as a page, and
-//! `--output-format json` prints them as JSON. [`comparison`] compares several recordings, [`trend`] shows one metric
-//! over many, [`gate`] shows the result of a gate, and [`plan`] the answer of `cachebench plan`. Since a report depends
-//! only on recordings, it can be created again at any time.
+//! [`figures`] computes all numbers once, and `--output-format json` prints them. Each section of a report is described once, and
+//! `document` renders it for the terminal ([`text`]), as a page ([`html`]) and as Markdown. [`comparison`] compares several
+//! recordings, [`trend`] shows one metric over many, [`gate`] shows the result of a gate, and [`plan`] the answer of
+//! `cachebench plan`. Since a report depends only on recordings, it can be created again at any time.
 
 mod application;
+mod cells;
 mod clients;
 mod cluster_balance;
 mod cluster_events;
 pub mod comparison;
 #[cfg(test)]
 mod damaged_recordings;
+pub(crate) mod document;
+mod environment;
 mod expectations;
 pub mod figures;
 pub mod gate;
@@ -19,12 +22,15 @@ mod headline;
 pub mod html;
 mod interactive;
 mod key_frequency;
+mod load;
 mod lost_writes;
 mod parts;
+mod phase_rows;
 pub mod plan;
 mod pubsub;
 mod sampled_lru;
 pub mod simulation;
+mod survival;
 #[cfg(test)]
 mod tests;
 pub mod text;
@@ -35,12 +41,75 @@ mod verified_values;
 use std::io::Write as _;
 use std::path::{Path, PathBuf};
 
+use self::document::{Block, Document, Notice, Section, Text, Tone, detail};
 use crate::plot;
-use crate::plot::PlotError;
-use crate::recording::model::Recording;
+use crate::plot::{Plot, PlotError};
+use crate::recording::model::{Outcome, Recording};
 use crate::recording::write::{WriteError, write_file, write_tables_with_progress};
 
 pub use figures::Figures;
+
+/// Describes the report of a run. Without `plots`, it has no interactive charts either.
+pub(crate) fn describe(
+    recording: &Recording,
+    figures: &Figures,
+    plots: Option<&[Plot]>,
+) -> Document {
+    let variants = &figures.variants;
+    let charts = plots.and_then(|_| interactive::charts(recording));
+    let is_summed_up = clients::compares_libraries(recording);
+    let sections = vec![
+        Section::notices(figures.warnings.iter().map(Notice::warning)),
+        expectations::section(figures),
+        application::section(variants),
+        clients::section(recording),
+        survival::section(recording, variants),
+        Section::plots(plots.unwrap_or_default()).with_all(charts.map(Block::Interactive)),
+        load::section(variants),
+        pubsub::section(variants).detail_if(is_summed_up),
+        verified_values::section(variants),
+        lost_writes::section(variants).detail_if(is_summed_up),
+        lost_writes::counters_section(variants).detail_if(is_summed_up),
+        cluster_events::section(recording).detail_if(is_summed_up),
+        cluster_balance::section(recording),
+        key_frequency::section(variants),
+        environment::section(recording),
+    ];
+    Document {
+        name: format!("{} – cachebench", figures.workload),
+        title: title(&figures.question, &figures.workload),
+        verdict: None,
+        subject: detail(format!("{} on {}", figures.workload, figures.server)),
+        answer: Text::from(&figures.answer),
+        caveat: caveat(&figures.outcome),
+        sections,
+        version: Some(recording.cachebench.clone()),
+    }
+}
+
+fn title(question: &str, workload: &str) -> Text {
+    if question.is_empty() {
+        workload
+    } else {
+        question
+    }
+    .into()
+}
+
+fn caveat(outcome: &Outcome) -> Option<Notice> {
+    match outcome {
+        Outcome::Complete => None,
+        Outcome::Interrupted => Some(Notice::caution(
+            "interrupted",
+            "the results so far are below",
+        )),
+        Outcome::Failed(why) => Some(Notice {
+            tone: Tone::Bad,
+            label: "failed",
+            text: Text::from(why) + detail(". The results so far are below."),
+        }),
+    }
+}
 
 /// Returns the JSON Schema (draft 7) of a result that a subcommand prints as JSON.
 #[must_use]

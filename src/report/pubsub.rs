@@ -1,12 +1,12 @@
-//! Describes the delivery of messages sent with PUBLISH: the numbers, the lines for the terminal, and the table for the
-//! HTML page.
+//! The delivery of messages sent with PUBLISH.
 
-use maud::{Markup, html};
 use schemars::JsonSchema;
 use serde::Serialize;
 
+use super::cells::{count, with_latency, with_range};
+use super::document::Section;
 use super::figures::{Estimate, LatencyFigures, VariantFigures, estimate, latency};
-use super::html::{estimate as variant_of, latency as latency_variants};
+use super::phase_rows;
 use crate::recording::model::{FanOutRecord, VariantRecord};
 use crate::stats::format;
 
@@ -67,24 +67,38 @@ impl DeliveryFigures {
     }
 }
 
-/// Returns one line for the terminal per phase and variant that published messages.
-pub(super) fn lines(variants: &[VariantFigures]) -> Vec<String> {
-    let lines = variants.iter().flat_map(|variant| {
-        let phases = variant.phases.iter();
-        let published = phases.filter_map(|phase| Some((phase, phase.delivery.as_ref()?)));
-        published.map(move |(phase, figures)| {
-            let place = if variants.len() == 1 {
-                phase.name.clone()
-            } else {
-                format!("{} of {}", phase.name, variant.label)
-            };
-            line(&place, figures)
+const CAPTION: &str = "Latency is measured from the scheduled publication (in a closed loop, from the send) to each \
+    delivery. Lost: a subscriber of the channel never got the message. Undetermined: the message got no reply, so the server \
+    may not have received it. Out of order: the message arrived after a later message of the same publisher.";
+
+pub(super) fn section(variants: &[VariantFigures]) -> Section {
+    let table = phase_rows::table(variants, |phase| phase.delivery.as_ref())
+        .column("published", |row| {
+            with_range(Some(row.figures.published), count)
         })
-    });
-    lines.collect()
+        .column("delivered", |row| {
+            with_range(Some(row.figures.delivered), count)
+        })
+        .column("lost", |row| with_range(row.figures.lost, count))
+        .column("undetermined", |row| {
+            with_range(row.figures.undetermined, count)
+        })
+        .column("out of order", |row| {
+            with_range(Some(row.figures.out_of_order), count)
+        })
+        .sentences(|row| Some(sentence(&row.place(variants), row.figures)));
+    let mut section = Section::new("Pub/sub deliveries").caption(CAPTION);
+    let rows = phase_rows::rows(variants, |phase| phase.delivery.as_ref());
+    let errors_s = rows.filter_map(|row| row.figures.clock_error_s);
+    if let Some(exactness) = errors_s.reduce(f64::max).map(exactness) {
+        section = section.caption(format!(
+            "Publishers and subscribers ran in several parts: {exactness}."
+        ));
+    }
+    section.with(with_latency(table, |row| Some(row.figures.delivery)))
 }
 
-fn line(place: &str, figures: &DeliveryFigures) -> String {
+fn sentence(place: &str, figures: &DeliveryFigures) -> String {
     let mut text = format!(
         "{place}: {} messages, {} deliveries, {} lost, {} out of order",
         count(figures.published.mean),
@@ -123,56 +137,4 @@ fn exactness(error_s: f64) -> String {
         "the clocks of the parts differ by up to {}, and latencies are as exact as that",
         format::seconds(error_s)
     )
-}
-
-/// Returns the table of all phases that published messages, for the HTML page.
-pub(super) fn table(variants: &[VariantFigures]) -> Markup {
-    let published = |variant: &VariantFigures| {
-        let phases = variant.phases.iter();
-        let phases = phases.filter_map(|phase| Some((phase.name.clone(), phase.delivery.clone()?)));
-        phases.collect::<Vec<_>>()
-    };
-    let rows: Vec<_> = variants
-        .iter()
-        .map(|variant| (variant, published(variant)))
-        .collect();
-    let figures = rows
-        .iter()
-        .flat_map(|(_, phases)| phases.iter().map(|(_, figures)| figures));
-    let error_s = figures.filter_map(|one| one.clock_error_s).reduce(f64::max);
-    html! {
-        @if rows.iter().any(|(_, phases)| !phases.is_empty()) {
-            h2 { "Pub/sub deliveries" }
-            div.card {
-                p.caption { "Latency is measured from the scheduled publication (in a closed loop, from the send) to each delivery. Lost: a subscriber of the channel never got the message. Undetermined: the message got no reply, so the server may not have received it. Out of order: the message arrived after a later message of the same publisher." }
-                @if let Some(error_s) = error_s { p.caption { "Publishers and subscribers ran in several parts: " (exactness(error_s)) "." } }
-                div.scroll { table {
-                    thead { tr {
-                        th scope="col" { "variant" }
-                        th.word scope="col" { "phase" }
-                        @for name in ["published", "delivered", "lost", "undetermined", "out of order", "p50", "p99", "p99.9", "max"] { th scope="col" { (name) } }
-                    } }
-                    @for (variant, phases) in &rows { tbody { @for (index, (phase, figures)) in phases.iter().enumerate() {
-                        tr { @if index == 0 { th scope="rowgroup" rowspan=(phases.len()) { (variant.label) } } (row(phase, figures)) }
-                    } } }
-                } }
-            }
-        }
-    }
-}
-
-fn row(phase: &str, figures: &DeliveryFigures) -> Markup {
-    html! {
-        td.word { (phase) }
-        (variant_of(Some(figures.published), count))
-        (variant_of(Some(figures.delivered), count))
-        (variant_of(figures.lost, count))
-        (variant_of(figures.undetermined, count))
-        (variant_of(Some(figures.out_of_order), count))
-        (latency_variants(figures.delivery.as_ref()))
-    }
-}
-
-fn count(value: f64) -> String {
-    format::count(value.max(0.0).round() as u64)
 }

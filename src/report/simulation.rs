@@ -1,12 +1,12 @@
-//! The results of simulated caches as a table for the terminal and as JSON.
+//! The results of simulated caches as a table and as JSON.
 
 use std::path::PathBuf;
 
 use schemars::JsonSchema;
 use serde::Serialize;
 
+use super::document::{Document, Notice, Section, TableOf, detail, terminal};
 use super::figures::ExpectationFigures;
-use super::text::{table, wrap};
 use crate::recording::model::{Reads, Recording, VariantRecord};
 use crate::stats::format;
 
@@ -64,21 +64,26 @@ impl Simulation {
     /// Formats a table with a row for each cache, in lines of at most `columns` characters.
     #[must_use]
     pub fn text(&self, columns: usize) -> String {
-        let header = ["capacity", "policy", "requests", "misses", "miss ratio"];
-        let mut rows = vec![header.map(str::to_owned).to_vec()];
-        rows.extend(self.caches.iter().map(|cache| {
-            vec![
-                cache.size(),
-                cache.policy.clone(),
-                format::count(self.requests),
-                format::count(cache.misses),
-                format!("{:.2}%", 100.0 * cache.miss_ratio),
-            ]
-        }));
-        let warnings = self.warnings.iter();
-        let warnings = warnings.map(|warning| wrap(&format!("warning: {warning}"), "  ", columns));
-        let lines = std::iter::once(table(rows, columns)).chain(warnings);
-        lines.collect::<Vec<_>>().join("\n")
+        terminal::render(&self.describe(), columns)
+    }
+
+    pub(crate) fn describe(&self) -> Document {
+        let table = TableOf::new(&self.caches)
+            .column("capacity", |cache| cache.size())
+            .column("policy", |cache| cache.policy.clone())
+            .column("requests", |_| format::count(self.requests))
+            .column("misses", |cache| format::count(cache.misses))
+            .column("miss ratio", |cache| {
+                format!("{:.2}%", 100.0 * cache.miss_ratio)
+            });
+        Document {
+            title: detail("Simulated caches"),
+            sections: vec![
+                Section::notices(self.warnings.iter().map(Notice::warning)),
+                Section::default().with(table),
+            ],
+            ..Document::default()
+        }
     }
 }
 

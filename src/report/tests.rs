@@ -145,7 +145,7 @@ fn a_shortened_table_uses_the_available_width() {
         row("cell", "figure"),
         row("maxmemory 2mb, allkeys-lru, five samples", "1234567890"),
     ];
-    let table = text::table(rows, 60);
+    let table = super::document::terminal::lay_out(rows, 60);
     let line = table.lines().last().unwrap();
     let length = line.chars().count();
     assert!((50..=60).contains(&length), "{line}");

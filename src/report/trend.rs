@@ -1,17 +1,17 @@
 //! Shows one metric over many recordings and finds significant changes. This is for information only and not for gates,
 //! because changes of the machine look the same as changes of the server.
 
-use std::fmt::Write as _;
 use std::io::Write as _;
 use std::path::{Path, PathBuf};
 
-use maud::{PreEscaped, html};
 use schemars::JsonSchema;
 use serde::Serialize;
 
 use super::ReportError;
-use super::html::{document, format_time, with_code_spans};
-use super::text::{BOLD, CAUTION, DIM, table, wrap};
+use super::document::{
+    Block, Cell, Document, MISSING, Section, TableOf, Text, Tone, html, literal, prose, terminal,
+    time,
+};
 use super::unit::Unit;
 use crate::gate::comparable::{matching_variants, plan_differences};
 use crate::gate::expectations::observed_or_never;
@@ -184,54 +184,80 @@ pub fn write(figures: &TrendFigures, file: &Path) -> Result<Vec<PathBuf>, Report
         return Ok(Vec::new());
     };
     let page = file.with_file_name(PAGE_FILE);
+    let text = html::render(&describe(figures, Some(svg.clone())));
     Ok(vec![
         write_file(file, |out| out.write_all(svg.as_bytes()))?,
-        write_file(&page, |out| out.write_all(html(figures, &svg).as_bytes()))?,
+        write_file(&page, |out| out.write_all(text.as_bytes()))?,
     ])
 }
 
-/// Returns the HTML page with the plot, the significant changes and all measurements.
-fn html(figures: &TrendFigures, svg: &str) -> String {
-    let say = |value| figures.say(value);
-    let body = html! {
-        p.name { (figures.workload) ", " (figures.variant) }
-        h1 { (figures.metric) }
-        p.answer { (figures.points.len()) " recordings; " (headline(figures)) }
-        figure #trend { div.scroll { (PreEscaped(svg)) } }
-        @if !figures.changes.is_empty() {
-            h2 { "Significant changes" }
-            div.card { div.scroll { table {
-                thead { tr { @for name in ["first run after the change", "mean before", "mean after", "p-value"] { th scope="col" { (name) } } } }
-                tbody { @for one in &figures.changes { tr {
-                    th scope="row" { (format_time(&one.started_at)) }
-                    td { (say(one.before)) } td { (say(one.after)) } td { (format!("{:.1e}", one.p_value)) }
-                } } }
-            } } }
-        }
-        h2 { "Measurements" }
-        div.card { div.scroll { table {
-            thead { tr { @for name in ["recording", "started", "server", "value"] { th scope="col" { (name) } } } }
-            tbody { @for (number, one) in figures.points.iter().enumerate() { tr {
-                th scope="row" { (number + 1) " " code { (one.path) } }
-                td { (format_time(&one.started_at)) } td { (one.server) }
-                td { (say(one.value)) @for warning in &one.warnings { small { "Warning: " (with_code_spans(warning)) } } }
-            } } }
-        } } }
-        @for left_out in &figures.left_out { p.caption { "Skipped " (with_code_spans(left_out)) } }
-        footer { "Created by cachebench " (env!("CARGO_PKG_VERSION")) ". This page works offline." }
-    };
-    document(&format!("{} over time – cachebench", figures.metric), &body)
+/// Describes the trend with its plot, the significant changes and all measurements.
+pub(crate) fn describe(figures: &TrendFigures, svg: Option<String>) -> Document {
+    let changes = TableOf::new(&figures.changes)
+        .column("first run after the change", |one| time(&one.started_at))
+        .column("mean before", |one| figures.say(one.before))
+        .column("mean after", |one| figures.say(one.after))
+        .column("p-value", |one| format!("{:.1e}", one.p_value));
+    let measurements = TableOf::new((1_usize..).zip(&figures.points))
+        .column("recording", |(number, one)| {
+            Text::from(format!("{number} ")) + literal(&one.path)
+        })
+        .column("started", |(_, one)| time(&one.started_at))
+        .column("server", |(_, one)| one.server.clone())
+        .column("value", |(_, one)| {
+            let warnings = one.warnings.iter();
+            let warnings = warnings.map(|warning| Text::from("Warning: ") + prose(warning));
+            Cell::from(figures.say(one.value)).remarks(warnings)
+        });
+    let plot = svg.map(|svg| Block::Plot {
+        id: Some("trend"),
+        svg,
+    });
+    let skipped = figures.left_out.iter().map(|why| format!("Skipped {why}"));
+    Document {
+        name: format!("{} over time – cachebench", figures.metric),
+        title: format!(
+            "{} of {} ({})",
+            figures.metric, figures.workload, figures.variant
+        )
+        .into(),
+        answer: answer(figures).into(),
+        sections: vec![
+            Section::default().with_all(plot),
+            Section::new("Significant changes").with(changes),
+            Section::new("Measurements")
+                .detail(measurements)
+                .brief(Block::list(Tone::Caution, newest_warning(figures)))
+                .with(Block::list(Tone::Quiet, skipped)),
+        ],
+        ..Document::default()
+    }
 }
 
-fn headline(figures: &TrendFigures) -> String {
-    match figures.changes.len() {
-        0 if figures.points.len() < MEASUREMENTS_MIN => {
-            format!("at least {MEASUREMENTS_MIN} are needed to find a change.")
+fn answer(figures: &TrendFigures) -> String {
+    let count = figures.points.len();
+    let newest = figures.points.last();
+    let newest = newest.map_or(MISSING.to_owned(), |point| figures.say(point.value));
+    let changes = match figures.changes.len() {
+        0 if count < MEASUREMENTS_MIN => {
+            format!("At least {MEASUREMENTS_MIN} recordings are needed to find a change.")
         }
-        0 => "no significant change.".to_owned(),
-        1 => "one significant change.".to_owned(),
+        0 => "No significant change.".to_owned(),
+        1 => "One significant change.".to_owned(),
         many => format!("{many} significant changes."),
-    }
+    };
+    format!("{count} recordings, newest value {newest}. {changes}")
+}
+
+fn newest_warning(figures: &TrendFigures) -> Option<String> {
+    let points = figures.points.iter();
+    let warnings: Vec<&String> = points.filter_map(|point| point.warnings.first()).collect();
+    Some(format!(
+        "{} of {} runs have a warning about this metric. The newest warning: {}",
+        warnings.len(),
+        figures.points.len(),
+        warnings.last()?
+    ))
 }
 
 fn level(change: &ChangePoint, points: &[Point]) -> Option<Level> {
@@ -301,65 +327,7 @@ fn warnings(newest: &Recording, one: &Recording, question: &Question<'_>) -> Vec
 /// Formats the trend for the terminal in lines of at most `columns` characters.
 #[must_use]
 pub fn summary(figures: &TrendFigures, columns: usize) -> String {
-    let columns = columns.max(40);
-    let last = figures
-        .points
-        .last()
-        .map_or("–".to_owned(), |point| figures.say(point.value));
-    let mut text = format!(
-        "{BOLD}{} of {} ({}){BOLD:#}\n{} recordings, newest value {last}",
-        figures.metric,
-        figures.workload,
-        figures.variant,
-        figures.points.len()
-    );
-    if figures.points.len() < MEASUREMENTS_MIN {
-        text.push_str(&format!(
-            "\n\nAt least {MEASUREMENTS_MIN} recordings are needed to find a change."
-        ));
-    } else if figures.changes.is_empty() {
-        text.push_str("\n\nNo significant change.");
-    } else {
-        let header = [
-            "first run after the change",
-            "mean before",
-            "mean after",
-            "p-value",
-        ]
-        .map(str::to_owned);
-        let mut rows = vec![header.to_vec()];
-        rows.extend(figures.changes.iter().map(|change| {
-            vec![
-                change.started_at.clone(),
-                figures.say(change.before),
-                figures.say(change.after),
-                format!("{:.1e}", change.p_value),
-            ]
-        }));
-        // Writing to a `String` cannot fail, so the result is ignored.
-        let _ = write!(text, "\n\n{}", table(rows, columns));
-    }
-    let doubtful = figures
-        .points
-        .iter()
-        .filter(|point| !point.warnings.is_empty());
-    if let Some(last) = doubtful.clone().next_back() {
-        let warning = last.warnings.first().map_or("", String::as_str);
-        let said = format!(
-            "{} of {} runs have a warning about this metric. The newest warning: {warning}",
-            doubtful.count(),
-            figures.points.len()
-        );
-        let _ = write!(text, "\n{CAUTION}{}{CAUTION:#}", wrap(&said, "  ", columns));
-    }
-    for left_out in &figures.left_out {
-        let _ = write!(
-            text,
-            "\n{DIM}{}{DIM:#}",
-            wrap(&format!("Skipped {left_out}"), "  ", columns)
-        );
-    }
-    text
+    terminal::render(&describe(figures, None), columns)
 }
 
 #[cfg(test)]
@@ -418,7 +386,7 @@ mod tests {
         let folder = tempfile::tempdir().unwrap();
         let files = write(&figures, &folder.path().join("picture.svg")).unwrap();
         let page = std::fs::read_to_string(&files[1]).unwrap();
-        assert!(page.contains("one significant change.") && page.contains("<svg"));
+        assert!(page.contains("One significant change.") && page.contains("<svg"));
         let schema = crate::report::schema_of::<TrendFigures>().to_value();
         jsonschema::validate(&schema, &serde_json::to_value(figures).unwrap()).unwrap();
     }

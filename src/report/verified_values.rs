@@ -1,11 +1,11 @@
-//! Describes the result of checking read values against their checksums: the numbers, the lines for the terminal, and
-//! the table for the HTML page.
+//! The result of checking read values against their checksums.
 
-use maud::{Markup, html};
 use schemars::JsonSchema;
 use serde::Serialize;
 
+use super::document::Section;
 use super::figures::VariantFigures;
+use super::phase_rows;
 use crate::recording::model::{VariantRecord, Verified};
 use crate::stats::format;
 
@@ -42,54 +42,22 @@ impl VerifiedFigures {
     }
 }
 
-/// Returns each phase that checked values, with its variant.
-fn rows(variants: &[VariantFigures]) -> impl Iterator<Item = (&str, &str, VerifiedFigures)> {
-    variants.iter().flat_map(|variant| {
-        let phases = variant.phases.iter();
-        phases.filter_map(|phase| {
-            Some((variant.label.as_str(), phase.name.as_str(), phase.verified?))
-        })
-    })
-}
+const CAPTION: &str = "Each value contains a checksum and its key, and every value that was read was checked. Corrupt: the \
+    checksum is wrong. Wrong key: the value is intact, but was written to another key.";
 
-/// Returns one line for the terminal per phase and variant that checked values.
-pub(super) fn lines(variants: &[VariantFigures]) -> Vec<String> {
-    let line = |(variant, phase, figures): (&str, &str, VerifiedFigures)| {
-        let place = if variants.len() == 1 {
-            phase.to_owned()
-        } else {
-            format!("{phase} of {variant}")
-        };
-        format!(
-            "{place}: {} values verified, {} with a wrong checksum, {} that belong to another key",
-            format::count(figures.values),
-            format::count(figures.corrupt),
-            format::count(figures.foreign)
-        )
-    };
-    rows(variants).map(line).collect()
-}
-
-/// Returns the table of all phases that checked values, for the HTML page.
-pub(super) fn table(variants: &[VariantFigures]) -> Markup {
-    html! {
-        @if rows(variants).next().is_some() {
-            h2 { "Verified values" }
-            div.card {
-                p.caption { "Each value contains a checksum and its key, and every value that was read was checked. Corrupt: the checksum is wrong. Wrong key: the value is intact, but was written to another key." }
-                div.scroll { table {
-                    thead { tr {
-                        th scope="col" { "variant" }
-                        th.word scope="col" { "phase" }
-                        @for name in ["verified", "corrupt", "wrong key"] { th scope="col" { (name) } }
-                    } }
-                    tbody { @for (variant, phase, figures) in rows(variants) { tr {
-                        th scope="row" { (variant) }
-                        td.word { (phase) }
-                        @for count in [figures.values, figures.corrupt, figures.foreign] { td { (format::count(count)) } }
-                    } } }
-                } }
-            }
-        }
-    }
+pub(super) fn section(variants: &[VariantFigures]) -> Section {
+    let table = phase_rows::table(variants, |phase| phase.verified.as_ref())
+        .column("verified", |row| format::count(row.figures.values))
+        .column("corrupt", |row| format::count(row.figures.corrupt))
+        .column("wrong key", |row| format::count(row.figures.foreign))
+        .sentences(|row| {
+            Some(format!(
+                "{}: {} values verified, {} with a wrong checksum, {} that belong to another key",
+                row.place(variants),
+                format::count(row.figures.values),
+                format::count(row.figures.corrupt),
+                format::count(row.figures.foreign)
+            ))
+        });
+    Section::new("Verified values").caption(CAPTION).with(table)
 }

@@ -400,6 +400,25 @@ fn incomparable_recordings_are_rejected_unless_allowed() {
 }
 
 #[test]
+fn reports_are_printed_as_markdown() {
+    let folder = Folder::new();
+    folder.record("a", &[]);
+    for (command, part) in [
+        ("report a", "\n| variant | phase | requests | requests/s |"),
+        ("compare a a --out c", "| A | B | B vs. A | verdict |\n"),
+        ("trend . --metric read.p99", "\n#### Measurements\n"),
+        ("gate a --objective errors==0", "\n| ✅ | "),
+    ] {
+        let command = format!("{command} --output-format markdown");
+        let output = folder.run(&command.split(' ').collect::<Vec<_>>());
+        assert_eq!(code(&output), 0, "{output:?}");
+        let text = String::from_utf8_lossy(&output.stdout);
+        assert!(text.starts_with("### ") && text.contains(part), "{text}");
+        assert!(!text.contains("Written to"), "{text}");
+    }
+}
+
+#[test]
 fn invalid_recordings_are_reported_with_the_position() {
     let folder = Folder::new();
     folder.record("a", &[]);

@@ -4,19 +4,19 @@ use std::fs::OpenOptions;
 use std::io::Write as _;
 use std::path::{Path, PathBuf};
 
-use crate::cli::output_format::Format;
+use crate::cli::output_format::ReportFormat;
 use crate::cli::{exit_code, run, terminal};
 use crate::recording::model::Recording;
 use crate::recording::write::{GATE_FILE, write_file};
 use crate::report;
 use crate::report::gate;
-use crate::report::gate::{GateFigures, junit, markdown, text};
+use crate::report::gate::{GateFigures, junit, markdown};
 
 /// The options for the files that a gate writes.
 #[derive(Debug, clap::Args)]
 pub(super) struct Output {
     #[command(flatten)]
-    format: Format,
+    format: ReportFormat,
     /// Write the results of the checks to FILE as JUnit XML
     #[arg(long, value_name = "FILE")]
     junit: Option<PathBuf>,
@@ -88,17 +88,9 @@ impl Output {
     ///
     /// When stdout cannot be written. A closed pipe is not an error.
     pub(super) fn print(&self, figures: &GateFigures, folder: Option<&Path>) -> anyhow::Result<()> {
-        if self.format.is_json() {
-            return exit_code::unless_reader_left(self.format.print(figures));
-        }
-        let mut summary = text::summary(figures, terminal::columns());
-        if let Some(folder) = folder {
-            summary.push_str(&format!(
-                "\n\nWritten to {}: gate.html, gate.json",
-                folder.display()
-            ));
-        }
-        exit_code::unless_reader_left(terminal::result(&summary).map_err(anyhow::Error::from))
+        let written =
+            folder.map(|folder| format!("Written to {}: gate.html, gate.json", folder.display()));
+        exit_code::unless_reader_left(self.format.print(figures, &figures.describe(None), written))
     }
 }
 

@@ -4,8 +4,8 @@
 //! within each recording. They do not cover changes of the machine between the recordings, and the report says so.
 
 mod change;
-mod html;
 mod metrics;
+mod sections;
 pub mod text;
 
 use std::collections::BTreeSet;
@@ -309,7 +309,7 @@ fn unmeasured(rows: &[Row], index: usize) -> Option<String> {
 }
 
 /// The plots of one variant, in which all recordings are overlaid.
-pub(super) struct Overlay {
+pub(crate) struct Overlay {
     /// The variant's label in the first recording.
     variant: String,
     plots: Vec<Plot>,
@@ -334,7 +334,7 @@ pub fn write(
             files.push(write_file(&path, |out| out.write_all(plot.svg.as_bytes()))?);
         }
     }
-    let page = html::page(figures, &overlays);
+    let page = super::document::html::render(&figures.describe(&overlays));
     files.push(write_file(&folder.join(PAGE_FILE), |out| {
         out.write_all(page.as_bytes())
     })?);

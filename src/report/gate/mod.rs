@@ -1,9 +1,9 @@
-//! The result of a gate. [`text`] formats it for the terminal, `html` as a page, [`markdown`] for the job summary of a
-//! CI system and [`junit`] for a CI system's list of tests. `--output-format json` prints it as JSON.
+//! The result of a gate. `sections` describes it for the terminal ([`text`]), for a page, and for the job summary of a CI system
+//! ([`markdown`]). [`junit`] formats it for a CI system's list of tests, and `--output-format json` prints it as JSON.
 
-mod html;
 pub mod junit;
 pub mod markdown;
+mod sections;
 #[cfg(test)]
 mod tests;
 pub mod text;
@@ -261,7 +261,7 @@ pub fn write(figures: &GateFigures, folder: &Path) -> Result<Vec<PathBuf>, Repor
         let path = folder.join("plots").join("pairs.svg");
         files.push(write_file(&path, |out| out.write_all(svg.as_bytes()))?);
     }
-    let page = html::page(figures, svg.as_deref());
+    let page = super::document::html::render(&figures.describe(svg));
     files.push(write_file(&folder.join(PAGE_FILE), |out| {
         out.write_all(page.as_bytes())
     })?);

@@ -106,12 +106,42 @@ fn every_format_lists_failed_checks() {
         page.starts_with("### ❌ cachebench lru\\_flood: failed\n"),
         "{page}"
     );
-    assert!(page.contains("| ❌ | throughput | worse: −16"), "{page}");
+    let row = page
+        .lines()
+        .find(|row| row.starts_with("| ❌ throughput | −16"));
+    assert!(
+        row.is_some_and(|row| row.ends_with("| **worse** |")),
+        "{page}"
+    );
     let xml = junit::report(&figures, false).unwrap();
     assert!(
         xml.contains("failures=\"6\"") && xml.contains("name=\"throughput\""),
         "{xml}"
     );
+}
+
+#[test]
+fn every_format_names_the_errors_of_an_ab_test() {
+    let mut contest = contested(1.0);
+    contest
+        .pairs
+        .iter_mut()
+        .for_each(|pair| pair.candidate.errors = 50_000);
+    let figures = GateFigures::of(&Parts {
+        contest: Some(&contest),
+        ..Parts::default()
+    });
+    let page = crate::report::document::html::render(&figures.describe(None));
+    for shown in [
+        text::summary(&figures, 200),
+        markdown::summary(&figures),
+        page,
+    ] {
+        assert!(
+            shown.contains("1,500,000 of 3,000,000 requests got an error reply"),
+            "{shown}"
+        );
+    }
 }
 
 #[test]

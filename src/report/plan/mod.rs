@@ -1,7 +1,8 @@
-//! Shows the answer of `cachebench plan`: [`sentence`] says what to order and `steps` what to do next. [`text`] formats the
-//! answer for the terminal, and [`page`] as an HTML page for somebody who signs orders.
+//! Shows the answer of `cachebench plan`: [`sentence`] says what to order, `steps` what to do next, and `sections` describes the whole
+//! answer, for the terminal ([`text`]) and as an HTML page for somebody who signs orders ([`page`]).
 
 pub mod page;
+pub(crate) mod sections;
 pub mod sentence;
 mod steps;
 #[cfg(test)]

@@ -1,0 +1,18 @@
+//! The sign of a verdict.
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Mark {
+    Passed,
+    Failed,
+    Inconclusive,
+}
+
+impl Mark {
+    pub(super) fn sign(self) -> &'static str {
+        match self {
+            Self::Passed => "✓",
+            Self::Failed => "✗",
+            Self::Inconclusive => "?",
+        }
+    }
+}

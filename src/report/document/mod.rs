@@ -1,0 +1,20 @@
+//! What a report says, apart from its format: a [`Document`] is a list of [`Section`]s with sentences and tables. There is one
+//! renderer for each format, and only the renderers escape text.
+//!
+//! The terminal gets a summary, and *pages* (HTML and Markdown) get everything. So words, columns and blocks can be marked as a
+//! *detail*, which only pages show, or as *brief*, which stands for details in the terminal.
+
+pub(crate) mod html;
+mod mark;
+pub(crate) mod markdown;
+mod model;
+mod table;
+pub(crate) mod terminal;
+#[cfg(test)]
+mod tests;
+mod text;
+
+pub(crate) use mark::Mark;
+pub(crate) use model::{Block, Check, Document, Notice, Section, Tile, Tone};
+pub(crate) use table::{Cell, Column, RowStyle, TableOf};
+pub(crate) use text::{MISSING, Text, brief, detail, either, literal, prose, quoted, strong, time};

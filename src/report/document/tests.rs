@@ -1,0 +1,153 @@
+//! Tests what each renderer makes of the same description.
+
+use super::*;
+
+fn of(sections: Vec<Section>) -> Document {
+    Document {
+        title: "Title".into(),
+        sections,
+        ..Document::default()
+    }
+}
+
+fn plain(document: &Document) -> String {
+    anstream::adapter::strip_str(&terminal::render(document, 80)).to_string()
+}
+
+#[test]
+fn one_table_is_rendered_in_three_formats() {
+    let table = TableOf::new([("lru", "save", 1), ("lru", "read", 22), ("lfu", "read", 3)])
+        .by_variant(|row| row.0)
+        .column(Column::words("phase"), |row| row.1)
+        .column(either("requests", "req"), |row| {
+            Cell::from(row.2.to_string()).note((row.2 == 22).then_some("20 – 24"))
+        })
+        .column(Column::figures("max").detail(), |_| "9");
+    let document = of(vec![Section::new("Load").caption("Means.").with(table)]);
+    assert_eq!(
+        plain(&document),
+        "Title\n\nphase      req\nlru: save    1\nlru: read   22\nlfu: read    3"
+    );
+    let text = markdown::render(&document);
+    let expected = "### Title\n\n#### Load\n\nMeans.\n\n\
+        | variant | phase | requests | max |\n| --- | --- | ---: | ---: |\n| lru | save | 1 | 9 |\n\
+        |  | read | 22<br><sub>20 – 24</sub> | 9 |\n| lfu | read | 3 | 9 |\n";
+    assert!(text.starts_with(expected), "{text}");
+    let page = html::render(&document);
+    for part in [
+        "<h2>Load</h2><div class=\"card\"><p class=\"caption\">Means.</p>",
+        "<th scope=\"rowgroup\" rowspan=\"2\">lru</th><td class=\"word\">save</td>",
+        "<td>22<small>20 – 24</small></td><td>9</td>",
+    ] {
+        assert!(page.contains(part), "no {part}");
+    }
+}
+
+#[test]
+fn a_section_without_rows_is_left_out() {
+    let table = TableOf::new([""; 0]).column("name", |name| *name);
+    let document = of(vec![
+        Section::headed("Nothing").caption("Nothing").with(table),
+    ]);
+    for shown in [
+        plain(&document),
+        markdown::render(&document),
+        html::render(&document),
+    ] {
+        assert!(!shown.contains("Nothing"), "{shown}");
+    }
+}
+
+#[test]
+fn warnings_begin_a_page_and_end_the_terminal() {
+    let document = of(vec![
+        Section::notices([Notice::warning("raise `rate`, not `")]),
+        Section::default().with(prose("result")),
+        Section::background("Machine").with(prose("two cores")),
+    ]);
+    assert_eq!(
+        plain(&document),
+        "Title\n\ntwo cores\n\nresult\n\nwarning: raise `rate`, not `"
+    );
+    let text = markdown::render(&document);
+    let expected = "> **Warning:** raise `rate`, not \\`\n\nresult\n\n#### Machine\n\ntwo cores";
+    assert!(text.contains(expected), "{text}");
+}
+
+#[test]
+fn markdown_in_names_stays_text() {
+    for (name, expected) in [
+        (
+            Text::from("a|b *c* [d](e) <i> $f$"),
+            r"a\|b \*c\* \[d\](e) &lt;i&gt; \$f\$",
+        ),
+        (
+            Text::from("https://a.example www.b.example"),
+            r"https\://a.example www\.b.example",
+        ),
+        (Text::from("a\n# b"), r"a \# b"),
+        (Text::from("    - a"), r"\- a"),
+        (Text::from("12. a"), r"12\. a"),
+        (Text::from("12.5 ms"), "12.5 ms"),
+        (literal("p99 < 2ms"), "`p99 < 2ms`"),
+        (literal("a`|<b>"), r"<code>a\`\|&lt;b&gt;</code>"),
+        (prose("`a``*b*`"), r"`a`<code>\*b\*</code>"),
+    ] {
+        let text = markdown::render(&of(vec![Section::default().with(name)]));
+        assert_eq!(text.lines().nth(2), Some(expected));
+    }
+    let listing = Section::default().with(Block::Listing("```\n# a".to_owned()));
+    let text = markdown::render(&of(vec![listing]));
+    assert!(text.contains("\n````\n```\n# a\n````\n"), "{text}");
+}
+
+#[test]
+fn names_are_escaped_in_every_place() {
+    const NAME: &str = "<i>\u{7}";
+    let text = || Text::from(NAME) + literal(NAME) + strong(NAME) + quoted(NAME);
+    let table = || {
+        TableOf::new([NAME, "other"])
+            .by_variant(|name| name)
+            .column(text(), |_| text())
+            .column(Column::figures(text()).notes("note"), |_| {
+                Cell::from(text()).note(Some(text())).remarks([text()])
+            })
+    };
+    let check = Check {
+        mark: Mark::Failed,
+        name: text(),
+        observed: Some(NAME.to_owned()),
+    };
+    let tile = Tile {
+        name: NAME,
+        value: NAME.to_owned(),
+        note: NAME.to_owned(),
+    };
+    let section = Section::headed(text())
+        .caption(text())
+        .with(table())
+        .with(table().sentences(|_| Some(NAME.to_owned())))
+        .folded(NAME, table().turned())
+        .with_all([
+            text().into(),
+            Block::list(Tone::Quiet, [NAME]),
+            Block::Steps(vec![text()]),
+            Block::Checks(vec![check]),
+            Block::Facts(vec![(NAME, text())]),
+            Block::Tiles(vec![tile]),
+        ]);
+    let document = Document {
+        name: NAME.to_owned(),
+        title: text(),
+        verdict: Some((Mark::Failed, NAME.to_owned())),
+        subject: text(),
+        answer: text(),
+        caveat: Some(Notice::warning(NAME)),
+        sections: vec![section],
+        version: Some(NAME.to_owned()),
+    };
+    assert!(!terminal::render(&document, 80).contains('\u{7}'));
+    assert!(!html::render(&document).contains("<i>"));
+    let text = markdown::render(&document);
+    assert!(!text.contains("<i>") && !text.contains('\u{7}'), "{text}");
+}

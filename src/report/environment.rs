@@ -1,0 +1,94 @@
+//! The server, the machine and the command of a run.
+
+use super::document::{Block, Section, Text, Tone, literal, time};
+use super::parts;
+use crate::recording::model::Recording;
+use crate::stats::format;
+
+pub(super) fn section(recording: &Recording) -> Section {
+    let (server, machine) = (&recording.server, &recording.machine);
+    let product = format!("{}, {} clock", server.product(), server.clock);
+    let processor = format!("{}, {} cores", machine.processor, machine.cores);
+    let memory = format::bytes(machine.memory_bytes as f64);
+    let parts = parts::describe(&recording.parts);
+    let repetitions = recording.variants.iter().map(|one| one.repetitions.len());
+    let summary = format!(
+        "{}: {product}{}; seed {}; {} of {}; {processor}{}",
+        server.target,
+        policy(recording).map_or_else(String::new, |policy| format!(", {policy}")),
+        recording.plan.seed,
+        counted(repetitions.max().unwrap_or_default(), "repetition"),
+        counted(recording.variants.len(), "variant"),
+        parts
+            .as_ref()
+            .map_or_else(String::new, |parts| format!("; {parts}")),
+    );
+    let command: Vec<String> = recording
+        .command
+        .iter()
+        .map(|word| shell_word(word))
+        .collect();
+    let mut facts = vec![
+        ("target", Text::from(&server.target)),
+        ("server", product.into()),
+    ];
+    facts.extend(configuration(recording).map(|text| ("configuration", text)));
+    facts.push((
+        "machine",
+        format!("{processor}, {memory}, {}", machine.system).into(),
+    ));
+    facts.extend(parts.map(|parts| ("load from", parts.into())));
+    facts.extend([
+        ("seed", recording.plan.seed.to_string().into()),
+        ("started", time(&recording.started_at)),
+        ("command", literal(command.join(" "))),
+    ]);
+    Section::background("Server and machine")
+        .brief(Block::Sentence(Tone::Quiet, summary.into()))
+        .detail(Block::Facts(facts))
+        .folded(
+            "The complete workload, including defaults",
+            Block::Listing(plan(recording)),
+        )
+}
+
+fn configuration(recording: &Recording) -> Option<Text> {
+    let directives = recording.server.configuration.iter();
+    let directives = directives.map(|(name, value)| match value.as_str() {
+        "" => literal(format!("{name} \"\"")),
+        value => literal(format!("{name} {value}")),
+    });
+    directives.reduce(|all, one| all + ", " + one)
+}
+
+/// The eviction policy of a run with a memory limit, unless the variants have their own, which their names tell.
+fn policy(recording: &Recording) -> Option<&str> {
+    const NAME: &str = "maxmemory-policy";
+    let variant = recording.variants.first()?;
+    let is_limited = variant
+        .repetitions
+        .iter()
+        .any(|one| one.maxmemory_bytes > 0);
+    let is_compared = variant.directives.iter().any(|one| one.name == NAME);
+    super::sampled_lru::directive(recording, variant, NAME).filter(|_| is_limited && !is_compared)
+}
+
+fn counted(count: usize, what: &str) -> String {
+    format!("{count} {what}{}", if count == 1 { "" } else { "s" })
+}
+
+/// Returns the plan of the run as JSON, because the recording does not contain the original YAML.
+fn plan(recording: &Recording) -> String {
+    serde_json::to_string_pretty(&recording.plan).unwrap_or_else(|error| error.to_string())
+}
+
+/// Quotes an argument of the recorded command line for the shell, if necessary.
+fn shell_word(word: &str) -> String {
+    let is_plain =
+        |character: char| character.is_ascii_alphanumeric() || "-_./:=@%+,".contains(character);
+    if !word.is_empty() && word.chars().all(is_plain) {
+        word.to_owned()
+    } else {
+        format!("'{}'", word.replace('\'', "'\\''"))
+    }
+}
