@@ -6,6 +6,7 @@
 #   chromium                                     a package of the system, for tests that open a report in a browser
 #   dockerd                                      a package of the system, if no Docker engine runs and the user is root
 #   target/peers/bin/valkey-server, -benchmark   Valkey 9.1 from conda-forge
+#   target/peers/bin/redis8-server               Redis 8.8 from conda-forge
 #   target/peers/bin/python-redis                a Python interpreter with redis-py
 #   target/peers/bin/node-ioredis                Node.js with ioredis, if Node.js and npm are installed
 #
@@ -138,6 +139,23 @@ valkey() {
     for program in valkey-server valkey-benchmark; do wrap "$program" "$folder/bin/$program"; done
 }
 
+# The version is that of src/workload/command_table.txt.
+redis8() {
+    local folder=$peers/redis8
+    if ! "$folder/bin/redis-server" --version >>"$log" 2>&1; then
+        if ! has micromamba; then
+            echo "SKIPPED: redis8-server: install micromamba first (https://mamba.readthedocs.io)"
+            return
+        fi
+        if ! conda_install "$folder" 'redis-server=8.8'; then
+            echo "SKIPPED: redis8-server: micromamba could not install it, see ${log#"$PWD"/}"
+            return
+        fi
+        echo "installed redis8-server in ${peers#"$PWD"/}"
+    fi
+    wrap redis8-server "$folder/bin/redis-server"
+}
+
 # The versions of redis-py and ioredis are those of the emulated clients in src/workload/client_libraries.rs.
 redis_py() {
     local version=8.2.1 python=$peers/python/bin/python
@@ -184,5 +202,6 @@ system_packages
 docker_engine
 postgresql
 valkey
+redis8
 redis_py
 ioredis

@@ -8,8 +8,8 @@ use redis::{Connection, FromRedisValue};
 
 use super::exit_code::BadInput;
 use super::terminal;
+use crate::workload::plan::SLOTS;
 
-const SLOTS: usize = 16_384;
 /// Minimum number of masters. With fewer, no majority is left when one fails.
 const MASTERS_MIN: usize = 3;
 /// Time limit for the nodes to find one another, and for the replicas to copy the data of their masters.
@@ -139,7 +139,7 @@ fn assign_slots(masters: &mut [Node]) -> anyhow::Result<()> {
 
 /// Returns the hash slots of the master at `place` among `count` masters.
 fn slots(place: usize, count: usize) -> Range<usize> {
-    let start = |place: usize| (2 * place * SLOTS + count) / (2 * count);
+    let start = |place: usize| (2 * place * usize::from(SLOTS) + count) / (2 * count);
     start(place)..start(place + 1)
 }
 

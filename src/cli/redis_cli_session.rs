@@ -9,6 +9,7 @@ use redis::{
 };
 
 use super::terminal;
+use crate::loadgen::cluster::{REDIRECTIONS_MAX, Redirection};
 
 /// Time limit for connecting. It is short, because a node of a cluster may redirect to another one that has just failed.
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(2);
@@ -17,8 +18,6 @@ const REPLY_TIMEOUT: Duration = Duration::from_secs(10);
 /// How long the server may be silent before the operating system checks whether it can still be reached, as in redis-cli, and how
 /// often it then checks. Without that, a command that blocks would wait for ever for a server whose machine has failed.
 const KEEPALIVE: (Duration, Duration) = (Duration::from_secs(15), Duration::from_secs(5));
-/// Maximum number of redirections that one command follows.
-const REDIRECTIONS_MAX: usize = 16;
 /// The environment variable with the password, as in redis-cli.
 const PASSWORD: &str = "REDISCLI_AUTH";
 
@@ -132,13 +131,13 @@ impl<'a> Session<'a> {
         }
         for _ in 0..REDIRECTIONS_MAX {
             let reply = ask(&mut self.connection, &command)?;
-            match &reply {
-                Value::ServerError(error)
-                    if self.arguments.follows && matches!(error.code(), "MOVED" | "ASK") =>
-                {
-                    self.follow(error)?;
-                }
+            let error = match &reply {
+                Value::ServerError(error) if self.arguments.follows => error_text(error),
                 _ => return Ok(reply),
+            };
+            match Redirection::of_error(&error) {
+                Some(redirection) => self.follow(redirection)?,
+                None => return Ok(reply),
             }
         }
         anyhow::bail!(
@@ -147,19 +146,17 @@ impl<'a> Session<'a> {
     }
 
     /// Connects to the node that a redirection such as `MOVED 12182 172.38.0.13:6379` names.
-    fn follow(&mut self, redirection: &redis::ServerError) -> anyhow::Result<()> {
-        let details = redirection.details().unwrap_or_default();
-        let (slot, address) = details.split_once(' ').unwrap_or_default();
-        terminal::note(&format!(
-            "-> Redirected to slot [{slot}] located at {address}"
-        ));
-        let (node, port) = host_and_port(address)?;
-        // Without a host, the node has the same one as the node that sent the redirection.
-        if !node.is_empty() {
-            node.clone_into(&mut self.host);
+    fn follow(&mut self, redirection: Redirection<'_>) -> anyhow::Result<()> {
+        let Redirection { slot, port, .. } = redirection;
+        if let Some(host) = redirection.host {
+            host.clone_into(&mut self.host);
         }
+        terminal::note(&format!(
+            "-> Redirected to slot [{slot}] located at {}:{port}",
+            self.host
+        ));
         self.connection = Self::connect(self.arguments, &self.host, port)?;
-        if redirection.code() == "ASK" {
+        if !redirection.is_for_good {
             ask(&mut self.connection, &redis::cmd("ASKING"))?;
         }
         Ok(())

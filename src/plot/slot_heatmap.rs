@@ -10,7 +10,7 @@ use super::labels;
 use super::labels::Entry;
 use super::panel::{Panel, draw_x_axis_name, draw_y_axis_name};
 use super::slot_owners;
-use super::slot_owners::{SLOTS, SlotRange};
+use super::slot_owners::SlotRange;
 use super::survival_curve::{draw_panel_name, fit_panel_names};
 use super::text_width;
 use super::theme;
@@ -20,6 +20,7 @@ use super::time_rows::{draw_bands, key_of_phases, time_axis};
 use crate::recording::model::{ClusterLoad, HotSlot, Recording, Repetition, VariantRecord};
 use crate::recording::packed_columns::unpack_numbers;
 use crate::stats::format;
+use crate::workload::plan::SLOTS;
 
 /// The shades of the heatmap. For each: the smallest number of requests as a multiple of the mean over all slots, the
 /// opacity, and the name in the legend.

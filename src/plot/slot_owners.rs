@@ -1,9 +1,7 @@
 //! Determines from a recording which master owned each hash slot over time.
 
 use crate::recording::model::{ClusterLoad, SlotsRecord};
-
-/// Number of hash slots in a Redis cluster.
-pub(super) const SLOTS: u16 = 16_384;
+use crate::workload::plan::SLOTS;
 
 /// A range of hash slots with the same master.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

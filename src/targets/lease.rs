@@ -14,6 +14,7 @@ use std::time::{Duration, SystemTime};
 use super::admin_connection::{Control, Info};
 use super::error::TargetError;
 use super::external::reach;
+use crate::loadgen::cluster::Redirection;
 use crate::loadgen::resp::value::{FromReply, Value};
 use crate::loadgen::server_address::Peer;
 use crate::loadgen::{Access, LoadError, StopFlag};
@@ -809,13 +810,8 @@ impl Lease {
             return None;
         };
         self.access.cluster.as_ref()?;
-        let (_slot, address) = reply.strip_prefix("MOVED ")?.split_once(' ')?;
-        let (host, port) = address.rsplit_once(':')?;
-        let port = port.parse().ok()?;
-        match host {
-            "" => self.at.with_port(port),
-            host => Some(Peer::announced(host, port)),
-        }
+        let moved = Redirection::of_error(reply).filter(|to| to.is_for_good)?;
+        moved.to(&self.at)
     }
 }
 

@@ -16,10 +16,8 @@ use super::local_cluster::{LocalNodes, Resume};
 use super::spawned::{ATTEMPTS, Spawned, configuration_text};
 use crate::loadgen::server_address::Peer;
 use crate::loadgen::{Access, LoadError, StopFlag};
-use crate::workload::plan::Directive;
+use crate::workload::plan::{Directive, SLOTS};
 
-/// Number of hash slots in a cluster.
-const SLOTS: usize = 16_384;
 /// The directive that delays full synchronizations until further replicas connect, and its default value in seconds.
 const SYNC_DELAY: (&str, &str) = ("repl-diskless-sync-delay", "5");
 /// Time between two checks whether a node is ready.
@@ -240,7 +238,7 @@ fn nodes_conf(ports: &[u16], masters: usize, own: usize) -> String {
         let master = index % masters;
         let myself = if index == own { "myself," } else { "" };
         let (role, slots) = if index == master {
-            let bound = |index: usize| index * SLOTS / masters;
+            let bound = |index: usize| index * usize::from(SLOTS) / masters;
             let (first, last) = (bound(index), bound(index + 1) - 1);
             ("master -".to_owned(), format!(" {first}-{last}"))
         } else {

@@ -9,6 +9,7 @@ use super::time::seconds_to_ns;
 use super::{Action, Fault, Reader, Request, SinceFirst, shown};
 use crate::input::BYTE_ORDER_MARK;
 use crate::input::table::is_fence;
+use crate::workload::command_table::Command;
 
 /// Maximum number of lines before the first command, such as a prompt, the reply to HELLO, or half a command.
 const INTRODUCTION_LINES_MAX: usize = 100;
@@ -255,28 +256,19 @@ fn head(line: &[u8]) -> Option<(Head, &[u8])> {
     Some((head, rest))
 }
 
-/// Commands whose second argument is an absolute expire time. Each is followed by the milliseconds per unit of that
-/// time, and by the corresponding command with a relative time.
-const WITH_DATE: [(&str, u64, &str); 4] = [
-    ("expireat", 1000, "PEXPIRE"),
-    ("pexpireat", 1, "PEXPIRE"),
-    ("hexpireat", 1000, "HPEXPIRE"),
-    ("hpexpireat", 1, "HPEXPIRE"),
-];
-
 /// Replaces an absolute expire time in a recorded command by a relative one, because the absolute time would have
 /// passed when the trace is replayed.
 fn expire_after(words: &mut Vec<Vec<u8>>, time_ns: u128) {
     let is = |word: &[u8], name: &str| word.eq_ignore_ascii_case(name.as_bytes());
     let Some(name) = words.first() else { return };
-    let by_name = WITH_DATE.iter().find(|(known, ..)| is(name, known));
+    let by_name = Command::named(name).and_then(|command| command.date);
     let absolute = words.iter().skip(4).position(|word| is(word, "absttl"));
     let (unit, unit_ms, after) = match (by_name, absolute) {
         (_, Some(place)) if is(name, "restore") => {
             words.remove(4 + place);
             (0, 1, "RESTORE")
         }
-        (Some((_, unit_ms, after)), _) => (0, *unit_ms, *after),
+        (Some((unit_ms, after)), _) => (0, unit_ms, after),
         (None, _) => {
             let Some(place) = ttl_option(words, ["exat", "pxat"]) else {
                 return;
@@ -315,16 +307,7 @@ pub fn ttl_option(words: &[Vec<u8>], names: [&str; 2]) -> Option<usize> {
     let name = words.first()?;
     // The search for TTL options starts after the value of SET, and ends before the names of fields, because values and
     // names may look like options.
-    let first = match () {
-        () if is(name, "set") => 3,
-        () if ["getex", "hgetex", "hsetex"]
-            .iter()
-            .any(|one| is(name, one)) =>
-        {
-            2
-        }
-        () => return None,
-    };
+    let first = Command::named(name)?.ttl_option?;
     let options = words.iter().enumerate().skip(first);
     let mut options = options.take_while(|(_, word)| !is(word, "fields"));
     let (place, _) = options.find(|(_, word)| names.iter().any(|name| is(word, name)))?;

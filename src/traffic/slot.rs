@@ -2,7 +2,7 @@
 //! 16384.
 
 /// Number of hash slots in a cluster.
-pub const SLOTS: u16 = 16_384;
+pub const SLOTS: u16 = crate::workload::plan::SLOTS;
 
 /// The CRC16 remainder of each byte for the polynomial 0x1021.
 const SHARES: [u16; 256] = shares();

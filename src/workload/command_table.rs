@@ -1,385 +1,293 @@
-//! What each command of Redis and Valkey does, and which of its arguments are keys, as servers report it in their
-//! replies to COMMAND.
+//! What cachebench knows about each command of Redis and Valkey. Routing, permissions, hit counting, replay and simulation ask here.
 //!
-//! `command_table.txt` has a line for every command of Redis 7.0, Redis 8.2 and Valkey 9.1: the name, its arity, its flags,
-//! and its key specifications in the format of [`KeySpec::parse`]. The servers differ only in arities, of which the file has
-//! the most permissive. A test compares the file with the installed servers.
+//! `command_table.txt` has a line for every command of Redis 7.0, Redis 8.8 and Valkey 9.1, such as
+//! `mset -3 write 1:-1:2:0 ; effect=write pairs split=status`. Before the `;` is what servers report in their replies to COMMAND: the
+//! name, the arity, the flags and the key specifications. The servers differ only in arities, of which the file has the most
+//! permissive. `tests/` compares this part with the installed servers, and prints the lines that are missing. After the `;` is what
+//! cachebench adds: further [`Flag`]s, and the fields of [`Command`] that name their word.
 
-use std::collections::HashMap;
 use std::sync::LazyLock;
 
-use super::plan::{Argument, ArgumentPart};
+use super::command_keys::{self, KnownArgument, UnknownKeys};
+use super::plan::Effect;
 use super::words::counted;
+
+pub(crate) use super::command_keys::FirstKey;
 
 const TEXT: &str = include_str!("command_table.txt");
 
 /// A command, or a subcommand such as `config|set`.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) struct Command {
+#[derive(Debug, PartialEq, Eq)]
+pub(crate) struct Command {
     /// The name of the command in lower case.
-    pub(super) name: &'static str,
+    pub(crate) name: &'static str,
     /// The number of words including the name. A negative number stands for at least that many.
     arity: isize,
-    flags: &'static str,
-    keys: &'static str,
-    has_subcommands: bool,
+    /// A bit for each [`Flag`].
+    flags: u16,
+    /// The key specifications, separated by spaces.
+    pub(super) keys: &'static str,
+    /// `route=INDEX` gives the first key of a command whose key specifications lack it.
+    pub(crate) first_key: FirstKey,
+    /// `effect=`: what the command does to its keys, and how its reply counts as a hit or a miss.
+    pub(crate) effect: Option<Effect>,
+    /// `split=`: how the replies are combined, if a client may split the command by the hash slots of its keys.
+    pub(crate) split: Option<Merge>,
+    /// `in_ms=`: if the second argument is a TTL, the command that takes it in milliseconds.
+    pub(crate) in_ms: Option<&'static str>,
+    /// `date_s=` or `date_ms=`: if the second argument is the time at which the key expires, the milliseconds per unit of that time,
+    /// and the command that takes a TTL in milliseconds instead.
+    pub(crate) date: Option<(u64, &'static str)>,
+    /// `ttl_option=`: the index of the first argument that can be an option such as `EX`.
+    pub(crate) ttl_option: Option<usize>,
+    pub(crate) has_subcommands: bool,
 }
 
-/// All commands of Redis and Valkey by name. The map makes the lookup fast, because a trace can contain millions of
-/// commands.
-static COMMANDS: LazyLock<HashMap<&'static str, Command>> = LazyLock::new(|| {
-    let mut commands: HashMap<_, _> = rows().map(|command| (command.name, command)).collect();
-    for (container, _) in rows().filter_map(|command| command.name.split_once('|')) {
-        if let Some(command) = commands.get_mut(container) {
-            command.has_subcommands = true;
+/// A property of a command. Those up to `Blocking` are flags or ACL categories that servers report.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Flag {
+    Admin,
+    Write,
+    Readonly,
+    Pubsub,
+    Scripting,
+    /// It can wait until another client adds an element to a key.
+    Blocking,
+    /// It changes the state of its connection, such as the database, the user or the transaction, or makes the server send messages
+    /// without a request.
+    Connection,
+    /// It affects other databases than the selected one.
+    OtherDatabases,
+    /// It ends with pairs of arguments, which its arity does not express.
+    Pairs,
+    /// It replaces the whole value of a key, and not a part such as one field of a hash.
+    WholeValue,
+    /// It writes fields or elements of a collection.
+    Elements,
+    /// It writes only keys that do not exist.
+    IfAbsent,
+}
+
+/// How to combine the replies to the parts of a split request.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Merge {
+    /// Concatenate the lists in the replies, as for MGET.
+    List,
+    /// Add the numbers in the replies, as for DEL.
+    Sum,
+    /// Reply `OK` if all replies are `OK`, as for MSET.
+    Status,
+}
+
+/// All commands with a hash table over their names. A client of a cluster looks up every request, so a lookup neither allocates nor
+/// converts the name to lower case, which a `HashMap` would need.
+struct Table {
+    commands: Vec<Command>,
+    /// Indices of `commands`, found by linear probing. An index beyond the last command marks a free bucket.
+    buckets: Box<[u16; BUCKETS]>,
+}
+
+/// With about ten buckets per command, few names collide.
+const BUCKETS: usize = 4096;
+
+static TABLE: LazyLock<Table> = LazyLock::new(|| {
+    let mut commands: Vec<Command> = TEXT.lines().filter_map(Command::parse).collect();
+    let containers = commands
+        .iter()
+        .filter_map(|one| Some(one.name.split_once('|')?.0));
+    let containers: Vec<&str> = containers.collect();
+    let mut buckets = Box::new([u16::MAX; BUCKETS]);
+    for (index, command) in (0..).zip(&mut commands) {
+        command.has_subcommands = containers.contains(&command.name);
+        let mut at = hash(0, command.name.as_bytes());
+        while buckets[at % BUCKETS] != u16::MAX {
+            at = at.wrapping_add(1);
         }
+        buckets[at % BUCKETS] = index;
     }
-    commands
+    Table { commands, buckets }
 });
 
-/// The positions of keys among the arguments of a command: a key specification of COMMAND INFO.
-#[derive(Debug, PartialEq, Eq)]
-struct KeySpec {
-    start: Start,
-    find: Find,
-    /// Whether the command can have further keys that this key specification does not describe.
-    is_incomplete: bool,
+impl Table {
+    #[inline]
+    fn find(&self, mut at: usize, is_it: impl Fn(&[u8]) -> bool) -> Option<&Command> {
+        loop {
+            let command = self.commands.get(usize::from(self.buckets[at % BUCKETS]))?;
+            if is_it(command.name.as_bytes()) {
+                return Some(command);
+            }
+            at = at.wrapping_add(1);
+        }
+    }
 }
 
-/// The argument at which the search for keys starts.
-#[derive(Debug, PartialEq, Eq)]
-enum Start {
-    /// The search for keys starts at the argument with this index.
-    Index(usize),
-    /// The search for keys starts after this word, such as `STREAMS`. The number is the index of the argument from
-    /// which the word is looked for. If the number is negative, the word is looked for backwards from the end.
-    Keyword(&'static str, isize),
+/// Continues the hash `before` with `name`. Upper and lower case give the same result.
+#[inline]
+fn hash(before: usize, name: &[u8]) -> usize {
+    let add = |hash: usize, byte: &u8| hash.wrapping_mul(33).wrapping_add(usize::from(byte | 0x20));
+    name.iter().fold(before, add)
 }
-
-/// Which arguments of a command are keys, beginning at the start of the search.
-#[derive(Debug, PartialEq, Eq)]
-enum Find {
-    /// Every `step`-th argument up to the one at `last` is a key. `last` is counted from the first key or, if it is
-    /// negative, from the end. If `limit` is above 1, only the first 1/`limit` of the arguments are searched.
-    Range {
-        last: isize,
-        step: usize,
-        limit: usize,
-    },
-    /// The argument `number` contains the number of keys, and the argument `first` is the first key. Both are counted
-    /// from the argument at which the search for keys starts.
-    Counted {
-        number: usize,
-        first: usize,
-        step: usize,
-    },
-}
-
-/// The part of an argument that is known before the request is sent.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum KnownArgument<'a> {
-    /// The argument is this constant text.
-    Text(&'a str),
-    /// The argument is the unchanged name of a key of the workload.
-    Key,
-    /// The text of the argument is unknown, as for `user:{key}`.
-    Other,
-}
-
-/// The error if it is unknown which arguments of a command are keys.
-#[derive(Debug, PartialEq, Eq)]
-pub(super) struct UnknownKeys;
 
 impl Command {
+    #[cfg(test)]
+    pub(super) fn all() -> &'static [Self] {
+        &TABLE.commands
+    }
+
+    /// The command or subcommand with the given name, such as `get` or `config|set`. Upper and lower case are equal.
+    #[inline]
+    pub(crate) fn named(name: impl AsRef<[u8]>) -> Option<&'static Self> {
+        let name = name.as_ref();
+        TABLE.find(hash(0, name), |known| known.eq_ignore_ascii_case(name))
+    }
+
+    /// The subcommand of this command with the given name, such as `set` for `config`.
+    pub(crate) fn subcommand(&self, name: &[u8]) -> Option<&'static Self> {
+        let own = self.name.as_bytes();
+        TABLE.find([own, b"|", name].into_iter().fold(0, hash), |known| {
+            let rest = known
+                .strip_prefix(own)
+                .and_then(|rest| rest.strip_prefix(b"|"));
+            rest.is_some_and(|rest| rest.eq_ignore_ascii_case(name))
+        })
+    }
+
     /// The command or subcommand that `arguments` begin with. The result is none if it is unknown.
-    pub(super) fn find(arguments: &[KnownArgument<'_>]) -> Option<Self> {
+    pub(super) fn find(arguments: &[KnownArgument<'_>]) -> Option<&'static Self> {
         let Some(KnownArgument::Text(name)) = arguments.first() else {
             return None;
         };
         let command = Self::named(name)?;
         match arguments.get(1) {
-            Some(KnownArgument::Text(subcommand)) if command.has_subcommands => {
-                Self::named(&format!("{name}|{subcommand}"))
+            Some(KnownArgument::Text(name)) if command.has_subcommands => {
+                command.subcommand(name.as_bytes())
             }
             Some(_) if command.has_subcommands => None,
             _ => Some(command),
         }
     }
 
-    /// The command or subcommand with the given name, such as `get` or `config|set`. Upper and lower case are equal.
-    pub(super) fn named(name: &str) -> Option<Self> {
-        COMMANDS.get(name.to_ascii_lowercase().as_str()).copied()
-    }
-
-    /// Whether the command has a flag or an ACL category: `admin`, `write`, `readonly`, `pubsub` or `scripting`.
-    pub(super) fn has(self, flag: &str) -> bool {
-        self.flags.split(',').any(|one| one == flag)
+    #[inline]
+    pub(crate) fn has(&self, flag: Flag) -> bool {
+        self.flags & 1 << flag as u16 != 0
     }
 
     /// What the command takes, such as `2 arguments`, if every server rejects it with this number of `words`, which include its name.
-    pub(super) fn other_arity(self, words: usize) -> Option<String> {
+    pub(super) fn other_arity(&self, words: usize) -> Option<String> {
         let least = self.arity.unsigned_abs();
         let arguments = counted(least.saturating_sub(1) as u64, "argument");
-        // These commands end with pairs, which their arity does not express.
-        let has_pairs = ["mset", "msetnx", "hset", "hmset"].contains(&self.name);
         if self.arity > 0 {
             (words != least).then_some(arguments)
         } else if words < least {
             Some(format!("at least {arguments}"))
         } else {
-            let is_odd = has_pairs && !(words - least).is_multiple_of(2);
+            let is_odd = self.has(Flag::Pairs) && !(words - least).is_multiple_of(2);
             is_odd.then(|| format!("{arguments} and further pairs"))
         }
     }
 
     /// Whether the command can have keys among its arguments.
-    pub(super) fn has_keys(self) -> bool {
+    pub(super) fn has_keys(&self) -> bool {
         !self.keys.is_empty()
     }
 
     /// The indices of the keys in `arguments`. The name of the command has index 0.
-    pub(super) fn keys(self, arguments: &[KnownArgument<'_>]) -> Result<Vec<usize>, UnknownKeys> {
-        let mut indices = Vec::new();
-        for text in self.keys.split(' ').filter(|text| !text.is_empty()) {
-            if text == "?" {
-                // The options of SORT and SORT_RO contain keys that no key specification describes.
-                indices.extend(keys_in_sort_options(arguments));
-                continue;
-            }
-            let spec = KeySpec::parse(text).ok_or(UnknownKeys)?;
-            if spec.is_incomplete {
-                return Err(UnknownKeys);
-            }
-            spec.indices(arguments, &mut indices)?;
-        }
-        indices.sort_unstable();
-        indices.dedup();
-        Ok(indices)
+    pub(super) fn keys(&self, arguments: &[KnownArgument<'_>]) -> Result<Vec<usize>, UnknownKeys> {
+        command_keys::indices(self.keys, arguments)
     }
-}
 
-/// The commands in `command_table.txt`, which has one line for each command.
-fn rows() -> impl Iterator<Item = Command> {
-    TEXT.lines().filter_map(|line| {
-        let (name, rest) = line.split_once(' ')?;
-        let (arity, rest) = rest.split_once(' ')?;
-        let (flags, keys) = rest.split_once(' ').unwrap_or((rest, ""));
-        Some(Command {
+    /// Parses a line of the table. The result is none if the line has a word that is unknown.
+    fn parse(line: &'static str) -> Option<Self> {
+        let (reported, added) = line.split_once(" ; ").unwrap_or((line, ""));
+        let mut columns = reported.splitn(4, ' ');
+        let (name, arity, flags) = (columns.next()?, columns.next()?, columns.next()?);
+        let keys = columns.next().unwrap_or_default();
+        let mut command = Self {
             name,
             arity: arity.parse().ok()?,
-            flags,
+            flags: 0,
             keys,
+            first_key: FirstKey::of(keys),
+            effect: None,
+            split: None,
+            in_ms: None,
+            date: None,
+            ttl_option: None,
             has_subcommands: false,
-        })
+        };
+        for word in flags.split(',').chain(added.split_whitespace()) {
+            match word.split_once('=') {
+                None if word == "-" => {}
+                None => command.flags |= 1 << flag(word)? as u16,
+                Some(("effect", name)) => {
+                    command.effect = Some(serde_json::from_value(name.into()).ok()?)
+                }
+                Some(("split", "list")) => command.split = Some(Merge::List),
+                Some(("split", "sum")) => command.split = Some(Merge::Sum),
+                Some(("split", "status")) => command.split = Some(Merge::Status),
+                Some(("route", index)) => command.first_key = FirstKey::At(index.parse().ok()?),
+                Some(("in_ms", name)) => command.in_ms = Some(name),
+                Some(("date_s", name)) => command.date = Some((1000, name)),
+                Some(("date_ms", name)) => command.date = Some((1, name)),
+                Some(("ttl_option", index)) => command.ttl_option = Some(index.parse().ok()?),
+                Some(_) => return None,
+            }
+        }
+        Some(command)
+    }
+}
+
+fn flag(word: &str) -> Option<Flag> {
+    Some(match word {
+        "admin" => Flag::Admin,
+        "write" => Flag::Write,
+        "readonly" => Flag::Readonly,
+        "pubsub" => Flag::Pubsub,
+        "scripting" => Flag::Scripting,
+        "blocking" => Flag::Blocking,
+        "connection" => Flag::Connection,
+        "other_databases" => Flag::OtherDatabases,
+        "pairs" => Flag::Pairs,
+        "whole_value" => Flag::WholeValue,
+        "elements" => Flag::Elements,
+        "if_absent" => Flag::IfAbsent,
+        _ => return None,
     })
-}
-
-impl KeySpec {
-    /// Parses a key specification: `START`, `START:LAST:STEP:LIMIT` or `START#NUMBER:FIRST:STEP`. `START` is an index
-    /// or `WORD@FROM`. A final `+` means that the command can have other keys too.
-    fn parse(text: &'static str) -> Option<Self> {
-        let (text, is_incomplete) = match text.strip_suffix('+') {
-            Some(text) => (text, true),
-            None => (text, false),
-        };
-        let (start, find) = match text.find([':', '#']) {
-            Some(end) => text.split_at(end),
-            None => (text, ":0:1:0"),
-        };
-        let start = match start.split_once('@') {
-            Some((word, from)) => Start::Keyword(word, from.parse().ok()?),
-            None => Start::Index(start.parse().ok()?),
-        };
-        let mut numbers = find.get(1..)?.split(':');
-        let mut number = || numbers.next()?.parse::<isize>().ok();
-        let (one, two, three) = (number()?, number()?, number()?);
-        let find = if find.starts_with('#') {
-            Find::Counted {
-                number: usize::try_from(one).ok()?,
-                first: usize::try_from(two).ok()?,
-                step: usize::try_from(three).ok()?,
-            }
-        } else {
-            Find::Range {
-                last: one,
-                step: usize::try_from(two).ok()?,
-                limit: usize::try_from(three).ok()?,
-            }
-        };
-        Some(Self {
-            start,
-            find,
-            is_incomplete,
-        })
-    }
-
-    fn indices(
-        &self,
-        arguments: &[KnownArgument<'_>],
-        indices: &mut Vec<usize>,
-    ) -> Result<(), UnknownKeys> {
-        let Some(start) = self.start.place(arguments) else {
-            return Ok(());
-        };
-        let count = arguments.len();
-        let (first, end, step) = match self.find {
-            Find::Range { last, step, limit } => {
-                let last = match (usize::try_from(last), limit) {
-                    (Ok(last), _) => start + last,
-                    (Err(_), 0 | 1) => count.saturating_sub(last.unsigned_abs()),
-                    (Err(_), limit) => {
-                        let behind = count.saturating_sub(start) / limit;
-                        (start + behind).saturating_sub(last.unsigned_abs())
-                    }
-                };
-                (start, last + 1, step)
-            }
-            Find::Counted {
-                number,
-                first,
-                step,
-            } => {
-                let Some(KnownArgument::Text(keys)) = arguments.get(start + number) else {
-                    return Err(UnknownKeys);
-                };
-                let keys: usize = keys.parse().map_err(|_| UnknownKeys)?;
-                let first = start + first;
-                let end = keys.saturating_mul(step).saturating_add(first);
-                (first, end, step)
-            }
-        };
-        indices.extend((first..end.min(count)).step_by(step.max(1)));
-        Ok(())
-    }
-}
-
-impl Start {
-    fn place(&self, arguments: &[KnownArgument<'_>]) -> Option<usize> {
-        let (word, from) = match self {
-            Self::Index(index) => return Some(*index),
-            Self::Keyword(word, from) => (word, *from),
-        };
-        let is_it = |place: &usize| matches!(arguments.get(*place), Some(KnownArgument::Text(text)) if text.eq_ignore_ascii_case(word));
-        let found = match usize::try_from(from) {
-            Ok(from) => (from..arguments.len()).find(is_it),
-            Err(_) => {
-                let last = arguments.len().checked_sub(from.unsigned_abs())?;
-                (1..=last).rev().find(is_it)
-            }
-        };
-        found.map(|place| place + 1)
-    }
-}
-
-/// The indices of the keys in the options of SORT: the patterns after BY and GET, and the key after STORE.
-fn keys_in_sort_options(arguments: &[KnownArgument<'_>]) -> Vec<usize> {
-    let (mut indices, mut at) = (Vec::new(), 2);
-    while let Some(argument) = arguments.get(at) {
-        let is = |word: &str| matches!(argument, KnownArgument::Text(text) if text.eq_ignore_ascii_case(word));
-        // A pattern without an asterisk, as in `BY nosort` and `GET #`, is not a key.
-        let names_keys = |argument: &KnownArgument<'_>| !matches!(argument, KnownArgument::Text(text) if !text.contains('*'));
-        let next = arguments.get(at + 1);
-        if is("STORE") || (is("BY") || is("GET")) && next.is_some_and(names_keys) {
-            indices.push(at + 1);
-        }
-        at += if is("LIMIT") {
-            3
-        } else if is("BY") || is("GET") || is("STORE") {
-            2
-        } else {
-            1
-        };
-    }
-    indices.retain(|place| *place < arguments.len());
-    indices
-}
-
-/// The arguments of a command template, each with the index of its word in `words`.
-pub(super) fn arguments(words: &[Argument]) -> Vec<(usize, KnownArgument<'_>)> {
-    let mut list = Vec::new();
-    for (place, word) in words.iter().enumerate() {
-        match word {
-            Argument::One(parts) => list.push((
-                place,
-                match parts.as_slice() {
-                    [ArgumentPart::Key] => KnownArgument::Key,
-                    [ArgumentPart::Text(text)] => KnownArgument::Text(text),
-                    _ => KnownArgument::Other,
-                },
-            )),
-            Argument::Keys(count) => list.extend((0..*count).map(|_| (place, KnownArgument::Key))),
-            Argument::Pairs(count) => {
-                let pair = [(place, KnownArgument::Key), (place, KnownArgument::Other)];
-                list.extend((0..*count).flat_map(|_| pair));
-            }
-            Argument::Fields(count) => {
-                list.extend((0..2 * *count).map(|_| (place, KnownArgument::Other)));
-            }
-        }
-    }
-    list
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
 
-    /// The indices of the keys in a command whose arguments are separated by spaces.
-    fn indices(line: &str) -> Result<Vec<usize>, UnknownKeys> {
-        let words: Vec<_> = line.split(' ').map(KnownArgument::Text).collect();
-        Command::find(&words).ok_or(UnknownKeys)?.keys(&words)
-    }
-
     #[test]
-    fn keys_are_where_command_getkeys_of_redis_finds_them() {
-        for (line, expected) in [
-            ("GET a", &[1][..]),
-            ("ping", &[]),
-            ("MSET a 1 b 2", &[1, 3]),
-            ("BLPOP a b 0", &[1, 2]),
-            ("RENAME a b", &[1, 2]),
-            ("LCS a b LEN", &[1, 2]),
-            ("BITOP AND d a b", &[2, 3, 4]),
-            ("OBJECT FREQ a", &[2]),
-            ("XREAD COUNT 2 STREAMS a b 0 0", &[4, 5]),
-            ("xreadgroup GROUP g c streams a >", &[5]),
-            ("ZUNIONSTORE d 2 a b WEIGHTS 1 2", &[1, 3, 4]),
-            ("LMPOP 2 a b LEFT", &[2, 3]),
-            ("EVAL script 1 a b", &[3]),
-            ("GEORADIUS a 1 2 3 km STORE b", &[1, 7]),
-            ("GEORADIUS a 1 2 3 km", &[1]),
-            (
-                "SORT a BY w_* LIMIT 0 1 GET # GET o_* STORE b",
-                &[1, 3, 10, 12],
-            ),
-            ("SORT a BY nosort", &[1]),
-        ] {
-            assert_eq!(indices(line), Ok(expected.to_vec()), "{line}");
+    fn every_line_is_found_by_its_name_in_any_case() {
+        assert!(TEXT.lines().count() > 400);
+        for line in TEXT.lines() {
+            let name = line.split(' ').next().unwrap();
+            let found = match name.to_uppercase().split_once('|') {
+                Some((container, name)) => Command::named(container)
+                    .unwrap()
+                    .subcommand(name.as_bytes()),
+                None => Command::named(name.to_uppercase()),
+            };
+            assert_eq!(found.map(|found| found.name), Some(name), "{line}");
         }
-        for line in [
-            "MIGRATE h 1 a 0 5",
-            "EVAL script x a",
-            "CONFIG",
-            "CONFIG x",
-            "nonsense a",
-        ] {
-            let found = indices(line);
-            assert!(found.is_err() || line == "CONFIG", "{line}: {found:?}");
+        for name in ["", "ge", "gett", "json.get", "config\\set"] {
+            assert_eq!(Command::named(name), None, "{name}");
         }
     }
 
     #[test]
-    fn every_row_can_be_read() {
-        for command in rows() {
-            for text in command
-                .keys
-                .split(' ')
-                .filter(|text| !matches!(*text, "" | "?"))
-            {
-                assert!(KeySpec::parse(text).is_some(), "{}: {text}", command.name);
+    fn no_command_has_two_lines() {
+        assert!(Command::all().is_sorted_by(|one, next| one.name < next.name));
+    }
+
+    #[test]
+    fn effects_agree_with_the_flags_of_servers() {
+        for command in Command::all() {
+            if let Some(Effect::Write | Effect::Alter | Effect::Delete) = command.effect {
+                assert!(command.has(Flag::Write), "{}", command.name);
             }
         }
-        assert!(rows().count() > 400);
-        assert_eq!(rows().count(), TEXT.lines().count());
     }
 }

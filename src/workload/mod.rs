@@ -10,7 +10,8 @@
 
 mod check;
 mod client_libraries;
-mod command_table;
+mod command_keys;
+pub(crate) mod command_table;
 mod command_template;
 pub mod commands;
 mod context;

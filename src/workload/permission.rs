@@ -4,7 +4,8 @@
 //! affect other keys need a permission, and commands that affect the whole server are never sent.
 //! [`command_table`](super::command_table) knows the keys of each command.
 
-use super::command_table::{Command, KnownArgument, arguments};
+use super::command_keys::{KnownArgument, arguments, known_arguments};
+use super::command_table::{Command, Flag};
 use super::plan::{
     Action, Argument, ArgumentPart, Capacity, Endpoint, Operation, Phase, Plan, Target,
 };
@@ -115,10 +116,6 @@ pub(super) fn add_prefix(prefix: &str, operation: &mut Operation) {
     }
 }
 
-fn second<A, B>((_, argument): (A, B)) -> B {
-    argument
-}
-
 /// The indices of the arguments that name other keys than those of the workload, such as `user:{key}`. The result is
 /// none if it is unknown which arguments are keys.
 fn other_keys(operation: &Operation) -> Option<Vec<usize>> {
@@ -154,10 +151,7 @@ fn of_operation(operation: &Operation) -> Footprint {
 }
 
 fn reach(operation: &Operation) -> Reach {
-    let list: Vec<_> = arguments(&operation.words)
-        .into_iter()
-        .map(second)
-        .collect();
+    let list = known_arguments(&operation.words);
     if let Err(further) = command_with_keys(&list) {
         return further;
     }
@@ -174,7 +168,7 @@ fn reach(operation: &Operation) -> Reach {
 
 /// The command in `arguments`, if it affects only the keys that it names. Otherwise the error says what else it can
 /// affect.
-fn command_with_keys(arguments: &[KnownArgument<'_>]) -> Result<Command, Reach> {
+fn command_with_keys(arguments: &[KnownArgument<'_>]) -> Result<&'static Command, Reach> {
     let Some(command) = Command::find(arguments) else {
         let is_known = matches!(arguments.first(), Some(KnownArgument::Text(name)) if Command::named(name).is_some());
         return Err(match is_known {
@@ -184,16 +178,16 @@ fn command_with_keys(arguments: &[KnownArgument<'_>]) -> Result<Command, Reach> 
     };
     let names_database = || matches!(arguments.get(3..), Some(options) if options.iter().any(|one| is_word(one, "db")));
     match command.name {
-        "swapdb" | "move" => Err(Reach::Server("affects other databases")),
+        _ if command.has(Flag::OtherDatabases) => Err(Reach::Server("affects other databases")),
         "copy" if names_database() => Err(Reach::Server("affects other databases")),
-        _ if command.has("admin") => Err(Reach::Server("is a command for administrators")),
-        _ if command.has("scripting") && !command.has_keys() => {
+        _ if command.has(Flag::Admin) => Err(Reach::Server("is a command for administrators")),
+        _ if command.has(Flag::Scripting) && !command.has_keys() => {
             Err(Reach::Server("affects the scripts of all clients"))
         }
-        _ if command.has("scripting") => {
+        _ if command.has(Flag::Scripting) => {
             Err(Reach::Database("runs a script, which could affect any key"))
         }
-        _ if !command.has_keys() && (command.has("write") || command.has("readonly")) => {
+        _ if !command.has_keys() && (command.has(Flag::Write) || command.has(Flag::Readonly)) => {
             Err(Reach::Database("affects all keys of the database"))
         }
         _ => Ok(command),
@@ -204,26 +198,11 @@ fn is_word(argument: &KnownArgument<'_>, word: &str) -> bool {
     matches!(argument, KnownArgument::Text(text) if text.eq_ignore_ascii_case(word))
 }
 
-/// Commands that block their connection until another client adds an element to a key.
-const BLOCKING: [&str; 8] = [
-    "blmove",
-    "blmpop",
-    "blpop",
-    "brpop",
-    "brpoplpush",
-    "bzmpop",
-    "bzpopmax",
-    "bzpopmin",
-];
-
 /// Whether a command from a trace changes keys.
 #[must_use]
 pub fn is_write(words: &[Vec<u8>]) -> bool {
-    let name = words
-        .first()
-        .and_then(|name| std::str::from_utf8(name).ok());
-    let command = name.and_then(Command::named);
-    command.is_some_and(|command| command.has("write"))
+    let command = words.first().and_then(Command::named);
+    command.is_some_and(|command| command.has(Flag::Write))
 }
 
 /// The indices of the keys in a command from a trace. The name of the command has index 0. The result is none for a
@@ -234,9 +213,11 @@ pub fn keys_to_replay(words: &[Vec<u8>]) -> Option<Vec<usize>> {
         |word| std::str::from_utf8(word).map_or(KnownArgument::Other, KnownArgument::Text);
     let arguments: Vec<_> = words.iter().map(|word| argument(word)).collect();
     let command = command_with_keys(&arguments).ok()?;
-    let waits = BLOCKING.contains(&command.name)
-        || command.name.starts_with("xread") && arguments.iter().any(|one| is_word(one, "block"));
-    let is_about_keys = command.has("write") || command.has("readonly");
+    // The commands for streams wait only if they are told to.
+    let waits = command.has(Flag::Blocking)
+        && (!command.name.starts_with("xread")
+            || arguments.iter().any(|one| is_word(one, "block")));
+    let is_about_keys = command.has(Flag::Write) || command.has(Flag::Readonly);
     let keys = command.keys(&arguments).ok()?;
     (is_about_keys && !waits && !keys.is_empty()).then_some(keys)
 }

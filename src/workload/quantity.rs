@@ -12,7 +12,7 @@ use serde_json::{Value, json};
 use super::from_yaml::{FromText, FromYaml, Quantity, from_text};
 use super::json_schema::{Definitions, join};
 use super::limits;
-use super::plan::{Capacity, Speed, Template, Threads};
+use super::plan::{Capacity, SLOTS, Speed, Template, Threads};
 use super::problem::ProblemList;
 use super::words;
 use super::yaml::Node;
@@ -659,18 +659,13 @@ scalar!(KeyRange, "key_range", "A range of keys: `0..5000` (the end is not inclu
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) struct SlotRange(pub(super) Range<u16>);
 
-impl SlotRange {
-    /// The number of hash slots in a cluster.
-    const SLOTS: u16 = 16_384;
-}
-
 impl FromText for SlotRange {
     const EXPECTED: &'static str =
         "a range of hash slots such as 0..1000 (the end is not included; the last slot is 16383)";
 
     fn from_text(text: &str) -> Result<Self, String> {
         let slot = |text: &str| match Count::from_text(text.trim()) {
-            Ok(Count(slot)) => u16::try_from(slot).ok().filter(|slot| *slot <= Self::SLOTS),
+            Ok(Count(slot)) => u16::try_from(slot).ok().filter(|slot| *slot <= SLOTS),
             Err(_) => None,
         };
         let ends = text.split_once("..");

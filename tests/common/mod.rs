@@ -97,6 +97,13 @@ impl Server {
         Self::start_behind(&[], kind, directives)
     }
 
+    /// Starts Redis 8, which `scripts/peers.sh` installs beside the system's Redis. If it is missing, prints a message and returns `None`.
+    pub(crate) fn start_redis8() -> Option<Self> {
+        let program = program_or_skip("redis8-server", "Redis 8")?;
+        let started = (0..5).find_map(|_| Self::try_start(&[], Kind::Redis, &program, &[]));
+        Some(started.unwrap_or_else(|| panic!("{} does not start", program.display())))
+    }
+
     /// Like [`Server::start`], but runs the server with a command prefix such as `taskset -c 0`.
     pub(crate) fn start_behind(launcher: &[&str], kind: Kind, directives: &[&str]) -> Option<Self> {
         let Some(program) = kind.program() else {

@@ -525,6 +525,45 @@ compare: { replicas: [1, 2] }
     assert_eq!(recording.variants[1].label, "replicas 2");
 }
 
+#[test]
+fn every_command_that_only_reads_goes_to_replicas() {
+    let plan = workload::parse(
+        "
+target: { embedded-cluster: { masters: 2, replicas: 1 } }
+keys: { count: 100 }
+phases:
+  - mix: { name: get, count: 100, operations: get, read_from: replicas }
+  - mix: { name: geodist, count: 100, operations: { it: { send: 'GEODIST {key} a b' } }, read_from: replicas }
+  - mix: { name: zunion, count: 100, operations: { it: { send: 'ZUNION 1 {key}' } }, read_from: replicas }
+  - mix: { name: httl, count: 100, operations: { it: { send: 'HTTL {key} FIELDS 1 a' } }, read_from: replicas }
+  - mix: { name: object, count: 100, operations: { it: { send: 'OBJECT ENCODING {key}' } }, read_from: replicas }
+  - mix: { name: getex, count: 100, operations: { it: { send: 'GETEX {key}' } }, read_from: replicas }
+",
+    )
+    .expect("a workload without flaws");
+    let recording = run(&plan, |_| ()).expect("a recording");
+    let nodes = recording.variants[0].repetitions[0]
+        .phases
+        .iter()
+        .map(|phase| {
+            let met = phase.cluster.as_ref().expect("what was met");
+            assert!(phase.errors.is_empty() && met.moved == 0, "{}", phase.name);
+            let asked = met.requests_by_node.iter().filter(|(_, count)| **count > 0);
+            asked.map(|(node, _)| node).collect::<Vec<_>>()
+        });
+    let nodes: Vec<_> = nodes.collect();
+    let (replicas, masters) = (&nodes[0], &nodes[5]);
+    assert_eq!((replicas.len(), masters.len()), (2, 2));
+    assert!(
+        masters.iter().all(|node| !replicas.contains(node)),
+        "{nodes:?}"
+    );
+    assert!(
+        nodes[1..5].iter().all(|asked| asked == replicas),
+        "{nodes:?}"
+    );
+}
+
 /// On an external cluster, cachebench executes the events of a workload by commands, if it has the permission.
 #[test]
 fn events_on_an_external_cluster_use_commands() {

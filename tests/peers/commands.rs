@@ -1,4 +1,4 @@
-//! Compares cachebench's table of commands, from which permissions are derived, with the replies of real servers to
+//! Compares cachebench's table of commands, from which routing and permissions are derived, with the replies of real servers to
 //! COMMAND.
 
 use std::collections::BTreeMap;
@@ -12,17 +12,19 @@ const TABLE: &str = include_str!("../../src/workload/command_table.txt");
 /// If this test fails, it prints the lines that must be added to the table of commands.
 #[test]
 fn the_table_of_commands_equals_the_replies_of_servers() {
-    let table: BTreeMap<&str, &str> = TABLE
-        .lines()
-        .filter_map(|row| row.split_once(' '))
-        .collect();
-    for kind in [Kind::Redis, Kind::Valkey] {
-        let Some(server) = Server::start(kind, &[]) else {
-            continue;
-        };
+    let rows = TABLE.lines().filter_map(|row| row.split(" ; ").next());
+    let table: BTreeMap<&str, &str> = rows.filter_map(|row| row.split_once(' ')).collect();
+    let servers = [
+        Server::start(Kind::Redis, &[]),
+        Server::start_redis8(),
+        Server::start(Kind::Valkey, &[]),
+    ];
+    for server in servers.into_iter().flatten() {
+        let kind = server.kind;
         let told: Vec<Value> = redis::cmd("COMMAND")
             .query(&mut server.connect())
             .expect("COMMAND");
+        check_splits(&told);
         let mut rows = Vec::new();
         told.iter().for_each(|command| add_rows(command, &mut rows));
         assert!(rows.len() > 300, "{}: {}", kind.name(), rows.len());
@@ -37,6 +39,25 @@ fn the_table_of_commands_equals_the_replies_of_servers() {
             kind.name(),
             missing.join("\n")
         );
+    }
+}
+
+/// Checks that the commands which cachebench splits by hash slot have the tips that allow it.
+fn check_splits(commands: &[Value]) {
+    let splits = TABLE.lines().filter_map(|row| row.split_once(" split="));
+    let splits: Vec<_> = splits.collect();
+    assert!(!splits.is_empty());
+    for (row, merge) in splits {
+        let name = row.split(' ').next().expect("a name");
+        let mut commands = commands.iter().map(list);
+        let command = commands.find(|command| text(&command[0]) == name);
+        let mut expected = vec!["request_policy:multi_shard"];
+        match merge.split(' ').next() {
+            Some("sum") => expected.push("response_policy:agg_sum"),
+            Some("status") => expected.push("response_policy:all_succeeded"),
+            _ => {}
+        }
+        assert_eq!(texts(&command.expect(name)[7]), expected, "{name}");
     }
 }
 
@@ -61,6 +82,8 @@ fn add_rows(command: &Value, rows: &mut Vec<(String, String)>) {
         ("readonly", has("readonly")),
         ("pubsub", has("pubsub")),
         ("scripting", is_in("@scripting")),
+        // Only some versions give this flag to WAIT, which has no keys.
+        ("blocking", has("blocking") && !list(&command[8]).is_empty()),
     ];
     let flags: Vec<&str> = flags
         .iter()

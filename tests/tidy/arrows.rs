@@ -24,6 +24,7 @@ const ROOT: &[Arrows] = &[
         &[
             "input",
             "workload::bytes",
+            "workload::command_table",
             "workload::duration",
             "workload::plan",
         ],
@@ -46,6 +47,7 @@ const ROOT: &[Arrows] = &[
             "stats",
             "trace",
             "traffic",
+            "workload::command_table",
             "workload::commands",
             "workload::permission",
             "workload::plan",
@@ -186,6 +188,7 @@ const ROOT: &[Arrows] = &[
             "capture",
             "gate",
             "input",
+            "loadgen::cluster",
             "origin",
             "parts",
             "plot",

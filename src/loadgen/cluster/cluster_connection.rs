@@ -199,7 +199,7 @@ impl ClusterConnection {
 
     /// Sends the encoded request that starts at `start` in `self.requests`. `request` contains its hash slot and its
     /// command. `part` is set if the request is a part of a split request.
-    fn send_request(&mut self, start: usize, request: &First<'_>, part: Option<(Merge, bool)>) {
+    fn send_request(&mut self, start: usize, request: &First, part: Option<(Merge, bool)>) {
         let node = self.node_for(request);
         if let Some(slot) = request.slot {
             self.map.count_wanted(slot);
@@ -218,7 +218,7 @@ impl ClusterConnection {
     }
 
     /// Splits a request with keys in several hash slots into one request per slot.
-    fn send_parts(&mut self, request: &[u8], whole: &First<'_>, stride: usize, merge: Merge) {
+    fn send_parts(&mut self, request: &[u8], whole: &First, stride: usize, merge: Merge) {
         let Some(mut parts) = Parts::of(request, stride) else {
             return;
         };
@@ -238,13 +238,13 @@ impl ClusterConnection {
 
     /// Returns the index of the node to which `request` is sent: the master of its hash slot or, for a read command,
     /// possibly a replica.
-    fn node_for(&mut self, request: &First<'_>) -> usize {
+    fn node_for(&mut self, request: &First) -> usize {
         let Some(slot) = request.slot else {
             return self.other_node(usize::MAX);
         };
         let master = self.map.owner(slot);
         let readers = self.readers.get(master).map_or(&[][..], Vec::as_slice);
-        if readers.is_empty() || !request.reads() {
+        if readers.is_empty() || !request.reads {
             return master;
         }
         self.turn = self.turn.wrapping_add(1);

@@ -1,164 +1,50 @@
 //! Finds the key of an encoded request, which determines the cluster node that must get it.
 
-use super::split_by_slot;
-use super::split_by_slot::Merge;
 use crate::traffic::slot;
-
-/// Commands without a key, which any node can execute.
-const KEYLESS: [&str; 16] = [
-    "PING",
-    "ECHO",
-    "INFO",
-    "TIME",
-    "DBSIZE",
-    "PUBLISH",
-    "COMMAND",
-    "CLIENT",
-    "CONFIG",
-    "SCRIPT",
-    "WAIT",
-    "RANDOMKEY",
-    "SCAN",
-    "KEYS",
-    "FLUSHDB",
-    "FLUSHALL",
-];
-/// Commands whose first key is the second argument.
-const SECOND: [&str; 13] = [
-    "OBJECT",
-    "MEMORY",
-    "DEBUG",
-    "XINFO",
-    "XGROUP",
-    "BITOP",
-    "ZUNION",
-    "ZINTER",
-    "ZDIFF",
-    "ZINTERCARD",
-    "SINTERCARD",
-    "LMPOP",
-    "ZMPOP",
-];
-/// Commands whose first key is the third argument.
-const THIRD: [&str; 8] = [
-    "EVAL",
-    "EVALSHA",
-    "EVAL_RO",
-    "EVALSHA_RO",
-    "FCALL",
-    "FCALL_RO",
-    "BLMPOP",
-    "BZMPOP",
-];
-/// Commands whose keys follow the word STREAMS.
-const STREAMS: [&str; 2] = ["XREAD", "XREADGROUP"];
-
-/// Read-only commands with a key, which can be sent to a replica.
-const READS: [&str; 64] = [
-    "GET",
-    "MGET",
-    "GETRANGE",
-    "SUBSTR",
-    "STRLEN",
-    "LCS",
-    "EXISTS",
-    "TYPE",
-    "TTL",
-    "PTTL",
-    "EXPIRETIME",
-    "PEXPIRETIME",
-    "TOUCH",
-    "DUMP",
-    "SORT_RO",
-    "GETBIT",
-    "BITCOUNT",
-    "BITPOS",
-    "BITFIELD_RO",
-    "PFCOUNT",
-    "HGET",
-    "HMGET",
-    "HGETALL",
-    "HKEYS",
-    "HVALS",
-    "HLEN",
-    "HEXISTS",
-    "HSTRLEN",
-    "HRANDFIELD",
-    "HSCAN",
-    "LRANGE",
-    "LLEN",
-    "LINDEX",
-    "LPOS",
-    "SMEMBERS",
-    "SISMEMBER",
-    "SMISMEMBER",
-    "SCARD",
-    "SRANDMEMBER",
-    "SSCAN",
-    "SINTER",
-    "SUNION",
-    "SDIFF",
-    "ZRANGE",
-    "ZREVRANGE",
-    "ZRANGEBYSCORE",
-    "ZREVRANGEBYSCORE",
-    "ZRANGEBYLEX",
-    "ZREVRANGEBYLEX",
-    "ZRANK",
-    "ZREVRANK",
-    "ZSCORE",
-    "ZMSCORE",
-    "ZCARD",
-    "ZCOUNT",
-    "ZLEXCOUNT",
-    "ZRANDMEMBER",
-    "ZSCAN",
-    "XRANGE",
-    "XREVRANGE",
-    "XLEN",
-    "XREAD",
-    "GEOPOS",
-    "GEOSEARCH",
-];
+use crate::workload::command_table::{Command, FirstKey, Flag, Merge};
 
 /// The first request in a buffer of encoded requests, with its hash slot.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) struct First<'a> {
+pub(super) struct First {
     /// Length of the encoded request in bytes.
     pub(super) length: usize,
     /// Hash slot of the request's first key; `None` if it has no key.
     pub(super) slot: Option<u16>,
     /// For a request with keys in several slots: the number of arguments per key, and how to combine the replies.
     pub(super) in_parts: Option<(usize, Merge)>,
-    pub(super) command: &'a [u8],
-}
-
-impl First<'_> {
-    /// Whether the request only reads data, judging by the name of its command.
-    pub(super) fn reads(&self) -> bool {
-        is_one_of(self.command, &READS)
-    }
+    /// Whether the request only reads data, so that a replica can serve it.
+    pub(super) reads: bool,
 }
 
 /// Returns the first request in `bytes`, or `None` if it is incomplete.
-pub(super) fn first(bytes: &[u8]) -> Option<First<'_>> {
+pub(super) fn first(bytes: &[u8]) -> Option<First> {
     let (words, mut at) = header(bytes, 0, b'*')?;
-    let (mut place, mut follows_streams, mut key) = (None, false, None);
-    let (mut plan, mut is_spread) = (None, false);
-    let mut command = [].as_slice();
+    let (mut command, mut first_key): (Option<&Command>, _) = (None, FirstKey::None);
+    let (mut key, mut plan, mut is_spread) = (None, None, false);
     for index in 0..words {
         let (length, begin) = header(bytes, at, b'$')?;
         let word = bytes.get(begin..begin.checked_add(length)?)?;
         at = begin + length + 2;
         if index == 0 {
-            command = word;
-            place = key_place(word);
-            follows_streams = is_one_of(word, &STREAMS);
-            plan = split_by_slot::plan(word);
-        } else if follows_streams && place.is_none() && word.eq_ignore_ascii_case(b"STREAMS") {
-            place = Some(index + 1);
-        } else if place == Some(index) {
-            key = Some(slot::of_key(word));
+            command = Command::named(word);
+            // Most commands of modules, which the table lacks, begin with their key.
+            first_key = command.map_or(FirstKey::At(1), |command| command.first_key);
+            plan =
+                command.and_then(|one| Some((1 + usize::from(one.has(Flag::Pairs)), one.split?)));
+        } else if key.is_none() {
+            match first_key {
+                FirstKey::At(place) if place == index => key = Some(slot::of_key(word)),
+                FirstKey::After(mark, from)
+                    if index >= from && word.eq_ignore_ascii_case(mark.as_bytes()) =>
+                {
+                    first_key = FirstKey::At(index + 1);
+                }
+                FirstKey::None if command.is_some_and(|one| one.has_subcommands) => {
+                    command = command.and_then(|one| one.subcommand(word));
+                    first_key = command.map_or(FirstKey::None, |command| command.first_key);
+                }
+                _ => {}
+            }
         } else if let Some((stride, _)) = plan.filter(|_| !is_spread) {
             is_spread = (index - 1) % stride == 0 && key != Some(slot::of_key(word));
         }
@@ -167,38 +53,23 @@ pub(super) fn first(bytes: &[u8]) -> Option<First<'_>> {
         length: at,
         slot: key,
         in_parts: plan.filter(|_| is_spread),
-        command,
+        reads: key.is_some() && command.is_some_and(|command| command.has(Flag::Readonly)),
     })
-}
-
-/// Returns the index of the argument that contains the first key of `command`. The name of the command has the index 0.
-/// Returns `None` for commands without a key, and for XREAD and XREADGROUP.
-fn key_place(command: &[u8]) -> Option<usize> {
-    if is_one_of(command, &KEYLESS) || is_one_of(command, &STREAMS) {
-        None
-    } else if is_one_of(command, &SECOND) {
-        Some(2)
-    } else if is_one_of(command, &THIRD) {
-        Some(3)
-    } else {
-        Some(1)
-    }
-}
-
-fn is_one_of(command: &[u8], names: &[&str]) -> bool {
-    names
-        .iter()
-        .any(|name| command.eq_ignore_ascii_case(name.as_bytes()))
 }
 
 /// Parses the RESP line at position `at`, such as `*3\r\n`, whose first byte must be `kind`. Returns the number in the
 /// line, and the position after the line.
 pub(super) fn header(bytes: &[u8], at: usize, kind: u8) -> Option<(usize, usize)> {
     let line = bytes.get(at..)?.strip_prefix(&[kind])?;
-    let digits = line.iter().take_while(|byte| byte.is_ascii_digit()).count();
-    let text = std::str::from_utf8(line.get(..digits)?).ok()?;
-    line.get(digits..)?.starts_with(b"\r\n").then_some(())?;
-    Some((text.parse().ok()?, at + 1 + digits + 2))
+    let (mut number, mut digits) = (0_usize, 0);
+    for digit in line.iter().take_while(|byte| byte.is_ascii_digit()) {
+        number = number
+            .checked_mul(10)?
+            .checked_add(usize::from(digit - b'0'))?;
+        digits += 1;
+    }
+    let is_whole = digits > 0 && line.get(digits..)?.starts_with(b"\r\n");
+    is_whole.then_some((number, at + 1 + digits + 2))
 }
 
 #[cfg(test)]
@@ -206,7 +77,7 @@ mod tests {
     use super::*;
     use crate::loadgen::resp::encode::append_command;
 
-    fn slot_of(line: &str) -> Option<u16> {
+    fn parsed(line: &str) -> First {
         let words: Vec<&[u8]> = line.split(' ').map(str::as_bytes).collect();
         let mut bytes = Vec::new();
         append_command(&words, &mut bytes);
@@ -215,11 +86,7 @@ mod tests {
         bytes.extend_from_slice(b"*1\r\n$4\r\nPING\r\n");
         let found = first(&bytes).unwrap();
         assert_eq!(found.length, length);
-        assert_eq!(
-            found.reads(),
-            ["GET", "XREAD"].contains(&line.split(' ').next().unwrap())
-        );
-        found.slot
+        found
     }
 
     #[test]
@@ -232,11 +99,43 @@ mod tests {
             "XREAD COUNT 2 STREAMS foo 0",
             "LMPOP 1 foo LEFT",
             "SET x{foo}y 1",
+            "XREADGROUP GROUP streams c STREAMS foo >",
+            "MSETEX 1 foo 1 EX 10",
+            "ZUNION 1 foo",
+            "BITOP NOT foo foo",
+            "DEBUG OBJECT foo",
+            "JSON.GET foo",
         ] {
-            assert_eq!(slot_of(line), Some(12_182), "{line}");
+            assert_eq!(parsed(line).slot, Some(12_182), "{line}");
         }
-        assert_eq!(slot_of("PING"), None);
-        assert_eq!(slot_of("INFO memory"), None);
+        assert_eq!(parsed("PING").slot, None);
+        assert_eq!(parsed("INFO memory").slot, None);
+        assert_eq!(parsed("CLUSTER KEYSLOT foo").slot, None);
+    }
+
+    #[test]
+    fn only_reads_of_keys_may_go_to_replicas() {
+        for line in [
+            "GET a",
+            "XREAD STREAMS a 0",
+            "geodist a b c",
+            "ZUNION 1 a",
+            "HTTL a FIELDS 1 b",
+            "XINFO STREAM a",
+            "EVAL_RO s 1 a",
+        ] {
+            assert!(parsed(line).reads, "{line}");
+        }
+        for line in [
+            "SET a 1",
+            "GETEX a",
+            "XGROUP DESTROY a b",
+            "EVAL s 1 a",
+            "JSON.SET a $ 1",
+            "SCAN 0",
+        ] {
+            assert!(!parsed(line).reads, "{line}");
+        }
     }
 
     #[test]

@@ -22,5 +22,6 @@ mod unread_replies;
 
 pub use client_library::{Library, LibraryConnection};
 pub use cluster_connection::ClusterConnection;
+pub(crate) use redirect::{REDIRECTIONS_MAX, Redirection};
 pub use slot_map::{Map, RedirectCounts};
 pub use successes::Interruption;

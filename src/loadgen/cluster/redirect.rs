@@ -3,29 +3,33 @@
 use crate::loadgen::server_address::Peer;
 
 /// Maximum number of redirections that are followed for one request.
-pub(super) const REDIRECTIONS_MAX: u8 = 16;
+pub(crate) const REDIRECTIONS_MAX: u8 = 16;
 
 /// A MOVED or ASK redirection to another node of a cluster.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) struct Redirection<'a> {
+pub(crate) struct Redirection<'a> {
     /// Whether the redirection is MOVED and not ASK.
-    pub(super) is_for_good: bool,
-    pub(super) slot: u16,
+    pub(crate) is_for_good: bool,
+    pub(crate) slot: u16,
     /// Address or name of the node that must get the request. `None` if it has the same host as the node that sent the
     /// redirection, as with `cluster-preferred-endpoint-type unknown-endpoint`.
-    pub(super) host: Option<&'a str>,
-    pub(super) port: u16,
+    pub(crate) host: Option<&'a str>,
+    pub(crate) port: u16,
 }
 
 impl<'a> Redirection<'a> {
     /// Parses `-MOVED 866 127.0.0.1:7000`, `-MOVED 866 host.example:7000` or `-ASK 866 :7000`. Returns `None` for other
     /// error replies.
-    pub(super) fn parse(reply: &'a [u8]) -> Option<Self> {
-        let line = std::str::from_utf8(reply).ok()?.trim_end();
-        let mut words = line.split(' ');
+    pub(crate) fn parse(reply: &'a [u8]) -> Option<Self> {
+        Self::of_error(std::str::from_utf8(reply.strip_prefix(b"-")?).ok()?)
+    }
+
+    /// Parses the text of an error, such as `MOVED 866 127.0.0.1:7000`.
+    pub(crate) fn of_error(text: &'a str) -> Option<Self> {
+        let mut words = text.trim_end().split(' ');
         let is_for_good = match words.next()? {
-            "-MOVED" => true,
-            "-ASK" => false,
+            "MOVED" => true,
+            "ASK" => false,
             _ => return None,
         };
         let slot = words.next()?.parse().ok()?;
@@ -44,7 +48,7 @@ impl<'a> Redirection<'a> {
     }
 
     /// Returns the address of the node that must get the request. `from` is the node that sent the redirection.
-    pub(super) fn to(&self, from: &Peer) -> Option<Peer> {
+    pub(crate) fn to(&self, from: &Peer) -> Option<Peer> {
         match self.host {
             Some(host) => Some(Peer::announced(host, self.port)),
             None => from.with_port(self.port),

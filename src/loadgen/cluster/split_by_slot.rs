@@ -6,34 +6,7 @@ use std::ops::Range;
 use super::key_of_request::header;
 use crate::loadgen::resp::encode::append_number;
 use crate::traffic::slot;
-
-/// How to combine the replies to the parts of a split request.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum Merge {
-    /// Concatenate the lists in the replies, as for MGET.
-    List,
-    /// Add the numbers in the replies, as for DEL.
-    Sum,
-    /// Reply `OK` if all replies are `OK`, as for MSET.
-    Status,
-}
-
-/// Commands that can be split, with their number of arguments per key and the way to combine replies.
-const IN_PARTS: [(&str, usize, Merge); 6] = [
-    ("MGET", 1, Merge::List),
-    ("MSET", 2, Merge::Status),
-    ("DEL", 1, Merge::Sum),
-    ("UNLINK", 1, Merge::Sum),
-    ("EXISTS", 1, Merge::Sum),
-    ("TOUCH", 1, Merge::Sum),
-];
-
-/// Returns the number of arguments per key and the way to combine replies, if `command` can be split.
-pub(super) fn plan(command: &[u8]) -> Option<(usize, Merge)> {
-    let mut known = IN_PARTS.iter();
-    let found = known.find(|(name, ..)| command.eq_ignore_ascii_case(name.as_bytes()))?;
-    Some((found.1, found.2))
-}
+pub(super) use crate::workload::command_table::Merge;
 
 /// A part of a split request: consecutive keys of the same hash slot.
 #[derive(Debug, Clone, PartialEq, Eq)]

@@ -5,7 +5,7 @@ use super::replayable::{recorded_ttl_ms, replayable};
 use crate::trace::{Access, Action, Key, Kind, Request};
 use crate::traffic::belady::Use;
 use crate::traffic::rng::mix;
-use crate::workload::permission::is_write;
+use crate::workload::command_table::{Command, Flag};
 use crate::workload::plan::Effect;
 
 /// How a recorded request uses one of its keys.
@@ -61,11 +61,6 @@ pub fn key_uses(request: &Request<'_>, tell: &mut impl FnMut(KeyUse<'_>)) {
     }
 }
 
-/// Commands that replace the whole value of a key. Others write a part of a value, such as one field of a hash.
-const WHOLE_VALUES: [&str; 7] = [
-    "set", "setex", "psetex", "setnx", "getset", "mset", "msetnx",
-];
-
 fn of_command(
     database: u32,
     words: &[Vec<u8>],
@@ -73,14 +68,14 @@ fn of_command(
     keys: &[usize],
     tell: &mut impl FnMut(KeyUse<'_>),
 ) {
-    let is = |known: &str| {
-        let name = words.first();
-        name.is_some_and(|name| name.eq_ignore_ascii_case(known.as_bytes()))
+    let Some(command) = words.first().and_then(Command::named) else {
+        return;
     };
+    let is = |name: &str| command.name == name;
     let used = match effect {
         Effect::Read | Effect::Search | Effect::ReadMany | Effect::Exists => Some(Use::Read),
         Effect::Write => Some(Use::Write),
-        Effect::Other if is_write(words) && !is("persist") => Some(Use::Write),
+        Effect::Other if command.has(Flag::Write) && !is("persist") => Some(Use::Write),
         Effect::Delete => Some(Use::Delete),
         Effect::Alter | Effect::Other => None,
     };
@@ -88,14 +83,14 @@ fn of_command(
         0 => 0,
         number => mix(u64::from(number)),
     };
-    let value_bytes = WHOLE_VALUES.into_iter().any(is).then(|| {
+    let value_bytes = command.has(Flag::WholeValue).then(|| {
         // The TTL comes before the value.
-        let distance = if is("setex") || is("psetex") { 2 } else { 1 };
+        let distance = if command.in_ms.is_some() { 2 } else { 1 };
         value_bytes(words, keys, distance)
     });
     let ttl = recorded_ttl_ms(words);
     let has_option = |option: &str| {
-        let mut options = words.iter().skip(if is("getex") { 2 } else { 3 });
+        let mut options = words.iter().skip(command.ttl_option.unwrap_or(words.len()));
         options.any(|word| word.eq_ignore_ascii_case(option.as_bytes()))
     };
     let (used, ttl_ms) = match ttl {
@@ -112,7 +107,7 @@ fn of_command(
             key: Key::Name(name),
             id: number(name) ^ database,
             used,
-            adds: is("setnx") || is("msetnx") || is("set") && has_option("nx"),
+            adds: command.has(Flag::IfAbsent) || is("set") && has_option("nx"),
             value_bytes,
             ttl_ms,
         };

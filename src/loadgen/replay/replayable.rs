@@ -4,6 +4,7 @@
 //! connection, block or run scripts are skipped.
 
 use crate::trace::ttl_option;
+use crate::workload::command_table::Command;
 use crate::workload::commands::effect_of;
 use crate::workload::permission::keys_to_replay;
 use crate::workload::plan::Effect;
@@ -14,13 +15,6 @@ pub(super) fn replayable(words: &[Vec<u8>]) -> Option<(Effect, Vec<usize>)> {
     let name = std::str::from_utf8(words.first()?).ok()?;
     Some((effect_of(name).unwrap_or(Effect::Other), keys))
 }
-
-/// Commands whose second argument is a TTL in seconds, each with the command for a TTL in milliseconds.
-const WITH_TTL: [(&str, &str); 3] = [
-    ("expire", "PEXPIRE"),
-    ("hexpire", "HPEXPIRE"),
-    ("setex", "PSETEX"),
-];
 
 /// The position of a TTL in a command.
 struct TtlPosition {
@@ -38,18 +32,11 @@ impl TtlPosition {
     fn of(words: &[Vec<u8>]) -> Option<Self> {
         let is = |word: &[u8], name: &str| word.eq_ignore_ascii_case(name.as_bytes());
         let name = words.first()?;
-        let by_name = WITH_TTL.iter().find_map(|(seconds, in_ms)| {
-            let unit_ms = match (is(name, seconds), is(name, in_ms)) {
-                (true, _) => 1000,
-                (_, true) => 1,
-                _ => return None,
-            };
-            Some(Self {
-                unit: 0,
-                in_ms,
-                time: 2,
-                unit_ms,
-            })
+        let by_name = Command::named(name)?.in_ms.map(|in_ms| Self {
+            unit: 0,
+            in_ms,
+            time: 2,
+            unit_ms: if is(name, in_ms) { 1 } else { 1000 },
         });
         by_name.or_else(|| {
             let place = ttl_option(words, ["ex", "px"])?;

@@ -3,10 +3,7 @@
 use super::Damaged;
 use crate::recording::model::{ClusterLoad, ClusterSlice, HotSlot, Repetition};
 use crate::recording::packed_columns::{pack_numbers, unpack_numbers};
-use crate::workload::plan::Plan;
-
-/// Number of hash slots in a cluster.
-const SLOTS: u64 = 16_384;
+use crate::workload::plan::{Plan, SLOTS};
 
 /// Adds the requests of another part. Its time slices have other limits, so each is added to the slice that contains its
 /// middle. The slots of each node stay as they are in `mine`. The hottest slots are not added here, but by [`hottest`].
@@ -14,7 +11,7 @@ pub(super) fn add(mine: &mut ClusterLoad, theirs: &ClusterLoad) -> Result<(), Da
     if mine.slices.is_empty() || mine.slots_per_range != theirs.slots_per_range {
         return Ok(());
     }
-    let ranges = SLOTS.div_ceil(mine.slots_per_range.max(1));
+    let ranges = u64::from(SLOTS).div_ceil(mine.slots_per_range.max(1));
     let mut sums = numbers(mine, ranges)?;
     let added = numbers(theirs, ranges)?;
     let places: Vec<usize> = theirs.nodes.iter().map(|name| place(mine, name)).collect();

@@ -8,6 +8,9 @@ use std::time::Duration;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
+/// The number of hash slots in a cluster.
+pub(crate) const SLOTS: u16 = 16_384;
+
 /// An action on a cluster at a given time in a phase.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Event {

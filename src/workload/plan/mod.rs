@@ -29,6 +29,7 @@ pub use application::{
 };
 pub(crate) use choice::Choice;
 pub use client::{Client, ClientLibrary, LostReplies, Resend, Resubscribe, Resubscriptions};
+pub(crate) use cluster_event::SLOTS;
 pub use cluster_event::{ClusterAction, ClusterNode, Event, SlotMove};
 pub use keys::{
     Contents, GeneratedValues, HistogramBucket, KeySpace, SizeDistribution, Space, Template, Values,

@@ -5,6 +5,8 @@ use std::ops::Range;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
+use crate::workload::command_table::{Command, Flag};
+
 /// A command that a phase sends, and its share of the requests.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct Operation {
@@ -290,21 +292,11 @@ impl Operation {
     /// Whether the command writes fields or elements of a collection, as `HSET` and `LPUSH` do.
     #[must_use]
     pub fn writes_elements(&self) -> bool {
-        let commands = [
-            "hset",
-            "hmset",
-            "hincrby",
-            "hincrbyfloat",
-            "lpush",
-            "rpush",
-            "sadd",
-            "zadd",
-            "zincrby",
-            "xadd",
-        ];
-        commands
-            .iter()
-            .any(|known| self.command().eq_ignore_ascii_case(known))
+        self.has(Flag::Elements)
+    }
+
+    fn has(&self, flag: Flag) -> bool {
+        Command::named(self.command()).is_some_and(|command| command.has(flag))
     }
 
     /// Whether the command contains a constant time at which its key expires, as `SET {key} {value} EXAT 1893456000` does.
@@ -362,7 +354,8 @@ impl Operation {
     /// Whether the command certainly changes nothing, so that a replica can serve it.
     #[must_use]
     pub fn only_reads(&self) -> bool {
-        self.effect.may_miss() && !self.command().eq_ignore_ascii_case("getex")
+        // Of a script or the command of a module, only the workload can say that it reads.
+        self.has(Flag::Readonly) || self.effect.may_miss() && !self.has(Flag::Write)
     }
 
     /// Whether the command sets the time to live of the phase.

@@ -31,7 +31,7 @@ pub(super) async fn call(library: Arc<Library>, bytes: Vec<u8>) -> Vec<u8> {
     let Some(first) = key_of_request::first(&bytes) else {
         return LOST.to_vec();
     };
-    let (slot, reads) = (first.slot, first.reads());
+    let (slot, reads) = (first.slot, first.reads);
     let Some((stride, merge)) = first.in_parts else {
         return Call::new(&library, Request { bytes, slot, reads })
             .run()
