@@ -2,8 +2,8 @@
 #
 # Where should a shop's cache stand?
 #
-# Users view the pages of a shop. Each page needs a query that takes the database 4 ms, and the application servers have only a few
-# connections to it. Without a cache, the database answers the same queries again and again, and users wait. A cache in each
+# Users view the pages of a shop. Each page needs a query that takes the database about 4 ms, and the application servers have only a
+# few connections to it. Without a cache, the database answers the same queries again and again, and users wait. A cache in each
 # application server helps, but every server must fill its own, and its pages become stale. One cache server keeps each page once, and
 # is lost as a whole. A cluster of cache servers survives the loss of a node. A local cache in front of the cache server (near) is the
 # fastest, and the server tells it which pages have changed.

@@ -49,52 +49,7 @@
 //!
 //! # Differences from Redis 7.0
 //!
-//! The tests send random sequences of commands to this server and to redis-server 7.0, in both protocol versions. Replies,
-//! keyspace events and the resulting data must be the same, with these exceptions:
-//!
-//! - Unordered replies (KEYS, SMEMBERS, HGETALL), SCAN cursors and random choices differ, since each server has its own hash
-//!   tables and random numbers. Here the directive `seed` makes them repeatable.
-//! - OBJECT ENCODING and OBJECT REFCOUNT differ after INCRBYFLOAT and COPY: a string that represents an integer always has the
-//!   encoding `int`, and values are never shared.
-//! - MEMORY USAGE, DEBUG OBJECT and the memory section of INFO show the memory of this server. MEMORY STATS has no part for each
-//!   database.
-//! - No command sees expired keys. In redis-server, SCAN with TYPE and MEMORY USAGE can.
-//! - If a command has two errors, the servers may report different ones (BITPOS, BITCOUNT).
-//! - The score -0, which a negative weight can produce, is kept only by large sorted sets. A set that was built member by member
-//!   has been small before and has lost the sign.
-//! - BITFIELD differs near the limits of 64 bits, where the overflow check of redis-server itself overflows.
-//! - Hashes with expiring fields, which redis-server 7.0 does not have, are dumped in the format of Redis 7.4. RESTORE accepts the
-//!   formats of 7.2 and 7.4.
-//! - BGSAVE serializes the data set in slices between commands, while redis-server forks. `rdb_changes_since_last_save` counts
-//!   keyspace events.
-//! - `repl-diskless-load swapdb` works like `disabled`: clients see the old data set until the master's snapshot has been received,
-//!   and there is never a second data set in memory. If the snapshot cannot be written to a file in `dir`, it replaces the data set
-//!   while it arrives.
-//! - A new append-only file begins with the data of the RDB file; redis-server would start empty. It refuses to load a file in which
-//!   a command fails.
-//! - Client memory counts against `maxmemory` only beyond 24 KiB for each client, so that ordinary clients do not influence eviction.
-//!   Replica buffers and the backlog are not part of `used_memory`.
-//! - A replica of Valkey 9 understands fields with a TTL, but a Valkey replica of this server does not.
-//! - SORT does not change the encoding of a sorted set; redis-server converts it to a skiplist.
-//! - BITOP with an expired destination publishes `expired`; redis-server publishes `del`.
-//! - COMMAND DOCS has its own summaries, shorter complexities and no history.
-//! - CONFIG SET can change `port` and `bind`, but not on a cluster node. Directives without an effect cause a warning in the log.
-//!   Connections share their buffers: CLIENT LIST shows only additional ones, and `rbs`, `rbp` and `argv-mem` are always 0. Memory
-//!   is never freed in the background, so `lazyfreed_objects` is 0.
-//! - CLIENT UNBLOCK returns 0 for a client whose command CLIENT PAUSE has postponed; redis-server 7.0.15 crashes.
-//! - `port 0` chooses a free port. By default `save` is empty, `bind` contains only the loopback interface, and DEBUG is allowed
-//!   from there.
-//! - Modules are not supported, and MODULE LIST is empty. TLS needs the feature `tls`. There is no choice of ciphers, and private keys
-//!   must not be encrypted.
-//! - ACL LIST and ACL GETUSER show the rules about commands as they were given, and INFO counts refused commands
-//!   (`acl_access_denied_cmd` and similar fields), both as in Redis 7.2.
-//! - Hash field expiry, which Redis 7.0 does not have, behaves as in Valkey 9.
-//! - MSETEX, WAITAOF, ZRANK WITHSCORE, HSCAN NOVALUES, CLIENT KILL MAXAGE and CLUSTER SLOT-STATS behave as in Valkey 9, and XREAD
-//!   with `+` as in Redis 8. Replicas and the append-only file get MSETEX as a transaction of SETs.
-//! - A replica learns its CLUSTER MYSHARDID when it connects to its master, and not over the cluster bus.
-//! - There is no script debugger: after SCRIPT DEBUG YES, the scripts of that connection are refused.
-//! - The LRM eviction policies, which Redis 7.0 does not have, behave as in Redis 8.6.
-//! - The directive `reported-version` changes the version in INFO, HELLO and LOLWUT, and nothing else.
+//! They are listed in `docs/embedded-server.md` of the repository.
 //!
 //! # Architecture
 //!

@@ -57,7 +57,8 @@ RECORDINGS_MAX cli/trend.rs `trend` | recordings
 TRAFFIC_FACTOR_MAX sizing/error.rs `plan` | `--traffic`
 KEYS_MAX capture/server.rs `capture` | sampled keys
 FILE_BYTES_MAX capture/monitor.rs `capture` | size of the recorded traffic
-INPUT_BYTES_MAX cli/redis_cli.rs `cli` | value from stdin
+INPUT_BYTES_MAX cli/redis_cli.rs `redis-cli` | value from stdin
+DIRECTIVES_MAX ../embedded-server/src/config/file.rs `serve` | directives, with those of included files
 INCLUDES_MAX ../embedded-server/src/config/file.rs `serve` | levels of `include`";
 
 #[test]
