@@ -56,26 +56,45 @@
 //! `net` reads from the sockets, `resp` parses commands, `command` executes them, and `keyspace` stores the data. `server` contains
 //! the state that they share. Each server runs on one thread.
 
+#[doc(hidden)]
 pub mod acl;
+#[doc(hidden)]
 pub mod clock;
+#[doc(hidden)]
 pub mod cluster;
+#[doc(hidden)]
 pub mod cluster_member;
+#[doc(hidden)]
 pub mod command;
+#[doc(hidden)]
 pub mod command_info;
+#[doc(hidden)]
 pub mod config;
 pub mod embed;
+#[doc(hidden)]
 pub mod keyspace;
+#[doc(hidden)]
 pub mod lifecycle;
+#[doc(hidden)]
 pub mod log;
+#[doc(hidden)]
 pub mod persistence;
+#[doc(hidden)]
 pub mod rdb;
+#[doc(hidden)]
 pub mod replication;
+#[doc(hidden)]
 pub mod resp;
+#[doc(hidden)]
 pub mod scripting;
 pub mod server;
+#[doc(hidden)]
 pub mod slot_migration;
+#[doc(hidden)]
 pub mod system;
+#[doc(hidden)]
 pub mod text;
+#[doc(hidden)]
 pub mod types;
 
 mod net;

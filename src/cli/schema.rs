@@ -6,12 +6,13 @@ use super::completions::Printed;
 use super::examples::Examples;
 use super::init::Copied;
 use super::output_format::Format;
+use super::simulate::SimulationOutput;
 use super::{Exit, terminal};
 use crate::report::comparison::ComparisonFigures;
 use crate::report::gate::GateFigures;
-use crate::report::simulation::Simulation;
 use crate::report::trend::TrendFigures;
 use crate::report::{Figures, schema_of};
+use crate::sizing::answer::Answer;
 use crate::sizing::key_sample::KeySample;
 use crate::{recording, workload};
 
@@ -19,7 +20,7 @@ use crate::{recording, workload};
 pub(super) struct Arguments {
     /// The document that the schema describes
     of: Of,
-    /// Accepted like for all commands, but without effect, because a schema is always JSON
+    /// Accepted as by other commands, but without effect, because a schema is always JSON
     #[command(flatten)]
     _format: Format,
 }
@@ -46,6 +47,8 @@ enum Of {
     Trend,
     /// JSON output of `cachebench simulate`
     Simulation,
+    /// JSON output of `cachebench plan`
+    Plan,
     /// The file that `cachebench capture` writes
     Capture,
     /// JSON output of `cachebench cluster`
@@ -65,7 +68,8 @@ pub(super) fn run(arguments: &Arguments) -> anyhow::Result<Exit> {
         Of::Comparison => schema_of::<ComparisonFigures>().to_value(),
         Of::Gate => schema_of::<GateFigures>().to_value(),
         Of::Trend => schema_of::<TrendFigures>().to_value(),
-        Of::Simulation => schema_of::<Simulation>().to_value(),
+        Of::Simulation => schema_of::<SimulationOutput>().to_value(),
+        Of::Plan => schema_of::<Answer>().to_value(),
         Of::Capture => schema_of::<KeySample>().to_value(),
         Of::Cluster => schema_of::<ClusterStarted>().to_value(),
         Of::Printed => schema_of::<Printed>().to_value(),

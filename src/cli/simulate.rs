@@ -19,6 +19,20 @@ use crate::simulate::{self, CacheSetting, Policy, SimulateError, variants};
 use crate::workload::plan::{Plan, Target};
 use crate::workload::{self, Overrides, words};
 
+/// The version of the data model of the JSON output.
+const SCHEMA: &str = "cachebench.simulation/1";
+
+/// The misses of simulated caches.
+// The version is no field of `Simulation`, because programs build that with a struct literal.
+#[derive(Debug, serde::Serialize, schemars::JsonSchema)]
+#[schemars(rename = "Simulation")]
+pub(super) struct SimulationOutput {
+    /// `cachebench.simulation/1`.
+    schema: &'static str,
+    #[serde(flatten)]
+    simulation: Simulation,
+}
+
 #[derive(Debug, clap::Args)]
 pub(super) struct Arguments {
     /// A trace, possibly compressed, a workload file (.yaml), or the name of an example; `-` is stdin
@@ -81,9 +95,11 @@ fn save_and_print(recording: &Recording, arguments: &Arguments) -> anyhow::Resul
         false => simulation.describe(),
     };
     let written = super::report::describe_files(folder, &files);
-    arguments
-        .format
-        .print(&simulation, &report, Some(written))?;
+    let output = SimulationOutput {
+        schema: SCHEMA,
+        simulation,
+    };
+    arguments.format.print(&output, &report, Some(written))?;
     Ok(run::exit_of(recording))
 }
 

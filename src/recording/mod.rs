@@ -11,12 +11,16 @@ pub mod application;
 mod csv;
 #[cfg(test)]
 pub(crate) mod fixture;
+#[doc(hidden)]
 pub mod hlog;
+#[doc(hidden)]
 pub mod latency;
+#[doc(hidden)]
 pub mod lost_writes;
 mod masked;
 pub mod merge;
 pub mod model;
+#[doc(hidden)]
 pub mod packed_columns;
 pub mod read;
 pub mod write;

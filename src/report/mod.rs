@@ -10,6 +10,7 @@ mod cells;
 mod clients;
 mod cluster_balance;
 mod cluster_events;
+#[doc(hidden)]
 pub mod comparison;
 #[cfg(test)]
 mod damaged_recordings;
@@ -17,8 +18,10 @@ pub(crate) mod document;
 mod environment;
 mod expectations;
 pub mod figures;
+#[doc(hidden)]
 pub mod gate;
 mod headline;
+#[doc(hidden)]
 pub mod html;
 mod interactive;
 mod key_frequency;
@@ -26,15 +29,19 @@ mod load;
 mod lost_writes;
 mod parts;
 mod phase_rows;
+#[doc(hidden)]
 pub mod plan;
 mod pubsub;
 mod sampled_lru;
+#[doc(hidden)]
 pub mod simulation;
 mod survival;
 #[cfg(test)]
 mod tests;
 pub mod text;
+#[doc(hidden)]
 pub mod trend;
+#[doc(hidden)]
 pub mod unit;
 mod verified_values;
 

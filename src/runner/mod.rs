@@ -3,6 +3,7 @@
 //! Nothing here prints. An [`Observer`] receives the progress, and a [`StopFlag`] stops the run early. If a server
 //! crashes or the user stops the run, the results so far are kept, and [`Outcome`] contains the reason.
 
+#[doc(hidden)]
 pub mod ab_test;
 mod application;
 pub(crate) mod assumed_rate;
@@ -10,6 +11,7 @@ mod check_traces;
 mod detect_cluster;
 mod events;
 mod free_memory;
+#[doc(hidden)]
 pub mod host;
 mod key_statistics;
 mod last_second;
@@ -22,6 +24,7 @@ mod slot_load;
 mod threads;
 mod to_recording;
 pub(crate) mod trace_summary;
+#[doc(hidden)]
 pub mod traces;
 mod warm_up;
 mod warnings;

@@ -13,6 +13,7 @@ mod client_libraries;
 mod command_keys;
 pub(crate) mod command_table;
 mod command_template;
+#[doc(hidden)]
 pub mod commands;
 mod context;
 mod csv_files;
@@ -22,10 +23,13 @@ pub(crate) mod examples;
 mod expression;
 mod from_yaml;
 mod json_schema;
+#[doc(hidden)]
 pub mod limits;
 pub(crate) mod nominal_rate;
+#[doc(hidden)]
 pub mod objectives;
 mod overrides;
+#[doc(hidden)]
 pub mod permission;
 pub mod plan;
 mod problem;
@@ -39,6 +43,7 @@ mod target_url;
 mod tests;
 mod ttl;
 mod warnings;
+#[doc(hidden)]
 pub mod words;
 mod yaml;
 mod ycsb;

@@ -19,6 +19,7 @@ mod large_runs;
 mod metrics;
 mod mishaps;
 mod old_paths;
+mod promises;
 mod redis_cli;
 mod saved_files;
 mod secrets;

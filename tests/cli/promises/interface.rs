@@ -1,0 +1,125 @@
+//! Subcommands, options, directives, workload keys and JSON fields of commit 22f2b95.
+
+use std::collections::BTreeSet;
+
+use serde_json::{Value, json};
+
+use super::{fixture_json, fixture_text, output_of, schema};
+use crate::common::{Kind, Server};
+use crate::tool::{Ending, cachebench};
+
+/// The arguments before `--help` are parsed, but nothing is started. This also finds options that the help no longer shows.
+#[test]
+fn every_subcommand_and_option_is_accepted() {
+    let ending = |line: &str| Ending::of(cachebench().args(line.split(' ')));
+    for line in fixture_text("command_lines.txt").lines() {
+        let Ending { code, stderr, .. } = ending(line);
+        assert_eq!(code, Some(0), "cachebench {line}\n{stderr}");
+    }
+    ending("run --gone --help").must_be(2, &["--gone"]);
+    ending("schema gone --help").must_be(2, &["gone"]);
+}
+
+#[test]
+fn the_server_has_every_directive() {
+    let server = Server::start(Kind::Cachebench, &[]).unwrap();
+    let mut connection = server.connect();
+    for name in fixture_text("server/directives.txt").lines() {
+        let mut get = redis::cmd("CONFIG");
+        let reply: Vec<String> = get.arg("GET").arg(name).query(&mut connection).unwrap();
+        assert_eq!(reply.first().map(String::as_str), Some(name));
+    }
+}
+
+#[test]
+fn every_workload_key_and_json_field_is_still_in_its_schema() {
+    for (name, old) in fixture_json("schemas.json").as_object().unwrap() {
+        let (old, new) = (names_in(old), names_in(&schema(name)));
+        assert!(old.len() > 1, "{name}");
+        let gone: Vec<_> = old.difference(&new).collect();
+        assert!(gone.is_empty(), "`schema {name}` has lost {gone:#?}");
+    }
+}
+
+#[test]
+fn the_json_of_simulate_and_plan_has_a_version_and_a_schema() {
+    for (name, line) in [
+        ("simulation", "simulate flood.yaml"),
+        ("plan", "plan keys.json --traffic 2x"),
+    ] {
+        let (output, schema) = (output_of(line), schema(name));
+        assert_eq!(output["schema"], format!("cachebench.{name}/1"));
+        jsonschema::validate(&schema, &output).unwrap();
+        for field in output.as_object().unwrap().keys() {
+            assert!(schema["properties"].get(field).is_some(), "{name}.{field}");
+        }
+    }
+}
+
+#[test]
+fn the_names_of_a_schema_are_found_behind_references() {
+    let schema = json!({
+        "properties": { "phases": { "items": { "$ref": "#/definitions/Phase" } } },
+        "definitions": { "Phase": { "anyOf": [
+            { "const": "pause" },
+            { "properties": { "parallel": { "$ref": "#/definitions/Phase" } } },
+        ] } },
+    });
+    let expected = [".phases", ".phases[].parallel", ".phases[]=\"pause\""];
+    assert_eq!(names_in(&schema), expected.map(str::to_owned).into());
+}
+
+/// The path of each field and of each listed value that a JSON Schema describes.
+fn names_in(schema: &Value) -> BTreeSet<String> {
+    let mut walk = Walk {
+        root: schema,
+        entered: Vec::new(),
+        names: BTreeSet::new(),
+    };
+    walk.visit(schema, "");
+    walk.names
+}
+
+struct Walk<'a> {
+    root: &'a Value,
+    /// The references that lead to the present place. A type may contain itself.
+    entered: Vec<&'a str>,
+    names: BTreeSet<String>,
+}
+
+impl<'a> Walk<'a> {
+    fn visit(&mut self, schema: &'a Value, path: &str) {
+        for (keyword, value) in schema.as_object().into_iter().flatten() {
+            let list = value.as_array();
+            let each = list.map_or(std::slice::from_ref(value), Vec::as_slice);
+            match keyword.as_str() {
+                "$ref" => self.follow(value.as_str().expect("a reference"), path),
+                "properties" => {
+                    for (name, field) in value.as_object().expect("fields") {
+                        self.names.insert(format!("{path}.{name}"));
+                        self.visit(field, &format!("{path}.{name}"));
+                    }
+                }
+                "const" | "enum" => {
+                    let values = each.iter().map(|one| format!("{path}={one}"));
+                    self.names.extend(values);
+                }
+                "additionalProperties" => self.visit(value, &format!("{path}.*")),
+                "items" => each
+                    .iter()
+                    .for_each(|one| self.visit(one, &format!("{path}[]"))),
+                "anyOf" | "oneOf" | "allOf" => each.iter().for_each(|one| self.visit(one, path)),
+                _ => {}
+            }
+        }
+    }
+
+    fn follow(&mut self, reference: &'a str, path: &str) {
+        if !self.entered.contains(&reference) {
+            self.entered.push(reference);
+            let target = self.root.pointer(reference.trim_start_matches('#'));
+            self.visit(target.expect("a definition"), path);
+            self.entered.pop();
+        }
+    }
+}

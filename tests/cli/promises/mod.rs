@@ -1,0 +1,42 @@
+//! The two promises: the interface of commit 22f2b95 keeps working, and the files that it wrote keep opening whole.
+
+mod interface;
+mod rust_items;
+mod stored_files;
+
+use std::fs;
+use std::path::{Path, PathBuf};
+
+use serde_json::Value;
+
+use crate::tool::{Ending, cachebench};
+
+fn fixture(name: &str) -> PathBuf {
+    let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/fixtures/22f2b95");
+    folder.join(name)
+}
+
+fn fixture_text(name: &str) -> String {
+    fs::read_to_string(fixture(name)).expect("a fixture")
+}
+
+fn fixture_json(name: &str) -> Value {
+    serde_json::from_str(&fixture_text(name)).expect("JSON")
+}
+
+/// Runs a command in the folder of the fixtures, and returns its JSON output. Its files go to a temporary folder.
+fn output_of(line: &str) -> Value {
+    let out = tempfile::tempdir().expect("a temporary folder");
+    let mut command = cachebench();
+    command.current_dir(fixture("")).args(line.split(' '));
+    command.args(["--output-format", "json", "--out"]);
+    let ending = Ending::of(command.arg(out.path()));
+    ending.must_be(0, &[]);
+    serde_json::from_str(&ending.stdout).expect("JSON")
+}
+
+fn schema(name: &str) -> Value {
+    let ending = Ending::of(cachebench().args(["schema", name]));
+    ending.must_be(0, &[]);
+    serde_json::from_str(&ending.stdout).expect("JSON")
+}
