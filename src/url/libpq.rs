@@ -195,7 +195,11 @@ fn as_url(text: &str) -> Option<Url<'_>> {
 }
 
 fn pairs_of_url(url: &Url<'_>) -> Result<Vec<(String, String)>, String> {
-    if url.is_torn() {
+    // After a login, an `@` belongs to the name of the database, unless a second port or path follows it.
+    let after_at = url.path.rsplit_once('@').map(|(_, after)| after);
+    let is_in_name =
+        !url.user.is_empty() && after_at.is_some_and(|after| !after.contains([':', '/']));
+    if url.is_torn() && !is_in_name {
         return Err(format!(
             "{TORN_PASSWORD}, and an `@` in the name of the database as %40"
         ));
@@ -221,7 +225,12 @@ fn pairs_of_url(url: &Url<'_>) -> Result<Vec<(String, String)>, String> {
     ];
     let mut pairs = Vec::new();
     for (name, value) in parts.into_iter().filter(|(_, value)| !value.is_empty()) {
-        pairs.push((name.to_owned(), decoded(value)?));
+        // A password such as `50%off` cannot have been encoded, so it is meant as it stands.
+        let value = match decoded(value) {
+            Err(_) if name == "password" => value.to_owned(),
+            result => result?,
+        };
+        pairs.push((name.to_owned(), value));
     }
     for (name, value) in url.settings() {
         pairs.push((decoded(name)?, decoded(value)?));
@@ -289,6 +298,13 @@ mod tests {
     }
 
     #[test]
+    fn a_stray_percent_sign_and_an_at_sign_in_the_database_stay() {
+        let settings = Settings::parse("postgres://u:50%off@h:1/a@b").unwrap();
+        let found = ["user", "password", "host", "port", "dbname"].map(|name| settings.get(name));
+        assert_eq!(found, ["u", "50%off", "h", "1", "a@b"].map(Some));
+    }
+
+    #[test]
     fn invalid_addresses_are_explained_without_their_password() {
         for (text, advice) in [
             ("mysql://a:Hush@b?x=y", "must begin with postgres://"),
@@ -300,7 +316,8 @@ mod tests {
             ("sslpassword=Hush", "does not support"),
             ("postgres://a/b?sslmode=maybe", "verify-full"),
             ("postgres://a/b?ssl_mode=require", "`ssl_mode`"),
-            ("postgres://a:%Hush@b", "%25"),
+            ("postgres://a:Hush@b/50%", "%25"),
+            ("postgres://a:x@Hush/Hush@b/c", "%2F"),
         ] {
             let error = Settings::parse(text).unwrap_err();
             assert!(error.contains(advice) && !error.contains("Hush"), "{error}");
