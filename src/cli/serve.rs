@@ -7,7 +7,7 @@ use std::path::{Path, PathBuf};
 use std::sync::Mutex;
 
 use anyhow::Context;
-use embedded_server::config::read_file;
+use embedded_server::config::{directives, read_file};
 use embedded_server::{Clock, Config, Level, Log, Options, Server, StartError, Stopper};
 use tokio::signal::unix::{SignalKind, signal};
 
@@ -167,7 +167,7 @@ fn settings_with(defaults: &str, words: &[String]) -> anyhow::Result<Settings> {
     crate::mask::remember_in_arguments(&defaults);
     let mut config = Config::default();
     let unknown = config
-        .apply_arguments(&defaults)
+        .apply_arguments(&split_at_equals(&defaults))
         .map_err(|error| BadInput(format!("{DEFAULTS}: {error}")))?;
     let mut settings = Settings {
         config,
@@ -203,10 +203,26 @@ fn settings_with(defaults: &str, words: &[String]) -> anyhow::Result<Settings> {
     }
     let unknown = settings
         .config
-        .apply_arguments(directives)
+        .apply_arguments(&split_at_equals(directives))
         .map_err(|error| BadInput(error.to_string()))?;
     settings.unknown.extend(unknown);
     Ok(settings)
+}
+
+/// Turns `--requirepass=VALUE` into two words, as the other subcommands do with their options. It would otherwise be an
+/// unknown directive, and the server would start without it.
+fn split_at_equals(words: &[String]) -> Vec<String> {
+    let is_directive = |option: &str| {
+        option
+            .strip_prefix("--")
+            .and_then(directives::find)
+            .is_some()
+    };
+    let parts = words.iter().flat_map(|word| match word.split_once('=') {
+        Some((option, value)) if is_directive(option) => vec![option, value],
+        _ => vec![word.as_str()],
+    });
+    parts.map(str::to_owned).collect()
 }
 
 /// Returns the path and the text of each file that an `include` directive names. Like in Redis, a pattern such as `conf.d/*.conf` may match

@@ -6,6 +6,7 @@ use std::net::TcpListener;
 
 use serde_json::Value;
 
+use crate::common::{Kind, Server};
 use crate::tool::{Ending, Place, cachebench};
 
 const PHASES: &str = "keys: { count: 10 }\nphases: [ save ]\n";
@@ -102,6 +103,50 @@ fn results_contain_no_password_and_no_formula() {
     assert_eq!(texts.iter().find(|text| text.contains("Hush")), None);
     let table = fs::read_to_string(place.out().join("survival.csv")).unwrap();
     assert!(table.contains("\nmasterauth #2,1,1,'=1+0,"), "{table}");
+}
+
+#[test]
+fn a_password_of_several_words_is_not_shown() {
+    for line in [
+        "serve --requirepass Hush Hush2",
+        "serve --primaryauth=Hush Hush2",
+    ] {
+        let text = printed(&Place::with(PHASES), line, 2);
+        assert!(
+            text.contains("wrong number") && !text.contains("Hush"),
+            "{text}"
+        );
+    }
+}
+
+#[test]
+fn the_key_with_the_original_directives_gets_no_password() {
+    let Some(server) = Server::start(Kind::Redis, &["--masterauth", "Hush1"]) else {
+        return;
+    };
+    let mut monitor = server.connect();
+    redis::cmd("MONITOR").exec(&mut monitor).unwrap();
+    let place = Place::with(&format!(
+        "{PHASES}compare: {{ masterauth: [Hush2], maxmemory-samples: [7] }}\n"
+    ));
+    let line = format!(
+        "run workload.yaml --out out --allow config --target {}",
+        server.url()
+    );
+    printed(&place, &line, 0);
+    redis::cmd("ECHO")
+        .arg("the end")
+        .exec(&mut server.connect())
+        .unwrap();
+    let commands = std::iter::repeat_with(|| format!("{:?}", monitor.recv_response().unwrap()));
+    let writes: String = commands
+        .take_while(|command| !command.contains("the end"))
+        .filter(|command| command.contains("cachebench:settings"))
+        .collect();
+    assert!(
+        writes.contains("maxmemory-samples") && !writes.contains("Hush"),
+        "{writes}"
+    );
 }
 
 /// What a text must not do to a terminal or to the log of a CI job.

@@ -67,6 +67,18 @@ fn a_daemon_is_ready_when_the_command_returns() {
 }
 
 #[test]
+fn a_password_after_an_equals_sign_protects_the_server() {
+    let folder = tempfile::tempdir().expect("a folder");
+    let folder = folder.path();
+    let arguments = ["--daemonize", "yes", "--requirepass=a=b"];
+    Ending::of(&mut serve(folder, &arguments)).must_be(0, &[]);
+    let stranger = ask(folder, b"PING");
+    let login = ask(folder, b"AUTH a=b\r\nSHUTDOWN");
+    assert!(stranger.starts_with("-NOAUTH"), "{stranger}");
+    assert_eq!(login, "+OK\r\n");
+}
+
+#[test]
 fn a_daemon_that_cannot_start_fails_the_command() {
     let folder = tempfile::tempdir().expect("a folder");
     let arguments = [
