@@ -362,19 +362,19 @@ fn invalid_arguments_are_rejected_before_the_start() {
 /// The embedded server ignores some directives, such as those for threads and for defragmentation, so a workload must not
 /// compare or set them.
 #[test]
-fn directives_without_effect_are_rejected_in_compare_and_target() {
+fn directives_without_effect_are_rejected_in_compare_and_named_in_a_target() {
     let folder = Folder::new();
     let check = |more: &[&str]| folder.run(&[&["check", "w.yaml"], more].concat());
-    for set in [
-        "compare.io-threads=[1, 4]",
-        "target.embedded.activedefrag=yes",
+    for (set, exit_code) in [
+        ("compare.io-threads=[1, 4]", 2),
+        ("target.embedded.activedefrag=yes", 0),
     ] {
-        let refused = check(&["--set", set]);
-        assert_eq!(code(&refused), 2, "{set}");
+        let embedded = check(&["--set", set]);
+        assert_eq!(code(&embedded), exit_code, "{set}");
         assert!(
-            told(&refused).contains("has no effect on the embedded server"),
+            told(&embedded).contains("has no effect on the embedded server"),
             "{set}: {}",
-            told(&refused)
+            told(&embedded)
         );
         let elsewhere = check(&["--set", set, "--target", "spawn:redis-server"]);
         assert_eq!(code(&elsewhere), 0, "{set}: {elsewhere:?}");

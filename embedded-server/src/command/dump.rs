@@ -80,16 +80,14 @@ fn frequency(text: &[u8]) -> Result<u8, Refusal> {
 fn restore(context: &mut Context<'_>, arguments: &Arguments<'_>) -> Outcome {
     let (db, key) = (context.db(), &arguments[1]);
     let options = Options::parse(&arguments.from(4))?;
-    let taken = context
-        .server
-        .keyspace
-        .lookup(db, key, Access::Silent)
-        .is_some();
-    if taken && !options.replace {
+    let keyspace = &mut context.server.keyspace;
+    if !options.replace && keyspace.lookup(db, key, Access::Silent).is_some() {
         return Err(refusal::BUSY_KEY.into());
     }
     let expiry = expiry(&arguments[2], options.absolute, context.server.now_ms)?;
     let value = decode(context, &arguments[3])?;
+    // As in Redis, a key that has expired but is still stored counts as replaced, and causes no `expired` event.
+    context.server.keyspace.persist_if_due(db, key);
     if matches!(expiry, Expiry::At(deadline_ms) if context.server.keyspace.expires_at_once(deadline_ms))
     {
         // The expiry time given to RESTORE has already passed, so only the old key of the same name has to be deleted.

@@ -24,6 +24,19 @@ impl Keyspace {
         self.locate(self.number(db), key);
     }
 
+    /// Takes the TTL from a key that has expired but was not removed yet, for a command that is about to replace the key.
+    pub(crate) fn persist_if_due(&mut self, db: Db, key: &[u8]) {
+        let dict = self.dict(db);
+        let expire_ms = dict
+            .find(dict.hash(key), key)
+            .and_then(|spot| dict.expire_ms(spot));
+        if expire_ms.is_some_and(|at| is_due(at, self.horizon_ms)) {
+            let horizon_ms = std::mem::replace(&mut self.horizon_ms, i64::MIN);
+            self.set_expiry(db, key, None);
+            self.horizon_ms = horizon_ms;
+        }
+    }
+
     /// Removes the expired key at a position of the hash table, except while expiration is paused.
     pub(super) fn expire_unless_paused(&mut self, number: usize, spot: Spot) {
         if !self.is_expiration_paused {

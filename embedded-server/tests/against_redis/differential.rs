@@ -414,3 +414,42 @@ fn random_commands_have_the_same_events() {
         prop_assert_eq!(ours, theirs);
     });
 }
+
+#[test]
+fn restore_replaces_an_expired_key_with_the_same_events() {
+    let Some((embedded, peer)) = servers() else {
+        return;
+    };
+    let script = ["x", "0", "1"].map(|ttl| {
+        let payload = b"\x00\x01v\x06\x00\x07\xe5\xa62\xecm\xb6]";
+        let restore = [
+            &b"RESTORE"[..],
+            b"c",
+            ttl.as_bytes(),
+            payload,
+            b"REPLACE",
+            b"ABSTTL",
+        ];
+        [
+            Command::line("SET c v EXAT 1"),
+            Command::words(&restore),
+            Command::line("FLUSHALL"),
+        ]
+    });
+    let [ours, theirs] = [
+        (embedded.client(), embedded.client()),
+        (peer.client(), peer.client()),
+    ]
+    .map(|(listener, mut client)| {
+        events(
+            &mut subscriber(listener),
+            &mut client,
+            script.as_flattened(),
+        )
+    });
+    assert_eq!(ours, theirs);
+    assert!(
+        ours.iter().any(|event| event.contains("restore")),
+        "{ours:?}"
+    );
+}

@@ -525,9 +525,9 @@ mod tests {
                 &["MGET", "key-7", "key-8", "key-9"],
             ),
             (
-                "MSET {pairs:2} x",
+                "MSET {pairs:2} x y",
                 &[8],
-                &["MSET", "key-7", "value-7", "key-8", "value-8", "x"],
+                &["MSET", "key-7", "value-7", "key-8", "value-8", "x", "y"],
             ),
             (
                 "EXPIRE {key} {ttl_s} t{ttl}",

@@ -4,7 +4,7 @@ use super::keys::Keys;
 use crate::workload::context::Context;
 use crate::workload::from_yaml::{Entries, FromText, Spanned};
 use crate::workload::limits;
-use crate::workload::plan::{Choice, Group, Plan, Survival};
+use crate::workload::plan::{Choice, Group, Plan, Survival, SurvivalCsv};
 use crate::workload::quantity::{KeyRange, Name};
 use crate::workload::syntax::{self, Workload};
 
@@ -66,10 +66,12 @@ fn group(
     None
 }
 
-/// Adds the form of `survival.csv` to the plan, if the workload names one.
+/// Adds the form of `survival.csv` to the plan, unless it is the default.
 pub(super) fn choose_csv(plan: &mut Plan, workload: &Workload) {
     let written = workload.survival.get();
-    if let Some((form, _)) = written.and_then(|(survival, _)| survival.csv.get()) {
+    if let Some((form, _)) = written.and_then(|(survival, _)| survival.csv.get())
+        && *form != SurvivalCsv::Plain
+    {
         plan.choose(Choice::SurvivalCsv(*form));
     }
 }

@@ -15,10 +15,9 @@ pub(crate) enum Choice {
 }
 
 impl Choice {
-    const ALL: [Self; 6] = [
+    const ALL: [Self; 5] = [
         Self::AllowEvict,
         Self::NominalRate,
-        Self::SurvivalCsv(SurvivalCsv::Plain),
         Self::SurvivalCsv(SurvivalCsv::Gzip),
         Self::SurvivalCsv(SurvivalCsv::Zstd),
         Self::SurvivalCsv(SurvivalCsv::None),
