@@ -116,6 +116,8 @@ pub fn calibrate(
         let room = lacking as f64 + SPARE * wanted as f64;
         best.maxmemory_bytes += (room * key_bytes) as u64;
         best.fitting_keys += lacking;
+    } else if trace.is_none() && own_phases::may_be_needed(plan) {
+        return trial.correct_with_phases(best, wanted);
     }
     Ok(best)
 }

@@ -240,3 +240,21 @@ compare: { maxmemory-policy: [allkeys-lru, allkeys-lfu] }
         "{told:?}"
     );
 }
+
+#[test]
+fn capacity_refers_to_the_key_spaces_and_ttls_of_the_keys_that_stay() {
+    for traffic in [
+        "keys: { a: { count: 2k, weight: 90%, values: { fixed: 200b } }, b: { count: 2k, weight: 10%, values: { fixed: 1kb } } }
+phases: [ mix: { operations: { set: 100% }, keys: uniform, count: 2k, pipeline: 16 } ]",
+        "keys: { count: 2k }
+values: { fixed: 10b }
+phases: [ save: { ttl: 1h, pipeline: 16 }, mix: { name: lasting, operations: { set: 100% }, count: 4k, pipeline: 16 } ]",
+    ] {
+        let yaml = format!(
+            "target: {{ embedded: {{ maxmemory-policy: allkeys-lru }} }}\ncapacity: {{ keys: 500 }}\n{traffic}"
+        );
+        let plan = workload::parse(&yaml).expect("a workload without flaws");
+        let kept = keys(&run(&plan, |_| ()).expect("a recording"));
+        assert!(kept.abs_diff(500) <= 25, "{kept} keys with {traffic}");
+    }
+}

@@ -8,7 +8,7 @@ use crate::loadgen::PhaseTraffic;
 use crate::targets::memory_overhead::counted_memory;
 use crate::targets::{Info, RunningTarget, TargetError};
 use crate::workload::plan::{
-    Effect, KeyDistribution, Load, LostReplies, Operation, PhaseEnd, Plan, Rate,
+    Effect, KeyDistribution, Load, LostReplies, Operation, PhaseEnd, Plan, Rate, Ttl,
 };
 
 /// A phase is cut short after it could have filled the cache this many times, but not before [`REQUESTS_UNCUT`] requests.
@@ -35,6 +35,16 @@ pub(super) fn are_needed(plan: &Plan) -> bool {
     plan.application.is_none() && plan.loads().any(differs)
 }
 
+/// Whether the keys that stay may need more or less memory than those of one SET per key: because the phases draw some key spaces more
+/// often than others, or because only some phases give their keys a TTL.
+pub(super) fn may_be_needed(plan: &Plan) -> bool {
+    let draws_spaces = |load: &Load| load.weighted_spaces(&plan.keys).len() > 1;
+    let has_ttl = plan.loads().any(|load| load.ttl != Ttl::None);
+    let mut writing = plan.loads().filter(|load| load.writes());
+    plan.application.is_none()
+        && writing.any(|load| draws_spaces(load) || has_ttl && load.ttl == Ttl::None)
+}
+
 /// The server after the last phase in which it was full or, if it never was, when it had the most keys.
 struct Filled {
     info: Info,
@@ -51,20 +61,8 @@ impl Trial<'_> {
         let stored = counted_memory(&info).saturating_sub(empty);
         let key_bytes = stored as f64 / info.keys().max(1) as f64;
         let guess = empty.saturating_add((wanted as f64 * key_bytes) as u64);
-        let mut best = Search::new(wanted, key_bytes).run(guess, |limit| {
-            let mut server = self.start(&limit.to_string())?;
-            let watch = server.watch(Instant::now(), Duration::ZERO)?;
-            let most = wanted.saturating_mul(FILLS).max(REQUESTS_UNCUT);
-            let filled = self.run_phases(&mut server, most);
-            drop(watch.stop());
-            let Filled { info, is_full } = filled?;
-            Ok(Calibration {
-                maxmemory_bytes: limit,
-                fitting_keys: info.keys(),
-                is_full,
-                besides: overhead(&info, limit, is_full),
-            })
-        })?;
+        let mut best =
+            Search::new(wanted, key_bytes).run(guess, |limit| self.try_phases(limit, wanted))?;
         if !best.is_full && best.fitting_keys <= wanted {
             // All keys of the workload fit, and must also fit in other repetitions.
             let spare = (SPARE * wanted as f64 * key_bytes) as u64;
@@ -72,6 +70,40 @@ impl Trial<'_> {
             best.fitting_keys = wanted;
         }
         Ok(best)
+    }
+
+    /// Returns `plain`, the result of trials with one SET per key, unless the phases leave another number of keys with its limit than
+    /// the plan tolerates, and the wanted number with another limit.
+    pub(super) fn correct_with_phases(
+        &self,
+        plain: Calibration,
+        wanted: u64,
+    ) -> Result<Calibration, TargetError> {
+        let is_tolerated = |found: Calibration| {
+            found.off(wanted) as f64 <= self.plan.capacity_tolerance * wanted as f64
+        };
+        let left = self.try_phases(plain.maxmemory_bytes, wanted)?;
+        if is_tolerated(left) {
+            return Ok(plain);
+        }
+        let own = self.calibrate_with_phases(wanted)?;
+        Ok(if is_tolerated(own) { own } else { plain })
+    }
+
+    /// Returns how many keys the phases leave with the `maxmemory` setting `limit`.
+    fn try_phases(&self, limit: u64, wanted: u64) -> Result<Calibration, TargetError> {
+        let mut server = self.start(&limit.to_string())?;
+        let watch = server.watch(Instant::now(), Duration::ZERO)?;
+        let most = wanted.saturating_mul(FILLS).max(REQUESTS_UNCUT);
+        let filled = self.run_phases(&mut server, most);
+        drop(watch.stop());
+        let Filled { info, is_full } = filled?;
+        Ok(Calibration {
+            maxmemory_bytes: limit,
+            fitting_keys: info.keys(),
+            is_full,
+            besides: overhead(&info, limit, is_full),
+        })
     }
 
     /// Sends up to `most` requests of each phase as fast as possible. They are those of the first repetition.
