@@ -21,6 +21,7 @@ use crate::capture::key_sizes::KeySizes;
 use crate::capture::{key_pattern, rdb};
 use crate::input::{self, decode, read_text};
 use crate::report::plan as report;
+use crate::runner::traces;
 use crate::simulate::server_memory::ServerMemory;
 use crate::simulate::{Classify, KeyEvent, for_each_event};
 use crate::sizing::access_log::{Access, KeyGrowth};
@@ -31,7 +32,7 @@ use crate::sizing::sampled_keys::SampledKeys;
 use crate::sizing::source::Source;
 use crate::sizing::usage_profile::UsageProfile;
 use crate::trace::decompressed;
-use crate::workload::plan::{Operation, Plan};
+use crate::workload::plan::{Choice, Load, Operation, Plan};
 use crate::workload::{self, Overrides, words};
 
 /// The warning that hashes, lists and other collections can need more memory than the plan assumes.
@@ -163,6 +164,9 @@ pub(super) fn run(arguments: &Arguments) -> anyhow::Result<Exit> {
     let mut answer = plan(&source, &request).map_err(|error| BadInput(error.to_string()))?;
     if let Some(requests) = requests {
         answer.notes.extend(plan_policy::note(&requests, &answer));
+        answer
+            .notes
+            .extend(assumed_rate(&requests).filter(|_| arguments.rate.is_none()));
         if arguments.sizes.is_none() && requests.operations().any(Operation::writes_elements) {
             answer.notes.push(COLLECTIONS.to_owned());
         }
@@ -262,6 +266,17 @@ fn source(
         .finish()
         .map_err(|error| BadInput(error.to_string()))?;
     Ok((Source::Requests(profile), Some(plan)))
+}
+
+/// Returns a note if neither the workload nor its traces say how many requests there are per second.
+fn assumed_rate(plan: &Plan) -> Option<String> {
+    let is_untimed = |load: &Load| match &load.recorded {
+        Some(recorded) => !traces::has_times(recorded),
+        None => !load.is_open_loop(),
+    };
+    let note = "The source does not say how many requests there are per second, so today's rate is assumed, and the load of the \
+                nodes and of the database follows from it. Give the real rate, as in `--rate 35k/s`.";
+    (!plan.has(Choice::NominalRate) && plan.loads().all(is_untimed)).then(|| note.to_owned())
 }
 
 /// Reads a workload file. The second value says whether its keys are always equally popular.

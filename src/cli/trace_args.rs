@@ -4,7 +4,7 @@ use std::path::{Path, PathBuf};
 
 use super::exit_code::BadInput;
 use super::terminal;
-use super::workload_source::is_workload;
+use super::workload_source::{is_named_like_a_trace, is_workload};
 use crate::input::{self, is_stdin};
 use crate::runner::traces;
 use crate::trace::recognize;
@@ -120,11 +120,13 @@ impl TraceArgs {
     }
 }
 
-/// Returns the plan that `simulate` has for `file`, if that is a trace.
+/// Returns the plan that `simulate` has for `file`, if that is a trace, or the reason why it cannot be read as one.
 pub(super) fn plan_if_trace(file: &Path) -> Option<anyhow::Result<Plan>> {
     let arguments = TraceArgs::default();
     let can_reread = file.is_file() || is_stdin(file);
-    let is_trace = can_reread && !is_workload(file) && arguments.format(file).is_ok();
+    let is_trace = can_reread
+        && !is_workload(file)
+        && (is_named_like_a_trace(file) || arguments.format(file).is_ok());
     is_trace.then(|| arguments.plan(file))
 }
 

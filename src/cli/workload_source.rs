@@ -55,27 +55,48 @@ fn may_exist(file: &Path) -> bool {
 
 /// Whether `source` is a workload, for the subcommands that also take traces and other files.
 pub(super) fn is_workload(source: &Path) -> bool {
-    let has_ending = |file: &Path| {
-        let ending = file.extension().and_then(|ending| ending.to_str());
-        let is = |known: &&str| ending.is_some_and(|ending| ending.eq_ignore_ascii_case(known));
-        ["yaml", "yml", "properties"].iter().any(is)
-    };
+    let endings = ["yaml", "yml", "properties"];
     match WorkloadSource::find(source) {
         Ok(WorkloadSource::Example(_)) => true,
         Ok(WorkloadSource::File(file)) if is_stdin(&file) => begins_like_a_workload(&file),
-        Ok(WorkloadSource::File(file)) => has_ending(&file),
-        Err(_) => has_ending(source),
+        Ok(WorkloadSource::File(file)) if has_ending(&file, &["json"]) => is_json_workload(&file),
+        Ok(WorkloadSource::File(file)) => has_ending(&file, &endings),
+        Err(_) => has_ending(source, &endings),
     }
 }
 
+/// Whether `file` is named like a table or a log, and is no workload in spite of that.
+pub(super) fn is_named_like_a_trace(file: &Path) -> bool {
+    let endings = [
+        "csv", "tsv", "txt", "log", "jsonl", "gz", "zst", "xz", "bz2",
+    ];
+    has_ending(file, &endings) && !begins_like_a_workload(file)
+}
+
+fn has_ending(file: &Path, endings: &[&str]) -> bool {
+    let ending = file.extension().unwrap_or_default();
+    endings
+        .iter()
+        .any(|known| ending.eq_ignore_ascii_case(known))
+}
+
 fn begins_like_a_workload(file: &Path) -> bool {
+    trace::is_workload(begin_of(file).lines().map(str::as_bytes)) || is_json_workload(file)
+}
+
+fn is_json_workload(file: &Path) -> bool {
+    let json = serde_json::from_str::<serde_json::Value>(&begin_of(file));
+    json.is_ok_and(|json| json.get("phases").is_some())
+}
+
+/// Returns as much of the text in `file` as a workload can have, or nothing if it cannot be read.
+fn begin_of(file: &Path) -> String {
     let mut begin = Vec::new();
     let file = input::open(file).map(|file| file.take(limits::FILE_BYTES as u64));
-    let is_read = file
-        .and_then(|mut file| file.read_to_end(&mut begin))
-        .is_ok();
-    let text = decode(&begin).unwrap_or_default();
-    is_read && trace::is_workload(text.lines().map(str::as_bytes))
+    match file.and_then(|mut file| file.read_to_end(&mut begin)) {
+        Ok(_) => decode(&begin).unwrap_or_default().to_string(),
+        Err(_) => String::new(),
+    }
 }
 
 /// Returns a line that tells the user that `name` is an example, and not a file that changes could affect.

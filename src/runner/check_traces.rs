@@ -1,11 +1,13 @@
 //! Checks the traces of a plan before anything is started. It also computes their checksums, which show later whether
 //! two recordings used the same trace.
 
+use std::collections::HashSet;
 use std::io::{self, Read as _};
 
 use xxhash_rust::xxh3::Xxh3;
 
 use super::traces::{self, open};
+use crate::loadgen::replay::KeyUse;
 use crate::trace;
 use crate::workload::plan::{Action, Load, Plan, RecordedTrace, Speed, TraceContent};
 use crate::workload::{limits, words};
@@ -14,6 +16,8 @@ use crate::workload::{limits, words};
 const LOOKED_AT: u64 = 1 << 16;
 /// Time without requests in a replay above which the user is told about it, in hours.
 const WAIT_MAX_HOURS: f64 = 0.2;
+/// Number of reads from which the user is told that no key is requested twice.
+const UNREPEATED_MIN: u64 = 1000;
 /// Maximum number of bytes of a trace that its checksum covers. Computing it takes a third of a second.
 const HASHED: u64 = 1 << 30;
 
@@ -76,6 +80,7 @@ fn read(recorded: &RecordedTrace, load: &Load) -> Result<Vec<String>, String> {
     let mut trace = open(recorded)?;
     let (mut requests, mut largest) = (0, 0);
     let (mut latest_ns, mut longest_wait) = (0, (0, 0));
+    let (mut keys, mut reads) = (HashSet::new(), 0);
     while requests < load.until.count().unwrap_or(u64::MAX).min(LOOKED_AT)
         && let Some(request) = trace.next().map_err(|error| error.to_string())?
     {
@@ -84,6 +89,8 @@ fn read(recorded: &RecordedTrace, load: &Load) -> Result<Vec<String>, String> {
         requests += 1;
         if let trace::Action::Access(access) = request.action {
             largest = largest.max(access.size.unwrap_or(0));
+            keys.insert(KeyUse::of(access).id);
+            reads += u64::from(access.kind == trace::Kind::Get);
         }
     }
     let file = recorded.file.display();
@@ -104,8 +111,17 @@ fn read(recorded: &RecordedTrace, load: &Load) -> Result<Vec<String>, String> {
             words::bytes(limits::BYTES_IN_FLIGHT)
         ));
     }
+    let unrepeated = (reads >= UNREPEATED_MIN && keys.len() as u64 == requests).then(|| {
+        format!(
+            "{file}: no key occurs twice in the first {requests} requests, so none of them can be a hit in an empty cache; check that \
+             the keys are not whole lines of a log, or numbers of rows. `columns` in a workload names the column of the keys"
+        )
+    });
     let remarks = trace.remark().map(str::to_owned).into_iter();
-    Ok(remarks.chain(wait(recorded, longest_wait)).collect())
+    Ok(remarks
+        .chain(unrepeated)
+        .chain(wait(recorded, longest_wait))
+        .collect())
 }
 
 /// Returns a note for the user if the replay sends nothing for a long time. `longest_ns` is the longest recorded time without requests,

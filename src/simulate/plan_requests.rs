@@ -16,6 +16,7 @@ use crate::loadgen::replay::{self, KeyUse, key_uses};
 use crate::loadgen::{PhaseTraffic, RegeneratedRequests};
 use crate::runner::traces;
 use crate::trace::{self, Action as Recorded, Key, Trace, TraceError};
+use crate::traffic::belady::Use;
 use crate::traffic::rng::mix;
 use crate::traffic::{KeyNames, Stream, TtlDistribution, ValueGenerator};
 use crate::workload::nominal_rate;
@@ -67,6 +68,8 @@ struct Replay {
     /// Number of requests that the phase still needs from the trace.
     left: u64,
     fills: bool,
+    /// The TTL of the phase in milliseconds, for writes whose TTL is not recorded; 0 for none.
+    ttl_ms: u64,
     began_ms: u64,
     /// How many times faster than recorded the trace is replayed.
     speed: f64,
@@ -191,6 +194,10 @@ impl<'a> PlanRequests<'a> {
             replay: Replay {
                 left: load.until.count().unwrap_or(u64::MAX),
                 fills: fills(load),
+                ttl_ms: match load.ttl {
+                    Ttl::After(time) => milliseconds(time).max(1),
+                    _ => 0,
+                },
                 began_ms: self.now_ms,
                 speed: match recorded.speed {
                     Speed::Times(speed) => speed,
@@ -377,10 +384,18 @@ impl trace::Accept for Conversion<'_, '_> {
         match request.action {
             Recorded::Access(access) => {
                 sent = 1;
-                self.push(at_ms, KeyUse::of(access));
+                let mut one = KeyUse::of(access);
+                if access.ttl_s.is_none() {
+                    one.ttl_ms = one.ttl_ms.and(Some(self.replay.ttl_ms));
+                }
+                self.push(at_ms, one);
             }
-            Recorded::Command(_) => key_uses(request, &mut |one| {
+            Recorded::Command(_) => key_uses(request, &mut |mut one| {
                 sent = 1;
+                // Recorded writes are sent as they are, so only the write after a miss gets the TTL of the phase.
+                if one.used == Some(Use::Read) && self.replay.fills && self.replay.ttl_ms > 0 {
+                    one.ttl_ms = Some(self.replay.ttl_ms);
+                }
                 self.push(at_ms, one);
             }),
         }

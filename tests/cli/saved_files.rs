@@ -179,3 +179,79 @@ fn a_trend_shows_the_newest_recordings() {
         [false, true, true]
     );
 }
+
+#[test]
+fn simulate_and_run_give_the_ttl_of_a_replay_to_the_writes_after_a_miss() {
+    let table: String = (0..10)
+        .map(|row| format!("{},a\n", 1_700_000_000 + 2 * row))
+        .collect();
+    for (format, trace) in [
+        ("monitor", log(0, "a")),
+        ("csv, columns: { time: 1, key: 2 }", table),
+    ] {
+        for subcommand in ["run", "simulate"] {
+            let place = Place::with(&format!(
+                "capacity: {{ bytes: 10mb }}
+phases: [ replay: {{ file: t.txt, format: {format}, on_miss: set, ttl: 3s, clients: 1, pipeline: 1, speed: as_fast_as_possible }} ]"
+            ));
+            save(&place, "t.txt", &trace);
+            Ending::of(&mut command(
+                &place,
+                &format!("{subcommand} workload.yaml --out out"),
+            ));
+            // A key that is read every 2 s and lives for 3 s is found every other time.
+            assert_eq!(hits_and_misses(&place), (5, 5), "{subcommand} {format}");
+        }
+    }
+}
+
+#[test]
+fn lines_of_a_log_are_not_taken_for_keys_in_silence() {
+    let place = Place::with("");
+    for (keys, is_told) in [(1000, true), (999, false)] {
+        let lines: String = (0..1000)
+            .map(|line| format!("{}:get:a\n", line % keys))
+            .collect();
+        save(&place, "t.txt", lines);
+        let told = Ending::of(&mut command(&place, "check t.txt")).stderr;
+        assert_eq!(told.contains("no key occurs twice"), is_told, "{told}");
+    }
+}
+
+#[test]
+fn check_says_why_a_table_cannot_be_read_as_a_trace() {
+    let place = Place::with("");
+    save(&place, "t.csv", "1,a,100\n2,b,100\n");
+    let told = Ending::of(&mut command(&place, "check t.csv")).stderr;
+    assert!(told.contains("time,key,size,op"), "{told}");
+}
+
+#[test]
+fn simulate_reads_a_workload_in_json() {
+    let place = Place::with("");
+    let workload = json!({ "keys": { "count": 10 }, "phases": ["save", "read"] });
+    save(&place, "w.json", format!("\u{feff}{workload}"));
+    Ending::of(&mut command(
+        &place,
+        "simulate w.json --capacity 20 --out out",
+    ));
+    assert_eq!(hits_and_misses(&place), (10, 0));
+}
+
+#[test]
+fn plan_says_that_it_assumes_a_rate_unless_one_is_given() {
+    for (rate, option, is_told) in [
+        ("", "", true),
+        ("", " --rate 5k/s", false),
+        (", rate: 5k/s", "", false),
+    ] {
+        let place = Place::with(&format!(
+            "keys: {{ count: 100 }}
+phases: [ mix: {{ operations: {{ get: 100% }}, keys: zipfian, on_miss: set, count: 5k{rate} }} ]"
+        ));
+        let arguments = format!("plan workload.yaml --traffic 2x --output-format json{option}");
+        let answer = Ending::of(&mut command(&place, &arguments)).stdout;
+        assert!(answer.contains("\"notes\""), "{answer}");
+        assert_eq!(answer.contains("rate is assumed"), is_told, "{answer}");
+    }
+}
