@@ -111,6 +111,14 @@ fn other_text(lines: &[&[u8]]) -> Option<&'static str> {
         )
     } else if matches!(&begin[..], b"<!doc" | b"<html" | b"<?xml") {
         Some("the file is HTML or XML, not a trace; download the trace itself, or export it as CSV")
+    } else if matches!(
+        lines,
+        [[b'*', b'1'..=b'9', ..], [b'$', b'1'..=b'9', ..], ..]
+    ) {
+        Some(
+            "the file contains commands in the protocol RESP, as an append-only file does, and is no trace; record the traffic with \
+             redis-cli MONITOR",
+        )
     } else if is_workload(lines.iter().copied()) {
         Some("the file is a workload, not a trace; let its name end with .yaml")
     } else if are_properties(lines) {
@@ -236,6 +244,7 @@ mod tests {
         for (text, kind) in [
             ("[\n  {\n    \"key\":\"a\"\n  }\n]\n", "JSON"),
             ("{\"key\":\"a\"}\n{\"key\":\"b\"}\n", "JSON"),
+            ("*2\r\n$3\r\nGET\r\n$1\r\na\r\n", "RESP"),
             ("<html>\n<head>\n", "HTML"),
             (
                 "# YCSB\nrecordcount=1000\nreadproportion=0.5\n",
