@@ -32,7 +32,7 @@ use crate::loadgen::{
 use crate::recording::model::{PhaseRecord, Repetition, Sample};
 use crate::survival;
 use crate::survival::{lost_writes, score};
-use crate::targets::calibrate_maxmemory::directives;
+use crate::targets::calibrate_maxmemory::{calibrated_start, directives};
 use crate::targets::memory_overhead::MemoryOverhead;
 use crate::targets::{ClusterControl, Info, RunningTarget, TargetError};
 use crate::traffic::rng::derive;
@@ -463,9 +463,13 @@ impl Run<'_> {
         let parts = self.parts.as_deref_mut().filter(|_| publishes);
         let place = (self.begun, index);
         let others = parts.map(|parts| OtherParts::new(parts, place, self.interrupt));
+        let maxmemory = state.repetition.maxmemory_bytes;
         let meet = || others.as_ref().and_then(OtherParts::meet);
         let share = Share {
             meet: others.is_some().then_some(&meet as _),
+            start: state
+                .start
+                .or_else(|| calibrated_start(self.plan, maxmemory)),
             ..state.share()
         };
         let (observer, mut recent) = (&mut *self.observer, LastSecond::default());

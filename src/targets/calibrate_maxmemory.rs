@@ -17,8 +17,8 @@ use crate::loadgen::{
     Job, KeyHistory, Limits, LoadError, PhaseTraffic, StopFlag, TraceReplay, VirtualTime, drive,
 };
 use crate::workload::plan::{
-    Action, Directive, Effect, KeyChoice, KeySpace, Load, Operation, PhaseEnd, Plan, Speed, Ttl,
-    Variant,
+    Action, Capacity, Directive, Effect, KeyChoice, KeySpace, Load, Operation, PhaseEnd, Plan,
+    Speed, Ttl, Variant,
 };
 
 /// Maximum number of trials in the search for a `maxmemory` setting.
@@ -42,6 +42,11 @@ const LASTING: Duration = Duration::from_secs(3600);
 /// tenths of a second. With few writes these buffers would distort the result, so a small number of keys is written
 /// repeatedly.
 const LEAST: u64 = 20_000;
+
+/// Two runs of a server's cron at the default `hz`, and time to connect.
+const BUFFER_SHRINK_TIME: Duration = Duration::from_millis(250);
+/// With a larger `maxmemory`, the buffer of a connection takes the room of less than 1% of the keys.
+const SMALL_MAXMEMORY: u64 = 3 << 20;
 
 /// The `maxmemory` setting that a calibration has found, with the number of keys that fit.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -379,6 +384,19 @@ impl Trial<'_> {
             ..Load::of(operations, 0..self.keys.count)
         }
     }
+}
+
+/// Returns when a phase that connects now must start, so that the server has as much room as in the trials; `None` for at once.
+///
+/// Redis and Valkey give a new connection a reply buffer of 16 KiB, the room of 300 small keys, and shrink it at the second run of
+/// their cron. The trials of a single client without a pipeline last longer than that, but a phase may not.
+pub(crate) fn calibrated_start(plan: &Plan, maxmemory_bytes: u64) -> Option<Instant> {
+    let is_calibrated = matches!(plan.capacity, Capacity::Keys(_)) && !plan.target.is_embedded();
+    let has_long_trials = plan
+        .loads()
+        .all(|load| load.clients == 1 && load.pipeline == 1);
+    (is_calibrated && has_long_trials && maxmemory_bytes < SMALL_MAXMEMORY)
+        .then(|| Instant::now() + BUFFER_SHRINK_TIME)
 }
 
 /// Returns the memory without keys of a server with the given `limit`. `info` was read after the connections were closed.
