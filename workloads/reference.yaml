@@ -286,20 +286,10 @@ compare: {}                     # (default) directives with several values. Ever
 repeat: 1                       # (default) number of repetitions of each variant
 
 # Conditions for the results. If one is not met, the exit code is 3. They apply to every variant, or only to those named before a
-# colon (allkeys-lru: save.errors == 0). Metrics:
-#   PHASE.operations, throughput, errors, error_rate, unanswered (requests without a reply, which are also errors), hits, misses,
-#     hit_ratio, corrupt, foreign, latency.mean, latency.max, latency.p50 (or any percentile)
+# colon (allkeys-lru: save.errors == 0). docs/metrics.md lists all metrics, such as:
+#   PHASE.throughput, errors, error_rate, hit_ratio, latency.mean, latency.p99 (or any percentile), recovery, delivery.p99
 #   PHASE.get.operations, PHASE.get.latency.p99: for a single operation
-#   PHASE.distinct (number of keys used), hottest_share (of a single key), exponent (of the closest Zipf distribution),
-#     ideal_hit_ratio (the optimal hit ratio for a cache of this size)
-#   PHASE.recovery (time from an event until all keys are served again), recovery.old_rate (until as many requests succeed as before),
-#   duplicates (requests such as INCR that were executed without an acknowledgement): in a cluster with events
-#   PHASE.busiest_node_share (share of the requests), busiest_node_rate (requests to all nodes per CPU second of the busiest): in a cluster
-#   PHASE.queries, duplicate_queries, stale_reads, stale_age.max, cache_memory: with an application
-#   PHASE.delivered, lost, undetermined (not delivered, and the publication got no reply), out_of_order, delivery.mean, delivery.max,
-#     delivery.p99 (or any percentile): for fan_out
-#   survival.GROUP, survival.fidelity (agreement with exact LRU), read_back.lost (keys with a lost or unreadable value),
-#     server.evicted_keys, server.used_memory
+#   survival.GROUP, survival.fidelity, read_back.lost, server.evicted_keys, server.used_memory
 expect:                         # default: no conditions
   - save.errors == 0
   - save.operations == 10k

@@ -9,6 +9,7 @@ use super::{Exit, terminal};
 use crate::recording::model::Recording;
 use crate::recording::read;
 use crate::report;
+use crate::report::metric_values::WithMetrics;
 use crate::report::{Figures, ReportError};
 
 #[derive(Debug, clap::Args)]
@@ -78,8 +79,9 @@ impl Output {
         let names = files.iter().map(|file| file.display().to_string());
         figures.files = names.collect();
         let report = report::describe(recording, &figures, None);
+        let json = WithMetrics::of(recording, figures.clone());
         self.format
-            .print(&figures, &report, Some(describe_files(folder, files)))
+            .print(&json, &report, Some(describe_files(folder, files)))
     }
 }
 

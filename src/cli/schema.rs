@@ -10,8 +10,9 @@ use super::simulate::SimulationOutput;
 use super::{Exit, terminal};
 use crate::report::comparison::ComparisonFigures;
 use crate::report::gate::GateFigures;
+use crate::report::metric_values::WithMetrics;
+use crate::report::schema_of;
 use crate::report::trend::TrendFigures;
-use crate::report::{Figures, schema_of};
 use crate::sizing::answer::Answer;
 use crate::sizing::key_sample::KeySample;
 use crate::{recording, workload};
@@ -61,7 +62,7 @@ pub(super) fn run(arguments: &Arguments) -> anyhow::Result<Exit> {
     let schema = match arguments.of {
         Of::Workload => workload::schema::workload(),
         Of::Recording => recording::schema().to_value(),
-        Of::Summary => schema_of::<Figures>().to_value(),
+        Of::Summary => schema_of::<WithMetrics>().to_value(),
         Of::Check => schema_of::<Findings>().to_value(),
         Of::Examples => schema_of::<Examples>().to_value(),
         Of::Init => schema_of::<Copied>().to_value(),

@@ -4,7 +4,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::ab_decision::{Decision, Pair};
-use crate::recording::model::{Machine, Outcome, Server};
+use crate::recording::model::{Machine, Outcome, Reads, Server};
 
 /// The result of an interleaved A/B test.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
@@ -67,7 +67,7 @@ impl CacheFigures {
     /// Share of reads that found their key; `None` if there were no reads.
     #[must_use]
     pub fn hit_ratio(&self) -> Option<f64> {
-        let reads = self.hits.checked_add(self.misses)?;
-        (reads > 0).then(|| self.hits as f64 / reads as f64)
+        let (hits, misses) = (self.hits, self.misses);
+        Reads { hits, misses }.hit_ratio()
     }
 }

@@ -9,9 +9,11 @@ use schemars::JsonSchema;
 use serde::Serialize;
 
 use super::comparable::matching_variants;
+use crate::recording::metric::{Scope, Selector};
 use crate::recording::model::{Recording, Repetition, VariantRecord};
 use crate::workload::objectives::{Tolerance, ToleranceKind};
-use crate::workload::plan::{Action, ClockKind, Load, Plan, Target};
+use crate::workload::plan::metric::RunMeasure;
+use crate::workload::plan::{Action, ClockKind, Load, Measure, Plan, Target};
 
 #[doc(hidden)]
 pub use crate::old_paths::in_gate_exact::*;
@@ -67,7 +69,7 @@ pub fn decide(
             continue;
         };
         let keys = baseline.plan.keys.count;
-        let figures = figures(&baseline.plan).into_iter();
+        let figures = figures(&baseline.plan, &candidate.plan).into_iter();
         for figure in figures.filter(|one| has_memory || one.of != ToleranceKind::BytesPerKey) {
             if let Some(tolerance) = allowed(figure.of) {
                 gates.extend(gate(&figure, (first, other), keys, tolerance));
@@ -179,114 +181,80 @@ fn chance(load: &Load) -> Option<String> {
     }
 }
 
-/// A metric that can be compared exactly, and how to compute it from a repetition.
-struct Figure {
+/// A metric that can be compared exactly.
+struct Figure<'a> {
     name: String,
     of: ToleranceKind,
-    /// Whether the metric counts the survivors of one survival group. Groups compete for memory, so a loss in one may
-    /// be a gain in another.
-    is_of_group: bool,
-    read: Read,
+    before: Selector<'a>,
+    /// Differs from `before` if the candidate has another name for the phase.
+    now: Selector<'a>,
 }
 
-type Read = Box<dyn Fn(&Repetition) -> Option<f64>>;
-
-fn figures(plan: &Plan) -> Vec<Figure> {
-    let figure = |name: String, of, read: Read| Figure {
-        name,
+fn figures<'a>(baseline: &'a Plan, candidate: &'a Plan) -> Vec<Figure<'a>> {
+    let phases = baseline.phases.iter().enumerate();
+    let hit_ratios = phases.map(|(index, phase)| {
+        let theirs = candidate.phases.get(index).unwrap_or(phase);
+        Figure {
+            name: format!("{}.{}", phase.name, Measure::HitRatio.name()),
+            of: ToleranceKind::HitRatio,
+            before: Scope::phase(&phase.name).metric(Measure::HitRatio),
+            now: Scope::phase(&theirs.name).metric(Measure::HitRatio),
+        }
+    });
+    let groups = &baseline.survival.group_names();
+    let of_run = std::iter::once(RunMeasure::Survivors)
+        .chain((0..groups.len()).map(RunMeasure::GroupSurvivors))
+        .map(|measure| (measure, ToleranceKind::Survivors))
+        .chain([
+            (RunMeasure::EvictedKeys, ToleranceKind::EvictedKeys),
+            (RunMeasure::BytesPerKey, ToleranceKind::BytesPerKey),
+        ]);
+    let of_run = of_run.map(|(measure, of)| Figure {
+        name: measure.title(groups),
         of,
-        is_of_group: false,
-        read,
-    };
-    let mut figures: Vec<Figure> = Vec::new();
-    for (index, phase) in plan.phases.iter().enumerate() {
-        let name = format!("{}.hit_ratio", phase.name);
-        figures.push(figure(
-            name,
-            ToleranceKind::HitRatio,
-            Box::new(move |one| hit_ratio(one, index)),
-        ));
-    }
-    figures.push(figure(
-        "survivors".to_owned(),
-        ToleranceKind::Survivors,
-        Box::new(|one| Some(one.survival.as_ref()?.present as f64)),
-    ));
-    for (index, group) in plan.survival.groups.iter().enumerate() {
-        let name = format!("survivors of {}", group.name);
-        let read: Read =
-            Box::new(move |one| Some(one.survival.as_ref()?.groups.get(index)?.present as f64));
-        figures.push(Figure {
-            is_of_group: true,
-            ..figure(name, ToleranceKind::Survivors, read)
-        });
-    }
-    figures.push(figure(
-        "evicted keys".to_owned(),
-        ToleranceKind::EvictedKeys,
-        Box::new(|one| Some(one.samples.last()?.evicted_keys as f64)),
-    ));
-    figures.push(figure(
-        "bytes per key".to_owned(),
-        ToleranceKind::BytesPerKey,
-        Box::new(bytes_per_key),
-    ));
-    figures
-}
-
-fn hit_ratio(repetition: &Repetition, phase: usize) -> Option<f64> {
-    let phase = repetition.phases.get(phase)?;
-    let reads = phase.hits.saturating_add(phase.misses);
-    (reads > 0).then(|| phase.hits as f64 / reads as f64)
-}
-
-fn bytes_per_key(repetition: &Repetition) -> Option<f64> {
-    let last = repetition.samples.last()?;
-    // A simulated cache whose size is a number of keys does not count their memory.
-    (last.keys > 0 && last.used_memory_bytes > 0)
-        .then(|| last.used_memory_bytes as f64 / last.keys as f64)
+        before: Selector::Run(measure),
+        now: Selector::Run(measure),
+    });
+    hit_ratios.chain(of_run).collect()
 }
 
 /// Compares one metric in a variant of the baseline and of the candidate. Returns `None` if the baseline does not have
 /// the metric.
 fn gate(
-    figure: &Figure,
+    figure: &Figure<'_>,
     (baseline, candidate): (&VariantRecord, &VariantRecord),
     keys: u64,
     tolerance: f64,
 ) -> Option<ExactGate> {
-    let of = |variant: &VariantRecord| -> Vec<f64> {
-        variant
-            .repetitions
-            .iter()
-            .filter_map(|one| (figure.read)(one))
-            .collect()
-    };
-    let (before, now) = (of(baseline), of(candidate));
-    let mean = |values: &[f64]| {
-        (!values.is_empty()).then(|| values.iter().sum::<f64>() / values.len() as f64)
-    };
+    let now = figure.now.value(candidate);
     let repetitions = || baseline.repetitions.iter().zip(&candidate.repetitions);
-    let figures = |(a, b)| Some(((figure.read)(a)?, (figure.read)(b)?));
+    let figures = |(a, b)| {
+        Some((
+            figure.before.of_repetition(a)?,
+            figure.now.of_repetition(b)?,
+        ))
+    };
     let difference = repetitions()
         .filter_map(figures)
         .map(|(a, b)| (a - b).abs())
         .fold(0.0, f64::max);
-    let better = figure.of.better();
+    let better = figure.before.definition().better;
+    // Groups compete for memory, so a loss in one may be a gain in another.
+    let is_of_group = matches!(figure.before, Selector::Run(RunMeasure::GroupSurvivors(_)));
     let worse_by = repetitions()
-        .filter(|(a, b)| !(figure.is_of_group && is_compensated(a, b, keys)))
+        .filter(|(a, b)| !(is_of_group && is_compensated(a, b, keys)))
         .filter_map(figures)
         .map(|(a, b)| better.worse_by(a, b))
         .fold(0.0, f64::max);
     Some(ExactGate {
         variant: baseline.label.clone(),
         figure: figure.name.clone(),
-        baseline: mean(&before)?,
-        candidate: mean(&now),
+        baseline: figure.before.value(baseline)?,
+        candidate: now,
         difference,
         worse_by,
         tolerance,
-        held: !now.is_empty() && worse_by <= tolerance + ROUNDING,
+        held: now.is_some() && worse_by <= tolerance + ROUNDING,
     })
 }
 

@@ -6,7 +6,7 @@ use super::labels;
 use super::panel::{Panel, draw_x_axis_name, draw_y_axis_name};
 use super::theme;
 use super::theme::Ink;
-use crate::recording::model::{Reads, Recording, VariantRecord};
+use crate::recording::model::{Recording, VariantRecord};
 
 /// Minimum number of different sizes for which the plot is drawn.
 const SIZES_MIN: usize = 3;
@@ -171,7 +171,5 @@ fn size(variant: &VariantRecord) -> Option<(f64, bool)> {
 
 /// Returns the hit ratio of all phases and repetitions together.
 fn hit_ratio(variant: &VariantRecord) -> Option<f64> {
-    let Reads { hits, misses } = variant.reads();
-    let reads = hits as f64 + misses as f64;
-    (reads > 0.0).then(|| hits as f64 / reads)
+    variant.reads().hit_ratio()
 }

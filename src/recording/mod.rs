@@ -19,6 +19,7 @@ pub mod latency;
 pub mod lost_writes;
 mod masked;
 pub mod merge;
+pub(crate) mod metric;
 pub mod model;
 #[doc(hidden)]
 pub mod packed_columns;

@@ -7,7 +7,8 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::application::ApplicationRecord;
-use crate::workload::plan::{Directive, Measure, Metric, Plan};
+pub use crate::workload::plan::metric::FigureKind;
+use crate::workload::plan::{Directive, Plan};
 
 #[doc(hidden)]
 pub use crate::old_paths::in_recording_model::*;
@@ -67,43 +68,6 @@ pub struct Doubt {
     pub phase: Option<String>,
     /// The kinds of metrics that the warning makes unreliable.
     pub figures: Vec<FigureKind>,
-}
-
-/// A kind of metric that a warning can make unreliable.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-#[serde(rename_all = "snake_case")]
-pub enum FigureKind {
-    /// Metrics that depend on the speed of replies: throughput and latency.
-    Speed,
-    /// Metrics that depend on which keys exist: hit ratio, survival, evictions and memory.
-    Keys,
-    /// Metrics that depend on whether requests were answered, such as the number of errors.
-    Errors,
-}
-
-impl FigureKind {
-    /// Returns the kind of `metric`: whether it depends on the speed of replies, on which keys exist, or on whether
-    /// requests were answered.
-    #[must_use]
-    pub fn of(metric: Metric) -> Self {
-        let measure = match metric {
-            Metric::Phase(_, measure)
-            | Metric::Operation(_, _, measure)
-            | Metric::Space(_, _, measure) => measure,
-            _ => return Self::Keys,
-        };
-        match measure {
-            Measure::Errors
-            | Measure::ErrorRate
-            | Measure::Unanswered
-            | Measure::Duplicates
-            | Measure::Lost
-            | Measure::Undetermined => Self::Errors,
-            Measure::Operations | Measure::Throughput | Measure::BusiestNodeRate => Self::Speed,
-            measure if measure.is_latency() || measure.is_delivery() => Self::Speed,
-            _ => Self::Keys,
-        }
-    }
 }
 
 impl Recording {
@@ -749,6 +713,14 @@ pub struct Reads {
     pub hits: u64,
     /// Number of reads that did not find their key.
     pub misses: u64,
+}
+
+impl Reads {
+    /// Returns the hits divided by the reads, or `None` without reads.
+    pub(crate) fn hit_ratio(self) -> Option<f64> {
+        let reads = self.hits as f64 + self.misses as f64;
+        (reads > 0.0).then(|| self.hits as f64 / reads)
+    }
 }
 
 /// The result of checking read values against their checksums.

@@ -8,8 +8,10 @@ use serde::Serialize;
 use super::document::{Column, MISSING, Section, TableOf, brief, either};
 use super::figures::{Estimate, LoadFigures, VariantFigures, estimate};
 use crate::recording::application::{ApplicationRecord, ApplicationServer};
+use crate::recording::metric::Scope;
 use crate::recording::model::{PhaseRecord, Recording, VariantRecord};
 use crate::stats::{format, percentile_s, pool};
+use crate::workload::plan::Measure;
 
 /// The share of failed requests above which no time answers 95% of them.
 const FAILED_MAX: f64 = 0.05;
@@ -64,17 +66,15 @@ impl ApplicationFigures {
                 figure(phase, phase.application.as_ref()?)
             })
         };
-        let responses = pool(phases().filter_map(|phase| phase.latency.histogram().ok()));
+        let metric = |measure| Scope::phase(name).metric(measure);
+        let value = |measure| metric(measure).value(variant);
         let queries = pool(records().filter_map(|one| one.query_time.histogram().ok()));
         let waits = pool(records().filter_map(|one| one.connection_wait.histogram().ok()));
         let p95_s = |histogram: hdrhistogram::Histogram<u64>| percentile_s(&histogram, 95.0);
-        let sum = |count: fn(&PhaseRecord) -> u64| phases().map(count).sum::<u64>();
-        let (failed, due) = (sum(PhaseRecord::failed), sum(|phase| phase.due));
         let memory = |one: &ApplicationRecord| one.memory.local_bytes + one.memory.shared_bytes;
-        let stale_age_s = records().map(|one| one.stale_age.max_s).fold(0.0, f64::max);
         Some(Self {
-            response_p95_s: responses.map_or(0.0, p95_s),
-            failed_share: share(failed, due).unwrap_or(0.0),
+            response_p95_s: value(Measure::LatencyPercentile(95.0)).unwrap_or(0.0),
+            failed_share: value(Measure::ErrorRate).unwrap_or(0.0),
             objective_s: objective(recording).as_secs_f64(),
             miss_ratio: each(&|phase, _| share(phase.misses, phase.hits + phase.misses)),
             queries_per_s: each(&|phase, one| {
@@ -86,8 +86,8 @@ impl ApplicationFigures {
                 .map(|times| percentile_s(&times, 50.0)),
             connection_wait_p95_s: waits.filter(|waits| !waits.is_empty()).map(p95_s),
             stale_share: each(&|_, one| share(one.stale_reads?, views(one))),
-            stale_age_max_s: (stale_age_s > 0.0).then_some(stale_age_s),
-            memory_bytes: each(&|_, one| Some(memory(one) as f64)),
+            stale_age_max_s: value(Measure::StaleAgeMax).filter(|age_s| *age_s > 0.0),
+            memory_bytes: Estimate::of(metric(Measure::CacheMemory), variant),
             local_bytes: each(&|_, one| Some(one.memory.local_bytes as f64)),
             repeated_share: each(&|_, one| share(one.memory.repeated_bytes, memory(one))),
             largest_loss: each(&|_, one| {

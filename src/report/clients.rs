@@ -3,9 +3,11 @@
 
 use super::document::{self, MISSING, Section, TableOf, either};
 use super::unit::Unit;
-use crate::recording::model::{LongestRecovery, PhaseRecord, Recording, Repetition, VariantRecord};
+use crate::recording::metric::{Scope, Selector};
+use crate::recording::model::{PhaseRecord, Recording, Repetition, VariantRecord};
 use crate::stats::format;
-use crate::workload::plan::{Client, LostReplies, Phase, Plan, Variant};
+use crate::workload::plan::metric::RunMeasure;
+use crate::workload::plan::{Client, LostReplies, Measure, Phase, Plan, Variant};
 
 /// The text for requests or messages that did not succeed again before the end of the phase.
 const NEVER: &str = "never";
@@ -114,12 +116,12 @@ fn longest(phases: &Phases<'_>) -> String {
 
 /// Returns the mean time until requests succeeded again, or that they never did in a repetition.
 fn recovery(phases: &Phases<'_>) -> String {
-    time_or_never(mean_recovery_s(phases, |longest| longest.first_success_s))
+    time_or_never(mean_recovery_s(phases, Measure::Recovery))
 }
 
 /// Returns the mean time until as many requests succeeded as before, or that they never did in a repetition.
 fn recovery_of_rate(phases: &Phases<'_>) -> String {
-    time_or_never(mean_recovery_s(phases, |longest| longest.old_rate_s))
+    time_or_never(mean_recovery_s(phases, Measure::RecoveryOldRate))
 }
 
 fn time_or_never(time: Option<Option<f64>>) -> String {
@@ -132,36 +134,27 @@ fn time_or_never(time: Option<Option<f64>>) -> String {
 
 /// Returns how often the server executed requests without acknowledging them, on average.
 fn duplicates(phases: &Phases<'_>) -> String {
-    mean_count(phases, |_, phase| Some(phase.applied?.duplicates))
+    count(value(phases, Measure::Duplicates))
 }
 
 /// Returns how many acknowledged writes were lost on average, in all phases of a repetition.
 fn lost_writes(phases: &Phases<'_>) -> String {
-    mean_count(phases, |repetition, _| repetition.lost_writes())
+    count(Selector::Run(RunMeasure::LostWrites).over(phases.iter().map(|(one, _)| *one)))
 }
 
-fn mean_count(phases: &Phases<'_>, count: fn(&Repetition, &PhaseRecord) -> Option<u64>) -> String {
-    let counts = phases.iter();
-    let counts = counts.filter_map(|(repetition, phase)| count(repetition, phase));
-    let counts: Vec<f64> = counts.map(|count| count as f64).collect();
-    match counts.len() {
-        0 => MISSING.to_owned(),
-        all => Unit::Count.format(counts.iter().sum::<f64>() / all as f64),
-    }
+fn count(value: Option<f64>) -> String {
+    value.map_or_else(|| MISSING.to_owned(), |value| Unit::Count.format(value))
+}
+
+fn value(phases: &Phases<'_>, measure: Measure) -> Option<f64> {
+    let metric = Scope::phase(&phases.first()?.1.name).metric(measure);
+    metric.over(phases.iter().map(|(repetition, _)| *repetition))
 }
 
 /// Returns the mean `time` of a recovery in seconds. The inner value is none if there was no recovery in a repetition, and the outer one
 /// if no event happened.
-fn mean_recovery_s(
-    phases: &Phases<'_>,
-    time: fn(&LongestRecovery) -> Option<f64>,
-) -> Option<Option<f64>> {
-    let longest = phases.iter();
-    let longest = longest.filter_map(|(repetition, phase)| repetition.recovery_in(phase));
-    let times: Vec<Option<f64>> = longest.map(|longest| time(&longest)).collect();
-    let count = times.len();
-    let sum: Option<f64> = times.into_iter().sum();
-    (count > 0).then(|| sum.map(|sum| sum / count as f64))
+fn mean_recovery_s(phases: &Phases<'_>, time: Measure) -> Option<Option<f64>> {
+    value(phases, time).map(|time| time.is_finite().then_some(time))
 }
 
 /// Returns whether the subscribers received messages again after the events, for example `after 5.8 s`.
@@ -324,7 +317,7 @@ pub(super) fn answer(recording: &Recording) -> Option<String> {
         let phases = phases.filter_map(|event| plan.phases.get(event.phase));
         let times = phases.filter_map(|phase| {
             let phases = phases_of(variant, &phase.name);
-            mean_recovery_s(&phases, |longest| longest.first_success_s)
+            mean_recovery_s(&phases, Measure::Recovery)
         });
         times.reduce(|a, b| Some(a?.max(b?)))
     };

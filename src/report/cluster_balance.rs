@@ -2,8 +2,10 @@
 //! node, the redirections, and the hash slot with the most requests.
 
 use super::document::{Cell, Column, MISSING, Section, TableOf, either};
+use crate::recording::metric::Scope;
 use crate::recording::model::{ClusterRecord, HotSlot, Recording, VariantRecord};
 use crate::stats::format;
+use crate::workload::plan::Measure;
 
 /// Minimum share of a phase's requests for which the hottest hash slot is shown.
 const HOTTEST_SHARE_MIN: f64 = 0.01;
@@ -14,6 +16,8 @@ struct PhaseLoad<'a> {
     variant: &'a str,
     phase: &'a str,
     counters: &'a ClusterRecord,
+    /// The metric `busiest_node_share`, which covers all repetitions.
+    busiest_share: Option<f64>,
     hottest: Option<&'a HotSlot>,
 }
 
@@ -27,8 +31,7 @@ impl PhaseLoad<'_> {
     }
 
     fn busiest_share(&self) -> String {
-        let share = self.counters.busiest_share();
-        share.map_or_else(missing, format::percent)
+        self.busiest_share.map_or_else(missing, format::percent)
     }
 
     fn busiest_cpu_time(&self) -> String {
@@ -71,6 +74,9 @@ fn phases_of(variant: &VariantRecord) -> Vec<PhaseLoad<'_>> {
                 variant: &variant.label,
                 phase: &phase.name,
                 counters: phase.cluster.as_ref()?,
+                busiest_share: Scope::phase(&phase.name)
+                    .metric(Measure::BusiestNodeShare)
+                    .value(variant),
                 hottest: hottest(index),
             })
         })
@@ -79,7 +85,8 @@ fn phases_of(variant: &VariantRecord) -> Vec<PhaseLoad<'_>> {
 
 const CAPTION: &str = "Busiest node: the share of the phase's requests that went to the node with the most requests. Mean \
     node: the mean share of all nodes that got requests. MOVED and ASK: the number of requests that a node redirected with \
-    this reply. Hottest slot: the hash slot with the most requests, and its share. Only the first repetition is shown.";
+    this reply. Hottest slot: the hash slot with the most requests, and its share. The busiest \
+    node's share is the mean of all repetitions; the other columns show the first.";
 
 pub(super) fn section(recording: &Recording) -> Section {
     let cpu_time = either("CPU time of the busiest node", "max CPU time");
@@ -120,6 +127,7 @@ mod tests {
             variant: "run",
             phase: "mix",
             counters: &counters,
+            busiest_share: counters.busiest_share(),
             hottest: None,
         };
         assert_eq!(load.busiest_share(), "50%");

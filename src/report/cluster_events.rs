@@ -5,11 +5,11 @@ use schemars::JsonSchema;
 use serde::Serialize;
 
 use super::document::{Cell, Column, Section, TableOf};
-use super::figures::{Estimate, estimate};
-use crate::recording::model::{
-    EventRecord, LongestRecovery, Recording, RecoveryRecord, Repetition, VariantRecord,
-};
+use super::figures::Estimate;
+use crate::recording::metric::Scope;
+use crate::recording::model::{EventRecord, Recording, RecoveryRecord, VariantRecord};
 use crate::stats::format;
+use crate::workload::plan::Measure;
 
 /// How long a cluster took to recover from the events of a phase. In each repetition, the slowest master
 /// counts.
@@ -31,19 +31,11 @@ impl RecoveryFigures {
         let mut phases = events.filter_map(|event| plan.phases.get(event.phase));
         // A phase that runs in parallel with one with events would only repeat its recovery.
         phases.find(|phase| phase.name == name)?;
-        let longest = |one: &Repetition| {
-            let mut phases = one.phases.iter();
-            one.recovery_in(phases.find(|phase| phase.name == name)?)
-        };
-        variant.repetitions.iter().find_map(longest)?;
-        let each = |time: fn(&LongestRecovery) -> Option<f64>| {
-            let mut recoveries = variant.repetitions.iter().filter_map(longest);
-            let has_recovered = recoveries.all(|one| time(&one).is_some());
-            estimate(variant, |one| time(&longest(one)?)).filter(|_| has_recovered)
-        };
+        let metric = |measure| Scope::phase(name).metric(measure);
+        metric(Measure::Recovery).value(variant)?;
         Some(Self {
-            first_success_s: each(|longest| longest.first_success_s),
-            old_rate_s: each(|longest| longest.old_rate_s),
+            first_success_s: Estimate::of(metric(Measure::Recovery), variant),
+            old_rate_s: Estimate::of(metric(Measure::RecoveryOldRate), variant),
         })
     }
 }

@@ -2,7 +2,6 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use hdrhistogram::Histogram;
 use schemars::JsonSchema;
 use serde::Serialize;
 
@@ -15,10 +14,13 @@ use super::key_frequency::DrawnFigures;
 use super::lost_writes::ReadBackFigures;
 use super::pubsub::DeliveryFigures;
 use super::verified_values::VerifiedFigures;
+use crate::recording::metric::{Scope, Selector, Times, phase_names};
 use crate::recording::model::{
     Latency, Outcome, PhaseRecord, Recording, Repetition, VariantRecord,
 };
-use crate::stats::{Summary, percentile_s, pool};
+use crate::stats::Summary;
+use crate::workload::plan::Measure;
+use crate::workload::plan::metric::RunMeasure;
 
 #[doc(hidden)]
 pub use crate::old_paths::in_report_figures::*;
@@ -156,14 +158,18 @@ pub struct SpaceFigures {
     pub hit_ratio: Option<Estimate>,
 }
 
-/// A latency distribution over all repetitions.
+/// A latency distribution over all repetitions. A percentile of delivery times that falls on a lost delivery is infinite, and
+/// null in JSON.
 #[derive(Debug, Clone, Copy, PartialEq, Serialize, JsonSchema)]
 pub struct LatencyFigures {
     /// Median latency in seconds.
+    #[schemars(with = "Option<f64>")]
     pub p50_s: f64,
     /// 99th percentile of the latency in seconds.
+    #[schemars(with = "Option<f64>")]
     pub p99_s: f64,
     /// 99.9th percentile of the latency in seconds.
+    #[schemars(with = "Option<f64>")]
     pub p999_s: f64,
     /// Maximum latency in seconds.
     pub max_s: f64,
@@ -235,15 +241,14 @@ impl Figures {
 }
 
 fn variant_figures(recording: &Recording, variant: &VariantRecord) -> VariantFigures {
+    let of_run = |measure| Estimate::of(Selector::Run(measure), variant);
     let groups = recording.plan.survival.groups.iter().enumerate();
     let group = |(index, name): (usize, &str)| GroupFigures {
         name: name.to_owned(),
-        present: estimate(variant, |one| {
-            one.survival.as_ref()?.groups.get(index)?.share()
-        }),
+        present: of_run(RunMeasure::GroupSurvival(index)),
     };
     let is_probed = variant.repetitions.iter().any(|one| one.survival.is_some());
-    let samples = variant.repetitions.iter().flat_map(|one| &one.samples);
+    let used_memory = Selector::Run(RunMeasure::UsedMemory).value(variant);
     VariantFigures {
         label: variant.label.clone(),
         repetitions: variant.repetitions.len(),
@@ -254,12 +259,12 @@ fn variant_figures(recording: &Recording, variant: &VariantRecord) -> VariantFig
         } else {
             Vec::new()
         },
-        fidelity: estimate(variant, |one| Some(one.survival.as_ref()?.fidelity)),
-        evicted_keys: estimate(variant, |one| Some(one.samples.last()?.evicted_keys as f64)),
+        fidelity: of_run(RunMeasure::Fidelity),
+        evicted_keys: of_run(RunMeasure::EvictedKeys),
         read_back: ReadBackFigures::of(recording, variant),
-        used_memory_bytes_max: samples.map(|sample| sample.used_memory_bytes).max(),
-        total: load_figures("all", variant, |_| true),
-        phases: phase_names(variant)
+        used_memory_bytes_max: used_memory.map(|bytes| bytes as u64),
+        total: load_figures("all", variant, Scope::ALL),
+        phases: phase_names(&variant.repetitions)
             .into_iter()
             .map(|name| LoadFigures {
                 delivery: DeliveryFigures::of(name, variant),
@@ -267,77 +272,30 @@ fn variant_figures(recording: &Recording, variant: &VariantRecord) -> VariantFig
                 application: ApplicationFigures::of(recording, name, variant),
                 verified: VerifiedFigures::of(name, variant),
                 drawn: DrawnFigures::of(name, variant),
-                ..load_figures(name, variant, |phase| phase.name == name)
+                ..load_figures(name, variant, Scope::phase(name))
             })
             .collect(),
     }
 }
 
-/// Returns the names of the phases that sent requests, in the order in which they ran.
-fn phase_names(variant: &VariantRecord) -> Vec<&str> {
-    let mut names: Vec<&str> = Vec::new();
-    for phase in variant
-        .repetitions
-        .iter()
-        .flat_map(|one| &one.phases)
-        .filter(|phase| phase.due > 0 || phase.operations > 0)
-    {
-        if !names.contains(&phase.name.as_str()) {
-            names.push(&phase.name);
-        }
-    }
-    names
-}
-
-fn load_figures(
-    name: &str,
-    variant: &VariantRecord,
-    is_wanted: impl Fn(&PhaseRecord) -> bool,
-) -> LoadFigures {
-    let wanted = |one: &Repetition| -> Vec<PhaseRecord> {
-        one.phases
-            .iter()
-            .filter(|phase| is_wanted(phase))
-            .cloned()
-            .collect()
-    };
-    let sum = |one: &Repetition, get: fn(&PhaseRecord) -> u64| {
-        wanted(one).iter().map(get).fold(0, u64::saturating_add)
-    };
-    let began = |one: &Repetition| one.phases.iter().any(&is_wanted);
-    let phases = || {
-        variant
-            .repetitions
-            .iter()
-            .flat_map(|one| &one.phases)
-            .filter(|phase| is_wanted(phase))
-    };
+fn load_figures(name: &str, variant: &VariantRecord, scope: Scope<'_>) -> LoadFigures {
+    let of = |measure| Estimate::of(scope.metric(measure), variant);
+    let phases = || scope.phases(&variant.repetitions);
+    let lateness = Times::merged(phases().filter_map(|phase| phase.lateness.as_ref()));
     LoadFigures {
         name: name.to_owned(),
-        operations: estimate(variant, |one| {
-            began(one).then(|| sum(one, |phase| phase.operations) as f64)
-        }),
-        throughput: estimate(variant, |one| rate(&wanted(one))),
-        offered_rate: phases().filter_map(|phase| phase.offered_rate).next(),
-        hit_ratio: estimate(variant, |one| {
-            let hits = sum(one, |phase| phase.hits);
-            ratio(hits, hits.saturating_add(sum(one, |phase| phase.misses)))
-        }),
-        errors: estimate(variant, |one| {
-            began(one).then(|| sum(one, PhaseRecord::failed) as f64)
-        }),
-        unanswered: estimate(variant, |one| {
-            began(one).then(|| sum(one, PhaseRecord::unanswered) as f64)
-        }),
+        operations: of(Measure::Operations),
+        throughput: of(Measure::Throughput),
+        offered_rate: phases().find_map(|phase| phase.offered_rate),
+        hit_ratio: of(Measure::HitRatio),
+        errors: of(Measure::Errors),
+        unanswered: of(Measure::Unanswered),
         errors_by_kind: errors_by_kind(phases()),
         unspecific_error: phases().find_map(|phase| phase.unspecific_error.clone()),
-        latency: latency(phases().map(|phase| &phase.latency)),
-        kinds: kinds(variant, &is_wanted),
-        spaces: spaces(variant, &is_wanted),
-        lateness_p99_s: pooled(
-            phases().filter_map(|phase| phase.lateness.as_ref()?.histogram().ok()),
-        )
-        .map(|one| percentile_s(&one, 99.0)),
+        latency: LatencyFigures::of(scope.latencies(&variant.repetitions)),
+        kinds: kinds(variant, scope),
+        spaces: spaces(variant, scope),
+        lateness_p99_s: lateness.and_then(|times| times.percentile_s(99.0)),
         delivery: None,
         recovery: None,
         application: None,
@@ -375,110 +333,86 @@ fn errors_by_kind<'a>(phases: impl Iterator<Item = &'a PhaseRecord>) -> BTreeMap
     errors
 }
 
-/// Returns the replies per second. Pauses between phases do not count as time, and parallel phases count once.
-fn rate(phases: &[PhaseRecord]) -> Option<f64> {
-    let (mut elapsed_s, mut until_s) = (0.0, 0.0_f64);
-    for phase in phases {
-        let end_s = phase.started_s + phase.elapsed_s;
-        elapsed_s += (end_s - phase.started_s.max(until_s)).max(0.0);
-        until_s = until_s.max(end_s);
-    }
-    let operations: f64 = phases.iter().map(|phase| phase.operations as f64).sum();
-    (elapsed_s > 0.0).then(|| operations / elapsed_s)
-}
-
-/// Returns the results for each operation, summed over all phases for which `is_wanted` is true.
-fn kinds(variant: &VariantRecord, is_wanted: &impl Fn(&PhaseRecord) -> bool) -> Vec<KindFigures> {
-    let wanted = |one: &'_ Repetition| -> Vec<PhaseRecord> {
-        let phases = one.phases.iter().filter(|phase| is_wanted(phase));
-        phases.cloned().collect()
-    };
-    let phases: Vec<PhaseRecord> = variant.repetitions.iter().flat_map(wanted).collect();
+/// Returns the results for each operation in the phases of `scope`.
+fn kinds(variant: &VariantRecord, scope: Scope<'_>) -> Vec<KindFigures> {
+    let phases = scope.phases(&variant.repetitions);
     let names: BTreeSet<&String> = phases
-        .iter()
         .flat_map(|phase| phase.latency_by_kind.keys())
         .collect();
-    let kind = |name: &String| KindFigures {
-        name: name.clone(),
-        operations: estimate(variant, |one| {
-            let phases = wanted(one);
-            let counts = phases
-                .iter()
-                .filter_map(|phase| phase.operations_by_kind.get(name));
-            Some(counts.fold(0_u64, |sum, count| sum.saturating_add(*count)) as f64)
-        }),
-        latency: latency(
-            phases
-                .iter()
-                .filter_map(|phase| phase.latency_by_kind.get(name)),
-        ),
+    let kind = |name: &String| {
+        let scope = scope.operation(name);
+        KindFigures {
+            name: name.clone(),
+            operations: Estimate::of(scope.metric(Measure::Operations), variant),
+            latency: LatencyFigures::of(scope.latencies(&variant.repetitions)),
+        }
     };
     names.into_iter().map(kind).collect()
 }
 
-/// Returns the results for each key space, summed over all phases for which `is_wanted` is true.
-fn spaces(variant: &VariantRecord, is_wanted: &impl Fn(&PhaseRecord) -> bool) -> Vec<SpaceFigures> {
-    let reads = |one: &Repetition, name: &str| {
-        let phases = one.phases.iter().filter(|phase| is_wanted(phase));
-        let reads = phases.filter_map(|phase| phase.reads_by_space.get(name));
-        reads.fold((0_u64, 0_u64), |(hits, all), reads| {
-            (hits + reads.hits, all + reads.hits + reads.misses)
-        })
-    };
-    let phases = variant.repetitions.iter().flat_map(|one| &one.phases);
+/// Returns the results for each key space in the phases of `scope`.
+fn spaces(variant: &VariantRecord, scope: Scope<'_>) -> Vec<SpaceFigures> {
+    let phases = scope.phases(&variant.repetitions);
     let names: BTreeSet<&String> = phases
-        .filter(|phase| is_wanted(phase))
         .flat_map(|phase| phase.reads_by_space.keys())
         .collect();
-    let space = |name: &String| SpaceFigures {
-        name: name.clone(),
-        reads: estimate(variant, |one| Some(reads(one, name).1 as f64)),
-        hit_ratio: estimate(variant, |one| {
-            let (hits, all) = reads(one, name);
-            ratio(hits, all)
-        }),
+    let space = |name: &String| {
+        let metric = |measure| scope.space(name).metric(measure);
+        let count = |measure, one: &Repetition| metric(measure).of_repetition(one);
+        SpaceFigures {
+            name: name.clone(),
+            reads: estimate(variant, |one| {
+                Some(count(Measure::Hits, one)? + count(Measure::Misses, one)?)
+            }),
+            hit_ratio: Estimate::of(metric(Measure::HitRatio), variant),
+        }
     };
     names.into_iter().map(space).collect()
 }
 
+impl LatencyFigures {
+    pub(super) fn of(times: Option<Times>) -> Option<Self> {
+        let times = times?;
+        Some(Self {
+            p50_s: times.percentile_s(50.0)?,
+            p99_s: times.percentile_s(99.0)?,
+            p999_s: times.percentile_s(99.9)?,
+            max_s: times.max_s()?,
+        })
+    }
+}
+
 pub(super) fn latency<'a>(latencies: impl Iterator<Item = &'a Latency>) -> Option<LatencyFigures> {
-    let pooled = pooled(latencies.filter_map(|latency| latency.histogram().ok()))?;
-    let at = |percentile| percentile_s(&pooled, percentile);
-    Some(LatencyFigures {
-        p50_s: at(50.0),
-        p99_s: at(99.0),
-        p999_s: at(99.9),
-        max_s: at(100.0),
-    })
+    LatencyFigures::of(Times::merged(latencies))
 }
 
-fn pooled(histograms: impl Iterator<Item = Histogram<u64>>) -> Option<Histogram<u64>> {
-    pool(histograms).filter(|pooled| !pooled.is_empty())
+impl Estimate {
+    /// Returns the statistics of a metric whose repetitions combine as their mean. `None` if it was not measured, or if it is the
+    /// time of a recovery that did not happen.
+    pub(super) fn of(metric: Selector<'_>, variant: &VariantRecord) -> Option<Self> {
+        let summary = metric.summary(variant)?;
+        summary
+            .mean
+            .is_finite()
+            .then(|| Self::from_summary(summary))
+    }
+
+    fn from_summary(summary: Summary) -> Self {
+        Self {
+            count: summary.count,
+            mean: summary.mean,
+            min: summary.min,
+            max: summary.max,
+            interval: summary.mean_interval(LEVEL),
+        }
+    }
 }
 
-fn ratio(part: u64, whole: u64) -> Option<f64> {
-    (whole > 0).then(|| part as f64 / whole as f64)
-}
-
-/// Returns the statistics of a metric over the repetitions for which `figure` returns a value.
+/// Returns the statistics of a number that is no metric of the catalogue, over the repetitions for which `figure` returns a value.
 pub(super) fn estimate(
     variant: &VariantRecord,
     figure: impl Fn(&Repetition) -> Option<f64>,
 ) -> Option<Estimate> {
     let values: Vec<f64> = variant.repetitions.iter().filter_map(figure).collect();
-    let summary = Summary::of(&values)?;
-    let Summary {
-        count,
-        mean,
-        min,
-        max,
-        ..
-    } = summary;
-    Some(Estimate {
-        count,
-        mean,
-        min,
-        max,
-        interval: summary.mean_interval(LEVEL),
-    })
+    Summary::of(&values).map(Estimate::from_summary)
 }

@@ -7,8 +7,10 @@ use super::cells::{count, mean, with_range};
 use super::document::{Cell, Column, Section, TableOf};
 use super::figures::{Estimate, VariantFigures, estimate};
 use super::phase_rows;
-use crate::recording::model::{Census, Drawn, VariantRecord};
+use crate::recording::metric::Scope;
+use crate::recording::model::{Drawn, VariantRecord};
 use crate::stats::format;
+use crate::workload::plan::Measure;
 
 /// The distribution of a phase's requests over keys.
 #[derive(Debug, Clone, PartialEq, Serialize, JsonSchema)]
@@ -44,17 +46,17 @@ impl DrawnFigures {
                 figure(phase.drawn.as_ref()?)
             })
         };
-        let counted = |figure: fn(&Census) -> f64| each(&|drawn| drawn.census.as_ref().map(figure));
+        let of = |measure| Estimate::of(Scope::phase(name).metric(measure), variant);
         let (distinct, left_out) = (
-            counted(|census| census.distinct as f64),
+            of(Measure::Distinct),
             all().find_map(|drawn| drawn.left_out.clone()),
         );
         (distinct.is_some() || left_out.is_some()).then(|| Self {
             distinct,
-            hottest_share: counted(|census| census.hottest_share),
-            hottest_percent_share: counted(|census| census.hottest_percent_share),
-            exponent: each(&|drawn| drawn.census?.exponent),
-            ideal_hit_ratio: each(&|drawn| Some(drawn.ideal?.hit_ratio)),
+            hottest_share: of(Measure::HottestShare),
+            hottest_percent_share: each(&|drawn| Some(drawn.census?.hottest_percent_share)),
+            exponent: of(Measure::Exponent),
+            ideal_hit_ratio: of(Measure::IdealHitRatio),
             ideal_room_keys: all().filter_map(|drawn| Some(drawn.ideal?.room_keys)).max(),
             left_out,
         })

@@ -27,6 +27,9 @@ mod interactive;
 mod key_frequency;
 mod load;
 mod lost_writes;
+pub(crate) mod metric_values;
+#[cfg(test)]
+mod one_value_tests;
 mod parts;
 mod phase_rows;
 #[doc(hidden)]

@@ -7,8 +7,10 @@ use super::cells::{count, with_latency, with_range};
 use super::document::Section;
 use super::figures::{Estimate, LatencyFigures, VariantFigures, estimate, latency};
 use super::phase_rows;
-use crate::recording::model::{FanOutRecord, VariantRecord};
+use crate::recording::metric::Scope;
+use crate::recording::model::VariantRecord;
 use crate::stats::format;
+use crate::workload::plan::Measure;
 
 /// The delivery of the messages that a phase has published.
 #[derive(Debug, Clone, PartialEq, Serialize, JsonSchema)]
@@ -24,9 +26,9 @@ pub struct DeliveryFigures {
     pub undetermined: Option<Estimate>,
     /// Number of deliveries per repetition that arrived after a later message of the same publisher.
     pub out_of_order: Estimate,
-    /// Time from the scheduled publication of a message to each delivery.
+    /// Time from the scheduled publication of a message to each delivery. A lost delivery counts as slower than any other.
     pub delivery: Option<LatencyFigures>,
-    /// Time from the send of a message to each delivery.
+    /// Time from the send of a message to each delivery that arrived.
     pub transit: Option<LatencyFigures>,
     /// The largest error of these latencies in seconds, because publishers and subscribers ran in several parts with different clocks;
     /// absent if one process measured them.
@@ -37,24 +39,21 @@ pub struct DeliveryFigures {
 impl DeliveryFigures {
     /// Returns the results of the phase called `name`, or `None` if that phase published no messages.
     pub(super) fn of(name: &str, variant: &VariantRecord) -> Option<Self> {
+        let scope = Scope::phase(name);
         let all = || {
-            let phases = variant.repetitions.iter().flat_map(|one| &one.phases);
-            let phases = phases.filter(|phase| phase.name == name);
+            let phases = scope.phases(&variant.repetitions);
             phases.filter_map(|phase| phase.fan_out.as_ref())
         };
-        let each = |figure: fn(&FanOutRecord) -> Option<u64>| {
-            estimate(variant, |one| {
-                let phase = one.phases.iter().find(|phase| phase.name == name)?;
-                Some(figure(phase.fan_out.as_ref()?)? as f64)
-            })
-        };
+        let of = |measure| Estimate::of(scope.metric(measure), variant);
         Some(Self {
-            published: each(|one| Some(one.published))?,
-            delivered: each(|one| Some(one.delivered))?,
-            lost: each(|one| (!one.is_partial).then_some(one.lost)),
-            undetermined: each(|one| (!one.is_partial).then_some(one.undetermined)),
-            out_of_order: each(|one| Some(one.out_of_order))?,
-            delivery: latency(all().map(|one| &one.delivery)),
+            published: estimate(variant, |one| {
+                Some(scope.phases([one]).next()?.fan_out.as_ref()?.published as f64)
+            })?,
+            delivered: of(Measure::Delivered)?,
+            lost: of(Measure::Lost),
+            undetermined: of(Measure::Undetermined),
+            out_of_order: of(Measure::OutOfOrder)?,
+            delivery: LatencyFigures::of(scope.deliveries(&variant.repetitions)),
             transit: latency(all().map(|one| &one.transit)),
             clock_error_s: all().filter_map(|one| one.clock_error_s).reduce(f64::max),
         })

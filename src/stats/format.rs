@@ -48,9 +48,12 @@ pub fn estimated_count(value: f64) -> String {
     }
 }
 
-/// Formats seconds: `85.3 µs`, `1.2 ms`, `3.4 s`, `2 min 5 s`.
+/// Formats seconds: `85.3 µs`, `1.2 ms`, `3.4 s`, `2 min 5 s`. An infinite time, such as that of a lost delivery, is `never`.
 #[must_use]
 pub fn seconds(value: f64) -> String {
+    if value == f64::INFINITY {
+        return "never".to_owned();
+    }
     if value >= 60.0 {
         let whole = value.round() as u64;
         return match whole % 60 {

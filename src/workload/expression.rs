@@ -6,6 +6,7 @@
 use std::time::Duration;
 
 use super::from_yaml::FromText;
+use super::plan::metric::{RunMeasure, Topic};
 use super::plan::{Comparison, Expectation, Group, Measure, Metric, Operand, Phase, Plan, Unit};
 use super::problem::TextProblem;
 use super::quantity::{Count, Fraction, Size, decimal, per_second};
@@ -245,16 +246,7 @@ fn metric(part: TextPart<'_>, names: &Names<'_>) -> Result<(Metric, Unit), TextP
             )));
         }
         "survival" => survival(rest, &names.plan.survival.groups)?,
-        "read_back" if rest.text == "lost" => Metric::LostWrites,
-        "read_back" => return Err(rest.unknown("metric of `read_back`:", &["lost"])),
-        "server" => match rest.text {
-            "evicted_keys" => Metric::EvictedKeys,
-            "used_memory" => Metric::UsedMemory,
-            _ => {
-                let known = ["evicted_keys", "used_memory"];
-                return Err(rest.unknown("metric of `server`:", &known));
-            }
-        },
+        "read_back" | "server" => metric_of_run(subject.text, rest)?,
         _ => match names.plan.phases.iter().position(phase) {
             Some(index) => match metric_of_part(index, rest, names) {
                 Some(metric) => metric?,
@@ -285,7 +277,7 @@ fn metric_of_unnamed(
         return metric_of_phase(phase, part, names).map(|metric| (metric, metric.unit()));
     }
     let publishes = names.plan.phases.get(phase).is_some_and(Phase::publishes);
-    let known: Vec<&str> = known_measures(publishes, names.plan).collect();
+    let known = known_measures(publishes, names.plan);
     let mut message = words::unknown("metric", part.text, &known);
     message.push_str(" (write PHASE.p99 for a single phase, or server.used_memory for the server)");
     Err(part.problem(message))
@@ -295,6 +287,19 @@ fn unknown_subject(part: TextPart<'_>, names: &Names<'_>) -> TextProblem {
     let phases = names.plan.phases.iter().map(|phase| phase.name.as_str());
     let known: Vec<&str> = phases.chain(["survival", "read_back", "server"]).collect();
     part.unknown("phase", &known)
+}
+
+/// Parses a metric of the whole run, such as `used_memory` of the subject `server`.
+fn metric_of_run(subject: &str, part: TextPart<'_>) -> Result<Metric, TextProblem> {
+    let known = RunMeasure::all().filter_map(|measure| {
+        let (of, name) = measure.definition().name.split_once('.')?;
+        (of == subject).then_some((name, measure.metric()?))
+    });
+    let found = known.clone().find(|(name, _)| *name == part.text);
+    found.map(|(_, metric)| metric).ok_or_else(|| {
+        let known: Vec<&str> = known.map(|(name, _)| name).collect();
+        part.unknown(&format!("metric of `{subject}`:"), &known)
+    })
 }
 
 fn survival(part: TextPart<'_>, groups: &[Group]) -> Result<Metric, TextProblem> {
@@ -308,18 +313,6 @@ fn survival(part: TextPart<'_>, groups: &[Group]) -> Result<Metric, TextProblem>
         part.unknown("group of `survival`:", &known)
     })
 }
-
-/// The metrics that a single operation has, as in `mix.get.latency.p99`.
-const OF_OPERATION: [&str; 6] = [
-    "operations",
-    "latency.mean",
-    "latency.max",
-    "latency.p50",
-    "latency.p99",
-    "latency.p99.9",
-];
-/// The metrics that a single key space has, as in `mix.sessions.hit_ratio`.
-const OF_SPACE: [&str; 3] = ["hits", "misses", "hit_ratio"];
 
 /// Parses a metric of one operation in a phase, or of one key space. The result is none if `part` names neither.
 fn metric_of_part(
@@ -335,18 +328,20 @@ fn metric_of_part(
     let is_space = spaces.clone().any(|one| one.name == name.text);
     let exact = operations.clone().position(|one| one.name == name.text);
     let in_capitals = operations.position(|one| one.name.eq_ignore_ascii_case(name.text));
-    let (metric, known) = if let Some(index) = exact.or(in_capitals.filter(|_| !is_space)) {
-        let measure = measure.filter(|one| one.is_latency() || *one == Measure::Operations);
-        let metric = measure.map(|measure| Metric::Operation(phase, index, measure));
-        (metric, OF_OPERATION.as_slice())
-    } else {
-        let index = spaces.position(|one| one.name == name.text)?;
-        let measure = measure
-            .filter(|one| matches!(one, Measure::Hits | Measure::Misses | Measure::HitRatio));
-        let metric = measure.map(|measure| Metric::Space(phase, index, measure));
-        (metric, OF_SPACE.as_slice())
-    };
-    Some(metric.ok_or_else(|| rest.unknown(&format!("metric of `{}`:", name.text), known)))
+    let (metric, has): (_, fn(Measure) -> bool) =
+        if let Some(index) = exact.or(in_capitals.filter(|_| !is_space)) {
+            let metric = measure.map(|measure| Metric::Operation(phase, index, measure));
+            (metric, Measure::is_of_operation)
+        } else {
+            let index = spaces.position(|one| one.name == name.text)?;
+            let metric = measure.map(|measure| Metric::Space(phase, index, measure));
+            (metric, Measure::is_of_space)
+        };
+    Some(metric.filter(|_| measure.is_some_and(has)).ok_or_else(|| {
+        let known = Measure::usual().filter(|one| has(*one));
+        let known: Vec<String> = known.map(Measure::name).collect();
+        rest.unknown(&format!("metric of `{}`:", name.text), &known)
+    }))
 }
 
 fn metric_of_phase(
@@ -364,7 +359,7 @@ fn metric_of_phase(
                 "`p{percentile}` is not a percentile; write p50, p99, p99.9 and so on, up to p100"
             )),
             None => {
-                let known: Vec<&str> = known_measures(publishes, names.plan).collect();
+                let known = known_measures(publishes, names.plan);
                 part.unknown(&format!("metric of `{name}`:"), &known)
             }
         });
@@ -374,12 +369,8 @@ fn metric_of_phase(
             "`{name}` is a pause, which has no metrics; write the name of another phase"
         )));
     };
-    let is_of_reads = matches!(
-        measure,
-        Measure::Hits | Measure::Misses | Measure::HitRatio | Measure::IdealHitRatio
-    );
-    let is_of_values = matches!(measure, Measure::Corrupt | Measure::Foreign);
-    let message = if is_of_reads && !load.reads() {
+    let topic = measure.topic();
+    let message = if topic == Topic::Reads && !load.reads() {
         format!(
             "`{name}` sends no reads, so it has no hits and no misses; write the name of a phase that reads"
         )
@@ -396,7 +387,7 @@ fn metric_of_phase(
         format!(
             "`{name}` has no events from which a cluster must recover; add one, as in events: [ {{ phase: {name}, at: 3s, kill: master 1 }} ]"
         )
-    } else if measure == Measure::Duplicates
+    } else if topic == Topic::Duplicates
         && !load
             .operations
             .iter()
@@ -405,7 +396,7 @@ fn metric_of_phase(
         format!(
             "`{name}` sends no command whose key tells how often it was applied; add one, as in operations: incr"
         )
-    } else if is_of_values && !(names.plan.values.are_verified() && load.reads_values()) {
+    } else if topic == Topic::Values && !(names.plan.values.are_verified() && load.reads_values()) {
         format!(
             "`{name}` verifies no values; write verify: true in `values`, and an operation that reads values, such as get, in \
              `{name}`"
@@ -419,12 +410,12 @@ fn metric_of_phase(
 /// The measure with the name `text`, such as `hit_ratio`. The prefix `latency.` may be omitted, as in `p99`.
 fn known_measure(text: &str) -> Option<Measure> {
     let is_called = |name: &str| name == text || name.strip_prefix("latency.") == Some(text);
-    let named = Measure::NAMED.iter().find(|(name, _)| is_called(name));
+    let named = Measure::named().find(|(name, _)| is_called(name));
     let percentile = || match text.strip_prefix("delivery.") {
         Some(rest) => percentile(rest).map(Measure::DeliveryPercentile),
         None => percentile(text).map(Measure::LatencyPercentile),
     };
-    named.map(|(_, measure)| *measure).or_else(percentile)
+    named.map(|(_, measure)| measure).or_else(percentile)
 }
 
 /// The percentile in a name such as `p99.9` or `latency.p99.9`.
@@ -435,17 +426,13 @@ fn percentile(text: &str) -> Option<f64> {
 
 /// The names of the values that are measured in a phase, such as `hit_ratio`. Those about deliveries are listed only if
 /// the phase publishes messages, and those about databases and failures only if the plan has an application or events.
-fn known_measures(publishes: bool, plan: &Plan) -> impl Iterator<Item = &'static str> {
+fn known_measures(publishes: bool, plan: &Plan) -> Vec<String> {
     let (has_application, has_events) = (plan.application.is_some(), !plan.events.is_empty());
-    let named = Measure::NAMED
-        .iter()
-        .filter(move |(_, measure)| publishes || !measure.is_delivery())
-        .filter(move |(_, measure)| has_application || !measure.is_of_application())
-        .filter(move |(_, measure)| has_events || !measure.is_of_failures());
-    named
-        .map(|(name, _)| *name)
-        .chain(["latency.p50", "latency.p99", "latency.p99.9"])
-        .chain(publishes.then_some("delivery.p99"))
+    let known = Measure::usual()
+        .filter(|measure| publishes || !measure.is_delivery())
+        .filter(|measure| has_application || !measure.is_of_application())
+        .filter(|measure| has_events || !measure.is_of_failures());
+    known.map(Measure::name).collect()
 }
 
 #[cfg(test)]
@@ -560,7 +547,7 @@ survival: { groups: { read: 0..5, unread: 5..10 } }
 
     /// Wrong expressions, each with the part that the error marks (a blank if there is nothing to mark) and with the
     /// error message.
-    const WRONG: [(&str, &str, &str); 18] = [
+    const WRONG: [(&str, &str, &str); 17] = [
         (
             "mix.errors",
             "mix.errors",
@@ -595,12 +582,6 @@ survival: { groups: { read: 0..5, unread: 5..10 } }
             "server.memory > 1mb",
             "memory",
             "unknown metric of `server`: `memory`; known: evicted_keys, used_memory",
-        ),
-        (
-            "mix.hitratio > 0.5",
-            "hitratio",
-            "unknown metric of `mix`: `hitratio`; known: operations, throughput, errors, error_rate, unanswered, hits, misses, hit_ratio, corrupt, foreign, distinct, hottest_share, exponent, ideal_hit_ratio, latency.mean, \
-                 latency.max, busiest_node_share, busiest_node_rate, latency.p50, latency.p99, latency.p99.9; did you mean `hit_ratio`?",
         ),
         (
             "mix.latency.p101 < 1s",
@@ -667,6 +648,33 @@ survival: { groups: { read: 0..5, unread: 5..10 } }
                 );
             }
         }
+    }
+
+    #[test]
+    fn every_name_of_the_catalogue_is_parsed() {
+        for measure in Measure::usual() {
+            assert_eq!(known_measure(&measure.name()), Some(measure));
+        }
+        let groups = &PLAN.survival.group_names();
+        for measure in RunMeasure::with_groups(groups) {
+            let parsed = single_metric(&measure.name(groups), &PLAN).ok();
+            assert_eq!(parsed, measure.metric(), "{measure:?}");
+        }
+    }
+
+    #[test]
+    fn a_misspelt_metric_gets_those_of_its_phase() {
+        let problem = parse("mix.hitratio > 0.5", &PLAN, None).unwrap_err();
+        assert_eq!((problem.start, problem.length), (4, "hitratio".len()));
+        let known = known_measures(false, &PLAN).join(", ");
+        assert_eq!(
+            problem.message,
+            format!(
+                "unknown metric of `mix`: `hitratio`; known: {known}; did you mean `hit_ratio`?"
+            )
+        );
+        assert!(known.contains("hit_ratio, ") && known.ends_with("latency.p99.9"));
+        assert!(!known.contains("queries") && !known.contains("recovery"));
     }
 
     proptest! {

@@ -5,6 +5,7 @@ use std::time::Duration;
 use super::check::{enable_read_back, needs_read_back, needs_survival};
 use super::expression;
 use super::from_yaml::FromText;
+use super::plan::metric::RunMeasure;
 use super::plan::{Better, Expectation, Measure, Metric, Phase, Plan};
 use super::problem::{Problem, Problems, Source, Span, TextProblem};
 use super::quantity::{Count, Fraction, PositiveDuration, Size, decimal};
@@ -29,9 +30,9 @@ impl ToleranceKind {
     pub fn better(self) -> Better {
         match self {
             Self::HitRatio => Measure::HitRatio.better(),
-            Self::Survivors => Metric::GroupSurvival(0).better(),
+            Self::Survivors => RunMeasure::Survivors.definition().better,
             Self::EvictedKeys => Metric::EvictedKeys.better(),
-            Self::BytesPerKey => Metric::UsedMemory.better(),
+            Self::BytesPerKey => RunMeasure::BytesPerKey.definition().better,
         }
     }
 }

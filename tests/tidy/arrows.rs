@@ -35,6 +35,15 @@ const ROOT: &[Arrows] = &[
         &["input", "stats", "traffic", "workload::plan"],
     ),
     (
+        "recording::metric",
+        &[
+            "recording::application",
+            "recording::model",
+            "stats",
+            "workload::plan",
+        ],
+    ),
+    (
         "recording::model",
         &["recording::application", "workload::plan"],
     ),
@@ -95,7 +104,10 @@ const ROOT: &[Arrows] = &[
             "workload::plan",
         ],
     ),
-    ("gate", &["recording::model", "stats", "workload"]),
+    (
+        "gate",
+        &["recording::metric", "recording::model", "stats", "workload"],
+    ),
     (
         "parts",
         &[
@@ -379,6 +391,7 @@ const PURE: &[&str] = &[
     "trace",
     "stats",
     "gate",
+    "recording::metric",
     "recording::model",
     "sizing",
 ];

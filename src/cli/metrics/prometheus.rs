@@ -4,6 +4,7 @@ use std::fmt::Write as _;
 
 use super::{Current, MetricsSnapshot, Series};
 use crate::runner::{LatencyBuckets, PhaseProgress};
+use crate::workload::plan::metric::Exported;
 
 /// Exponents of the bounds of the latency histogram's buckets, which are powers of two in nanoseconds: from 2^12 ns (4
 /// µs) to 2^34 ns (17 s). The buckets in which the load generator counts also have bounds at every power of two, so the
@@ -67,6 +68,12 @@ fn family(text: &mut String, name: &str, kind: &str, help: &str) {
     let _ = writeln!(text, "# HELP {name} {help}\n# TYPE {name} {kind}");
 }
 
+/// Starts the family of a metric of the catalogue, and returns its name.
+fn exported(text: &mut String, metric: Exported, kind: &str) -> &'static str {
+    family(text, metric.name, kind, &metric.help());
+    metric.name
+}
+
 fn sample(text: &mut String, name: &str, labels: &Labels, value: f64) {
     let _ = writeln!(text, "{name}{{{}}} {value}", labels.0);
 }
@@ -86,9 +93,7 @@ fn counters(text: &mut String, totals: &[(Labels, PhaseProgress)]) {
     for (labels, total) in totals {
         sample(text, name, labels, total.due as f64);
     }
-    let name = "cachebench_requests_total";
-    let help = "Replies by operation, error replies included.";
-    family(text, name, "counter", help);
+    let name = exported(text, Exported::REQUESTS, "counter");
     for (labels, total) in totals {
         for (operation, count) in &total.by_operation {
             sample(
@@ -99,16 +104,13 @@ fn counters(text: &mut String, totals: &[(Labels, PhaseProgress)]) {
             );
         }
     }
-    let name = "cachebench_errors_total";
-    family(text, name, "counter", "Errors by kind.");
+    let name = exported(text, Exported::ERRORS, "counter");
     for (labels, total) in totals {
         for (kind, count) in &total.errors {
             sample(text, name, &labels.with("kind", kind), *count as f64);
         }
     }
-    let name = "cachebench_reads_total";
-    let help = "Reads that found their key (hit) or did not (miss).";
-    family(text, name, "counter", help);
+    let name = exported(text, Exported::READS, "counter");
     for (labels, total) in totals {
         let counts = total.counts;
         for (outcome, count) in [("hit", counts.hits), ("miss", counts.misses)] {
@@ -118,9 +120,7 @@ fn counters(text: &mut String, totals: &[(Labels, PhaseProgress)]) {
 }
 
 fn latency(text: &mut String, totals: &[(Labels, PhaseProgress)]) {
-    let name = "cachebench_latency_seconds";
-    let help = "Response time from the scheduled time in an open loop, service time from the send in a closed loop. The sum is accurate to 3 %.";
-    family(text, name, "histogram", help);
+    let name = exported(text, Exported::LATENCY, "histogram");
     for (labels, total) in totals {
         histogram(text, name, labels, &total.latencies);
     }
@@ -133,9 +133,7 @@ fn deliveries(text: &mut String, totals: &[(Labels, PhaseProgress)]) {
     if published.peek().is_none() {
         return;
     }
-    let name = "cachebench_delivery_seconds";
-    let help = "Time from the scheduled time of a message (in a closed loop, from its send) to each delivery. The sum is accurate to 3 %.";
-    family(text, name, "histogram", help);
+    let name = exported(text, Exported::DELIVERY, "histogram");
     for (labels, total) in published {
         histogram(text, name, labels, &total.deliveries);
     }

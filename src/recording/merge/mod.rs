@@ -257,17 +257,10 @@ fn add_rates(mine: &mut [PhaseRecord], theirs: &[PhaseRecord]) {
 /// Whether no merged recording has the value of `metric`, because it cannot be computed from several recordings.
 #[must_use]
 pub fn is_left_out(metric: Metric) -> bool {
-    match metric {
-        Metric::GroupSurvival(_)
-        | Metric::Fidelity
-        | Metric::LostWrites
-        | Metric::Phase(
-            _,
-            Measure::Distinct | Measure::HottestShare | Measure::Exponent | Measure::IdealHitRatio,
-        ) => true,
-        Metric::Phase(_, measure) => measure.is_of_application(),
-        _ => false,
-    }
+    use crate::workload::plan::metric::Topic::{Application, KeyFrequency, ReadBack, Survival};
+    let topic = metric.definition().topic;
+    matches!(topic, Survival | ReadBack | KeyFrequency | Application)
+        || matches!(metric, Metric::Phase(_, Measure::IdealHitRatio))
 }
 
 /// Removes results of single recordings that say nothing about the sum.

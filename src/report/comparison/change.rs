@@ -19,7 +19,7 @@ const NEGLIGIBLE: f64 = 0.1;
 /// What a recording says about a metric.
 #[derive(Debug, Clone, Copy, PartialEq)]
 pub(super) enum Measured {
-    /// The values of all repetitions.
+    /// The value over all repetitions, as the mean of the summary, and its spread.
     Values(Summary),
     /// The metric is the time of a recovery that did not happen, or of a delivery that was lost, in at least one repetition.
     Never,
@@ -67,7 +67,7 @@ impl Verdict {
 /// The change of a metric from the first recording to another one, in the metric's unit.
 #[derive(Debug, Clone, Copy, PartialEq, Serialize, JsonSchema)]
 pub struct Change {
-    /// The metric's mean in the other recording minus its mean in the first recording; absent if one of them has no mean, because a
+    /// The metric's value in the other recording minus its value in the first recording; absent if one of them has none, because a
     /// recovery did not happen or a delivery was lost.
     pub difference: Option<f64>,
     /// The 95% confidence interval of the difference; absent if one of the two recordings has a single repetition.

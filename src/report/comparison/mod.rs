@@ -95,7 +95,8 @@ pub struct Row {
     pub figure: String,
     /// The unit of the metric.
     pub unit: Unit,
-    /// The mean over the repetitions of each recording; absent if the metric was not measured.
+    /// The value in each recording: the mean over its repetitions, for a percentile that of the merged histograms, and for a peak the
+    /// largest one. Absent if the metric was not measured.
     pub means: Vec<Option<f64>>,
     /// For each recording, whether the metric is the time of a recovery that did not happen before the end of the phase, or of a
     /// delivery that was lost, in at least one repetition. Then it has no mean.
@@ -242,9 +243,9 @@ fn rows(recordings: &[(String, Recording)]) -> Vec<Row> {
             })
             .collect();
         if alike.iter().any(Option::is_some) {
-            let doubts = |spec: &MetricSpec| {
+            let doubts = |spec: &MetricSpec<'_>| {
                 let about = |one: &Recording, variant: &VariantRecord| {
-                    one.warnings_about(&variant.label, spec.phase.as_deref(), spec.kind())
+                    one.warnings_about(&variant.label, spec.phase, spec.kind())
                 };
                 let theirs = others.iter().zip(&alike);
                 let theirs = theirs.map(|((_, one), variant)| {
@@ -267,7 +268,11 @@ fn rows(recordings: &[(String, Recording)]) -> Vec<Row> {
 
 /// Compares a metric of the variant `first` with the same variant in the other recordings. Returns `None` if no recording has the
 /// metric.
-fn row(spec: &MetricSpec, first: &VariantRecord, others: &[Option<&VariantRecord>]) -> Option<Row> {
+fn row(
+    spec: &MetricSpec<'_>,
+    first: &VariantRecord,
+    others: &[Option<&VariantRecord>],
+) -> Option<Row> {
     let variants = std::iter::once(Some(first)).chain(others.iter().copied());
     let measured: Vec<Option<Measured>> = variants.map(|one| spec.measured(one?)).collect();
     measured.iter().any(Option::is_some).then_some(())?;

@@ -85,9 +85,7 @@ impl ComparisonFigures {
         others: Range<usize>,
     ) -> TableOf<&'a Row> {
         let mut table = TableOf::new(rows)
-            .column(either("mean over the repetitions", label), |row| {
-                row.figure.clone()
-            })
+            .column(either("metric", label), |row| row.figure.clone())
             .column("A", |row| row.mean(0));
         for other in others {
             let letter = self.recordings.get(other).map_or("", |one| &one.letter);

@@ -1,4 +1,8 @@
-//! Every measured value that an expectation can use, with its name, its unit and whether a higher value is better.
+//! The catalogue of metrics: for each its name, its unit, whether a higher value is better, how repetitions combine, and
+//! what it means. `recording::metric` reads the values, and `docs/metrics.md` is generated from the rows below.
+
+#[cfg(test)]
+mod manual;
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -43,167 +47,428 @@ impl Better {
     }
 }
 
-/// Declares [`Measure`]: for each measured value its name in expressions, its unit, and whether a higher or a lower
-/// value is better.
-macro_rules! measures {
-    ($($(#[doc = $doc:literal])+ $name:literal => $measure:ident, $unit:ident, $better:ident;)+) => {
-        /// A value that is measured in one phase, such as its hit ratio.
-        #[derive(Debug, Clone, Copy, PartialEq, Serialize, Deserialize, JsonSchema)]
-        #[serde(rename_all = "snake_case")]
-        pub enum Measure {
-            $($(#[doc = $doc])+ $measure,)+
-            /// The latency at a percentile from 0 to 100, in seconds.
-            LatencyPercentile(f64),
-            /// The delivery time at a percentile from 0 to 100, in seconds.
-            DeliveryPercentile(f64),
+/// A kind of metric that a warning can make unreliable.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "snake_case")]
+pub enum FigureKind {
+    /// Metrics that depend on the speed of replies: throughput and latency.
+    Speed,
+    /// Metrics that depend on which keys exist: hit ratio, survival, evictions and memory.
+    Keys,
+    /// Metrics that depend on whether requests were answered, such as the number of errors.
+    Errors,
+}
+
+impl FigureKind {
+    /// Returns the kind of `metric`: whether it depends on the speed of replies, on which keys exist, or on whether
+    /// requests were answered.
+    #[must_use]
+    pub fn of(metric: Metric) -> Self {
+        metric.definition().kind
+    }
+}
+
+/// How the repetitions of a variant give one value.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Combine {
+    /// The mean of the repetitions that have measured the metric.
+    Mean,
+    /// The largest value of any repetition.
+    Max,
+    /// The value of the merged histograms. A mean of percentiles would be no percentile.
+    Pooled,
+}
+
+/// What a metric is about, and so what a workload needs to measure it.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Topic {
+    Requests,
+    Latency,
+    Reads,
+    Values,
+    KeyFrequency,
+    Cluster,
+    Recovery,
+    Duplicates,
+    Application,
+    Delivery,
+    Survival,
+    ReadBack,
+    Server,
+}
+
+/// A row of the catalogue.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct Definition {
+    /// The name in expressions. `N` stands for a percentile, and `GROUP` for a survival group.
+    pub(crate) name: &'static str,
+    /// The name in tables and plots, if it is another one.
+    title: Option<&'static str>,
+    pub(crate) unit: Unit,
+    pub(crate) better: Better,
+    pub(crate) combine: Combine,
+    pub(crate) kind: FigureKind,
+    pub(crate) topic: Topic,
+    /// The doc comment of the row, which begins with a space.
+    meaning: &'static str,
+}
+
+impl Definition {
+    /// What the metric means, in one sentence.
+    pub(crate) fn meaning(&self) -> &'static str {
+        self.meaning.trim_start()
+    }
+
+    fn title(&self) -> &'static str {
+        self.title.unwrap_or(self.name)
+    }
+}
+
+/// Declares an enum with one variant for each row of the catalogue. A row is:
+/// `"name" as "title" => Variant, Unit, Better, Combine, FigureKind, Topic;`
+macro_rules! catalogue {
+    (
+        $(#[$attribute:meta])* $visibility:vis enum $enum:ident;
+        $(
+            $(#[doc = $doc:literal])+
+            $name:literal $(as $title:literal)? => $variant:ident $(($number:ty))?,
+            $unit:ident, $better:ident, $combine:ident, $kind:ident, $topic:ident;
+        )+
+    ) => {
+        $(#[$attribute])*
+        $visibility enum $enum {
+            $($(#[doc = $doc])+ $variant $(($number))?,)+
         }
 
-        impl Measure {
-            /// The measures that have a fixed name, such as `hit_ratio`. A percentile is written with its number, as in
-            /// `latency.p99`.
-            pub(crate) const NAMED: &[(&str, Self)] = &[$(($name, Self::$measure)),+];
-
-            /// The unit of the measured value, such as seconds.
-            #[must_use]
-            pub fn unit(self) -> Unit {
-                match self {
-                    $(Self::$measure => Unit::$unit,)+
-                    Self::LatencyPercentile(_) | Self::DeliveryPercentile(_) => Unit::Seconds,
-                }
+        impl $enum {
+            /// One value for each row of the catalogue. A percentile or the index of a group is 0.
+            pub(crate) fn all() -> impl Iterator<Item = Self> + Clone {
+                [$(Self::$variant $((<$number>::default()))?),+].into_iter()
             }
 
-            /// Whether a higher or a lower measured value is better.
-            #[must_use]
-            pub fn better(self) -> Better {
+            pub(crate) fn definition(self) -> Definition {
                 match self {
-                    $(Self::$measure => Better::$better,)+
-                    Self::LatencyPercentile(_) | Self::DeliveryPercentile(_) => Better::Lower,
+                    $(Self::$variant { .. } => Definition {
+                        name: $name,
+                        title: None $(.or(Some($title)))?,
+                        unit: Unit::$unit,
+                        better: Better::$better,
+                        combine: Combine::$combine,
+                        kind: FigureKind::$kind,
+                        topic: Topic::$topic,
+                        meaning: concat!($($doc),+),
+                    },)+
                 }
             }
         }
     };
 }
 
-measures! {
+catalogue! {
+    /// A value that is measured in one phase, such as its hit ratio.
+    #[derive(Debug, Clone, Copy, PartialEq, Serialize, Deserialize, JsonSchema)]
+    #[serde(rename_all = "snake_case")]
+    pub enum Measure;
+
     /// The number of replies, including error replies.
-    "operations" => Operations, Count, Higher;
+    "operations" => Operations, Count, Higher, Mean, Speed, Requests;
     /// The number of replies per second.
-    "throughput" => Throughput, Rate, Higher;
+    "throughput" as "requests/s" => Throughput, Rate, Higher, Mean, Speed, Requests;
     /// The number of error replies and of requests without a reply.
-    "errors" => Errors, Count, Lower;
+    "errors" => Errors, Count, Lower, Mean, Errors, Requests;
     /// The number of errors divided by the number of requests.
-    "error_rate" => ErrorRate, Share, Lower;
+    "error_rate" => ErrorRate, Share, Lower, Mean, Errors, Requests;
     /// Requests without a reply: the request timed out, its connection was lost, or the phase ended first.
-    "unanswered" => Unanswered, Count, Lower;
+    "unanswered" => Unanswered, Count, Lower, Mean, Errors, Requests;
     /// The number of reads that found their key.
-    "hits" => Hits, Count, Higher;
+    "hits" => Hits, Count, Higher, Mean, Keys, Reads;
     /// The number of reads that did not find their key.
-    "misses" => Misses, Count, Lower;
+    "misses" => Misses, Count, Lower, Mean, Keys, Reads;
     /// The number of hits divided by the number of reads.
-    "hit_ratio" => HitRatio, Share, Higher;
+    "hit_ratio" as "hit ratio" => HitRatio, Share, Higher, Mean, Keys, Reads;
     /// The number of values read that fail their checksum.
-    "corrupt" => Corrupt, Count, Lower;
+    "corrupt" => Corrupt, Count, Lower, Mean, Keys, Values;
     /// The number of values read that were written under another key.
-    "foreign" => Foreign, Count, Lower;
+    "foreign" => Foreign, Count, Lower, Mean, Keys, Values;
     /// The number of different keys that were requested.
-    "distinct" => Distinct, Count, Neither;
+    "distinct" => Distinct, Count, Neither, Mean, Keys, KeyFrequency;
     /// The share of the requests that went to the most requested key.
-    "hottest_share" => HottestShare, Share, Neither;
+    "hottest_share" => HottestShare, Share, Neither, Mean, Keys, KeyFrequency;
     /// The exponent of the Zipf distribution that fits the requested keys best.
-    "exponent" => Exponent, Count, Neither;
+    "exponent" => Exponent, Count, Neither, Mean, Keys, KeyFrequency;
     /// The optimal hit ratio (Belady): no cache of the same size can have a higher one.
-    "ideal_hit_ratio" => IdealHitRatio, Share, Neither;
-    /// The mean latency in seconds.
-    "latency.mean" => LatencyMean, Seconds, Lower;
-    /// The highest latency in seconds.
-    "latency.max" => LatencyMax, Seconds, Lower;
+    "ideal_hit_ratio" => IdealHitRatio, Share, Neither, Mean, Keys, Reads;
+    /// The mean latency.
+    "latency.mean" => LatencyMean, Seconds, Lower, Pooled, Speed, Latency;
+    /// The highest latency.
+    "latency.max" => LatencyMax, Seconds, Lower, Pooled, Speed, Latency;
     /// The share of the requests that went to the busiest cluster node.
-    "busiest_node_share" => BusiestNodeShare, Share, Lower;
+    "busiest_node_share" => BusiestNodeShare, Share, Lower, Mean, Keys, Cluster;
     /// Requests to all nodes, divided by the seconds of CPU time that the busiest node used.
-    "busiest_node_rate" => BusiestNodeRate, Rate, Higher;
-    /// The time from an event, such as a killed master, until requests for the keys of every master succeed again, in seconds.
-    "recovery" => Recovery, Seconds, Lower;
-    /// The time from an event until every master answers as many requests per second as before, in seconds.
-    "recovery.old_rate" => RecoveryOldRate, Seconds, Lower;
+    "busiest_node_rate" => BusiestNodeRate, Rate, Higher, Mean, Speed, Cluster;
+    /// The time from an event, such as a killed master, until requests for the keys of every master succeed again.
+    "recovery" => Recovery, Seconds, Lower, Mean, Keys, Recovery;
+    /// The time from an event until every master answers as many requests per second as before.
+    "recovery.old_rate" => RecoveryOldRate, Seconds, Lower, Mean, Keys, Recovery;
     /// How often the server applied requests such as INCR and RPUSH without acknowledging them.
-    "duplicates" => Duplicates, Count, Lower;
+    "duplicates" => Duplicates, Count, Lower, Mean, Errors, Duplicates;
     /// The number of page queries that the database answered.
-    "queries" => Queries, Count, Lower;
-    /// The number of these queries whose answer was already known.
-    "duplicate_queries" => DuplicateQueries, Count, Lower;
+    "queries" => Queries, Count, Lower, Mean, Keys, Application;
+    /// The number of page queries whose answer was already known.
+    "duplicate_queries" => DuplicateQueries, Count, Lower, Mean, Keys, Application;
     /// The number of page views that returned an old page.
-    "stale_reads" => StaleReads, Count, Lower;
-    /// The longest time for which an old page was returned after its row had changed, in seconds.
-    "stale_age.max" => StaleAgeMax, Seconds, Lower;
-    /// The memory of all caches at the end of the phase, in bytes.
-    "cache_memory" => CacheMemory, Bytes, Lower;
+    "stale_reads" => StaleReads, Count, Lower, Mean, Keys, Application;
+    /// The longest time for which an old page was returned after its row had changed.
+    "stale_age.max" => StaleAgeMax, Seconds, Lower, Max, Keys, Application;
+    /// The memory of all caches at the end of the phase.
+    "cache_memory" => CacheMemory, Bytes, Lower, Mean, Keys, Application;
     /// The number of messages that subscribers received.
-    "delivered" => Delivered, Count, Higher;
+    "delivered" => Delivered, Count, Higher, Mean, Speed, Delivery;
     /// The number of deliveries that are missing although the server acknowledged the message.
-    "lost" => Lost, Count, Lower;
+    "lost" => Lost, Count, Lower, Mean, Errors, Delivery;
     /// The number of deliveries that are missing for messages that the server never acknowledged.
-    "undetermined" => Undetermined, Count, Lower;
+    "undetermined" => Undetermined, Count, Lower, Mean, Errors, Delivery;
     /// The number of messages that arrived after a later message of the same publisher.
-    "out_of_order" => OutOfOrder, Count, Lower;
-    /// The mean time from the scheduled time of a message to its delivery, in seconds.
-    "delivery.mean" => DeliveryMean, Seconds, Lower;
-    /// The longest time from the scheduled time of a message to its delivery, in seconds.
-    "delivery.max" => DeliveryMax, Seconds, Lower;
+    "out_of_order" => OutOfOrder, Count, Lower, Mean, Speed, Delivery;
+    /// The mean time from the scheduled time of a message to its delivery.
+    "delivery.mean" => DeliveryMean, Seconds, Lower, Pooled, Speed, Delivery;
+    /// The longest time from the scheduled time of a message to its delivery.
+    "delivery.max" => DeliveryMax, Seconds, Lower, Pooled, Speed, Delivery;
+    /// The latency at a percentile from 0 to 100, measured from the scheduled time in an open loop and from the send in
+    /// a closed loop.
+    "latency.pN" as "pN" => LatencyPercentile(f64), Seconds, Lower, Pooled, Speed, Latency;
+    /// The delivery time at a percentile from 0 to 100, where a lost delivery counts as slower than any other.
+    "delivery.pN" => DeliveryPercentile(f64), Seconds, Lower, Pooled, Speed, Delivery;
+}
+
+catalogue! {
+    /// A value that is measured in a whole repetition. The number is the index of a survival group.
+    #[derive(Debug, Clone, Copy, PartialEq, Eq)]
+    pub(crate) enum RunMeasure;
+
+    /// The share of a survival group's keys that are still present after the last phase.
+    "survival.GROUP" as "GROUP keys still present" => GroupSurvival(usize), Share, Higher, Mean, Keys, Survival;
+    /// The share of the surviving keys that exact LRU would have kept too.
+    "survival.fidelity" as "agreement with exact LRU" => Fidelity, Share, Higher, Mean, Keys, Survival;
+    /// The number of keys that the server evicted.
+    "server.evicted_keys" as "evicted keys" => EvictedKeys, Count, Lower, Mean, Keys, Server;
+    /// The highest `used_memory` of the server that was sampled.
+    "server.used_memory" as "peak memory" => UsedMemory, Bytes, Lower, Max, Keys, Server;
+    /// The number of keys whose last acknowledged write was lost or cannot be read, and of lost increments of counters
+    /// and lists.
+    "read_back.lost" => LostWrites, Count, Lower, Mean, Keys, ReadBack;
+    /// The number of written keys that are still present after the last phase.
+    "survivors" => Survivors, Count, Higher, Mean, Keys, Survival;
+    /// The number of a survival group's keys that are still present after the last phase.
+    "survivors of GROUP" => GroupSurvivors(usize), Count, Higher, Mean, Keys, Survival;
+    /// The `used_memory` of the server at the end, divided by its number of keys.
+    "bytes_per_key" as "bytes per key" => BytesPerKey, Bytes, Lower, Mean, Keys, Server;
+}
+
+/// The percentiles that reports and comparisons show. Expectations and trends can name any other.
+const PERCENTILES: [f64; 3] = [50.0, 99.0, 99.9];
+
+/// The measures that `cachebench compare` shows for each phase, in the order of its rows.
+pub(crate) fn compared() -> impl Iterator<Item = Measure> {
+    use Measure::{Duplicates, Errors, Lost, Recovery, RecoveryOldRate, Unanswered};
+    [Measure::Throughput, Measure::HitRatio]
+        .into_iter()
+        .chain(PERCENTILES.map(Measure::LatencyPercentile))
+        .chain([
+            Errors,
+            Unanswered,
+            Recovery,
+            RecoveryOldRate,
+            Duplicates,
+            Lost,
+        ])
+        .chain(PERCENTILES.map(Measure::DeliveryPercentile))
+}
+
+/// A Prometheus counter or histogram from which a metric follows.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct Exported {
+    pub(crate) name: &'static str,
+    pub(crate) measure: Measure,
+    /// How the series differ from the metric.
+    detail: &'static str,
+}
+
+impl Exported {
+    pub(crate) const REQUESTS: Self = Self {
+        name: "cachebench_requests_total",
+        measure: Measure::Operations,
+        detail: "One series for each `operation`.",
+    };
+    pub(crate) const ERRORS: Self = Self {
+        name: "cachebench_errors_total",
+        measure: Measure::Errors,
+        detail: "One series for each `kind`, without the requests that are in flight when the phase ends.",
+    };
+    pub(crate) const READS: Self = Self {
+        name: "cachebench_reads_total",
+        measure: Measure::Hits,
+        detail: "Their `outcome` is `hit`, that of all other reads `miss`.",
+    };
+    pub(crate) const LATENCY: Self = Self {
+        name: "cachebench_latency_seconds",
+        measure: Measure::LatencyPercentile(0.0),
+        detail: "Use `histogram_quantile`. The sum is accurate to 3 %.",
+    };
+    pub(crate) const DELIVERY: Self = Self {
+        name: "cachebench_delivery_seconds",
+        measure: Measure::DeliveryPercentile(0.0),
+        detail: "The buckets have only the deliveries that arrived. The sum is accurate to 3 %.",
+    };
+
+    /// The text of the line `# HELP`.
+    pub(crate) fn help(&self) -> String {
+        format!("{} {}", self.measure.definition().meaning(), self.detail)
+    }
+}
+
+impl RunMeasure {
+    /// The metric in expressions; `None` for a measure that only the gate against a baseline compares.
+    pub(crate) fn metric(self) -> Option<Metric> {
+        match self {
+            Self::GroupSurvival(group) => Some(Metric::GroupSurvival(group)),
+            Self::Fidelity => Some(Metric::Fidelity),
+            Self::EvictedKeys => Some(Metric::EvictedKeys),
+            Self::UsedMemory => Some(Metric::UsedMemory),
+            Self::LostWrites => Some(Metric::LostWrites),
+            Self::Survivors | Self::GroupSurvivors(_) | Self::BytesPerKey => None,
+        }
+    }
+
+    /// All measures of a run with the survival `groups`, in the order of the catalogue.
+    pub(crate) fn with_groups(groups: &[&str]) -> Vec<Self> {
+        let each = |measure| match measure {
+            Self::GroupSurvival(_) => (0..groups.len()).map(Self::GroupSurvival).collect(),
+            Self::GroupSurvivors(_) => (0..groups.len()).map(Self::GroupSurvivors).collect(),
+            other => vec![other],
+        };
+        Self::all().flat_map(each).collect()
+    }
+
+    /// The name in expressions, such as `survival.read`.
+    pub(crate) fn name(self, groups: &[&str]) -> String {
+        self.with_group(self.definition().name, groups)
+    }
+
+    /// The name in tables and plots, such as `read keys still present`.
+    pub(crate) fn title(self, groups: &[&str]) -> String {
+        self.with_group(self.definition().title(), groups)
+    }
+
+    fn with_group(self, text: &str, groups: &[&str]) -> String {
+        match self {
+            Self::GroupSurvival(group) | Self::GroupSurvivors(group) => {
+                text.replace("GROUP", groups.get(group).copied().unwrap_or(""))
+            }
+            _ => text.to_owned(),
+        }
+    }
 }
 
 impl Measure {
+    /// The measures that have a fixed name, such as `hit_ratio`. A percentile is written with its number, as in
+    /// `latency.p99`.
+    pub(crate) fn named() -> impl Iterator<Item = (&'static str, Self)> {
+        let named = Self::all().filter(|measure| measure.percentile().is_none());
+        named.map(|measure| (measure.definition().name, measure))
+    }
+
+    /// All measures, with the percentiles that reports show.
+    pub(crate) fn usual() -> impl Iterator<Item = Self> {
+        let named = Self::named().map(|(_, measure)| measure);
+        named
+            .chain(PERCENTILES.map(Self::LatencyPercentile))
+            .chain(PERCENTILES.map(Self::DeliveryPercentile))
+    }
+
+    /// The name in expressions, such as `latency.p99`.
+    pub(crate) fn name(self) -> String {
+        self.with_percentile(self.definition().name)
+    }
+
+    /// The name in tables and plots, such as `p99`.
+    pub(crate) fn title(self) -> String {
+        self.with_percentile(self.definition().title())
+    }
+
+    fn with_percentile(self, text: &str) -> String {
+        match self.percentile() {
+            Some(percentile) => text.replace('N', &percentile.to_string()),
+            None => text.to_owned(),
+        }
+    }
+
+    fn percentile(self) -> Option<f64> {
+        match self {
+            Self::LatencyPercentile(at) | Self::DeliveryPercentile(at) => Some(at),
+            _ => None,
+        }
+    }
+
+    /// The unit of the measured value, such as seconds.
+    #[must_use]
+    pub fn unit(self) -> Unit {
+        self.definition().unit
+    }
+
+    /// Whether a higher or a lower measured value is better.
+    #[must_use]
+    pub fn better(self) -> Better {
+        self.definition().better
+    }
+
+    pub(crate) fn topic(self) -> Topic {
+        self.definition().topic
+    }
+
+    /// Whether a single operation has the measure, as in `mix.get.latency.p99`.
+    pub(crate) fn is_of_operation(self) -> bool {
+        self == Self::Operations || self.is_latency()
+    }
+
+    /// Whether a single key space has the measure, as in `mix.sessions.hit_ratio`.
+    pub(crate) fn is_of_space(self) -> bool {
+        matches!(self, Self::Hits | Self::Misses | Self::HitRatio)
+    }
+
     /// Whether the measured value is about the delivery of published messages, such as `delivery.mean`.
     #[must_use]
     pub fn is_delivery(self) -> bool {
-        matches!(
-            self,
-            Self::Delivered
-                | Self::Lost
-                | Self::Undetermined
-                | Self::OutOfOrder
-                | Self::DeliveryMean
-                | Self::DeliveryMax
-                | Self::DeliveryPercentile(_)
-        )
+        self.topic() == Topic::Delivery
     }
 
     /// Whether the measured value is about an application, its caches and its database.
     #[must_use]
     pub fn is_of_application(self) -> bool {
-        matches!(
-            self,
-            Self::Queries
-                | Self::DuplicateQueries
-                | Self::StaleReads
-                | Self::StaleAgeMax
-                | Self::CacheMemory
-        )
+        self.topic() == Topic::Application
     }
 
     /// Whether the measured value is about the recovery from an event.
     #[must_use]
     pub fn is_recovery(self) -> bool {
-        matches!(self, Self::Recovery | Self::RecoveryOldRate)
+        self.topic() == Topic::Recovery
     }
 
     /// Whether the measured value says how clients get over failures, so that it is rarely useful without events.
     #[must_use]
     pub fn is_of_failures(self) -> bool {
-        self.is_recovery() || self == Self::Duplicates
+        matches!(self.topic(), Topic::Recovery | Topic::Duplicates)
     }
 
     /// Whether the measured value is a latency of requests, such as `latency.p99`.
     #[must_use]
     pub fn is_latency(self) -> bool {
-        matches!(
-            self,
-            Self::LatencyMean | Self::LatencyMax | Self::LatencyPercentile(_)
-        )
+        self.topic() == Topic::Latency
     }
 }
 
-/// A value measured in one variant, in the base unit. Over several repetitions it is the mean, and for latencies the
-/// value from the merged histogram.
+/// A value measured in one variant, in the base unit. Over several repetitions it is the mean, for latencies the value
+/// from the merged histogram, and for a peak the largest value.
 #[derive(Debug, Clone, Copy, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "snake_case")]
 pub enum Metric {
@@ -244,25 +509,25 @@ impl Metric {
     /// The unit of the measured value, such as seconds.
     #[must_use]
     pub fn unit(self) -> Unit {
-        match self {
-            Self::GroupSurvival(_) | Self::Fidelity => Unit::Share,
-            Self::LostWrites | Self::EvictedKeys => Unit::Count,
-            Self::UsedMemory => Unit::Bytes,
-            Self::Phase(_, measure)
-            | Self::Operation(_, _, measure)
-            | Self::Space(_, _, measure) => measure.unit(),
-        }
+        self.definition().unit
     }
 
     /// Whether a higher or a lower value of the metric is better.
     #[must_use]
     pub fn better(self) -> Better {
+        self.definition().better
+    }
+
+    pub(crate) fn definition(self) -> Definition {
         match self {
-            Self::GroupSurvival(_) | Self::Fidelity => Better::Higher,
-            Self::LostWrites | Self::EvictedKeys | Self::UsedMemory => Better::Lower,
             Self::Phase(_, measure)
             | Self::Operation(_, _, measure)
-            | Self::Space(_, _, measure) => measure.better(),
+            | Self::Space(_, _, measure) => measure.definition(),
+            Self::GroupSurvival(group) => RunMeasure::GroupSurvival(group).definition(),
+            Self::Fidelity => RunMeasure::Fidelity.definition(),
+            Self::LostWrites => RunMeasure::LostWrites.definition(),
+            Self::EvictedKeys => RunMeasure::EvictedKeys.definition(),
+            Self::UsedMemory => RunMeasure::UsedMemory.definition(),
         }
     }
 }

@@ -10,7 +10,7 @@ mod cluster_event;
 mod keys;
 mod load;
 mod masked;
-mod metric;
+pub(crate) mod metric;
 mod old_versions;
 mod operation;
 mod survival_csv;
@@ -297,6 +297,12 @@ pub struct Survival {
     pub probe: bool,
     /// The survival groups. They may overlap.
     pub groups: Vec<Group>,
+}
+
+impl Survival {
+    pub(crate) fn group_names(&self) -> Vec<&str> {
+        self.groups.iter().map(|one| one.name.as_str()).collect()
+    }
 }
 
 /// A survival group: a range of keys whose survival rate is reported under one name.

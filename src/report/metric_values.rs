@@ -1,0 +1,52 @@
+//! Lists the value of every metric under its name in expectations, for the JSON output of `run` and `report`.
+
+use std::collections::BTreeMap;
+
+use schemars::JsonSchema;
+use serde::Serialize;
+
+use super::figures::Figures;
+use crate::recording::metric::{Scope, Selector, phase_names};
+use crate::recording::model::{Recording, VariantRecord};
+use crate::workload::plan::metric::RunMeasure;
+use crate::workload::plan::{Measure, Plan};
+
+/// The results of a run. Times are in seconds, sizes in bytes, ratios from 0 to 1.
+#[derive(Debug, Serialize, JsonSchema)]
+#[schemars(title = "Figures")]
+pub(crate) struct WithMetrics {
+    #[serde(flatten)]
+    figures: Figures,
+    /// For the label of each variant, the metrics that it has measured, by their names in expectations, such as
+    /// `mix.latency.p99`. The time of a recovery that did not happen, or of a lost delivery, is null.
+    metrics: BTreeMap<String, BTreeMap<String, Option<f64>>>,
+}
+
+impl WithMetrics {
+    pub(crate) fn of(recording: &Recording, figures: Figures) -> Self {
+        let variants = recording.variants.iter();
+        let metrics = variants.map(|one| (one.label.clone(), values(&recording.plan, one)));
+        Self {
+            figures,
+            metrics: metrics.collect(),
+        }
+    }
+}
+
+fn values(plan: &Plan, variant: &VariantRecord) -> BTreeMap<String, Option<f64>> {
+    let phases = phase_names(&variant.repetitions).into_iter();
+    let of_phases = phases.flat_map(|phase| {
+        Measure::usual().map(move |measure| {
+            let name = format!("{phase}.{}", measure.name());
+            (name, Scope::phase(phase).metric(measure))
+        })
+    });
+    let groups = &plan.survival.group_names();
+    let of_run = RunMeasure::with_groups(groups).into_iter();
+    let of_run = of_run.map(|measure| (measure.name(groups), Selector::Run(measure)));
+    let measured = of_phases.chain(of_run).filter_map(|(name, metric)| {
+        let value = metric.value(variant)?;
+        Some((name, value.is_finite().then_some(value)))
+    });
+    measured.collect()
+}
