@@ -9,8 +9,11 @@ use super::text_width;
 use super::theme;
 use super::theme::Ink;
 use crate::gate::ab_decision::Metric;
-use crate::recording::model::{PhaseRecord, Recording, Repetition, VariantRecord};
-use crate::stats::{Summary, format, welch};
+use crate::recording::metric::{Scope, Selector};
+use crate::recording::model::{PhaseRecord, Recording, VariantRecord};
+use crate::stats::{format, welch};
+use crate::workload::plan::metric::RunMeasure;
+use crate::workload::plan::{Measure, Unit};
 
 /// Confidence level of the intervals around the differences.
 const LEVEL: f64 = 0.95;
@@ -24,16 +27,19 @@ const HEAD: f64 = 26.0;
 const NAMES_MAX: f64 = 170.0;
 
 /// A metric that is compared between the variants.
-struct Figure {
+struct Figure<'a> {
     name: String,
-    /// Whether the difference is shown in percentage points instead of percent of the first variant.
-    is_share: bool,
     /// Differences between variants up to this size are shown as negligible.
     floor: f64,
-    read: Read,
+    selector: Selector<'a>,
 }
 
-type Read = Box<dyn Fn(&Repetition) -> Option<f64>>;
+impl Figure<'_> {
+    /// Whether the difference is shown in percentage points instead of percent of the first variant.
+    fn is_share(&self) -> bool {
+        self.selector.definition().unit == Unit::Share
+    }
+}
 
 /// The difference between a variant and the first variant in one metric.
 #[derive(Debug, Clone, Copy, PartialEq)]
@@ -44,8 +50,8 @@ struct Difference {
 }
 
 /// A panel with the differences of all variants in one metric.
-struct Shown {
-    figure: Figure,
+struct Shown<'a> {
+    figure: Figure<'a>,
     differences: Vec<Option<Difference>>,
 }
 
@@ -60,7 +66,7 @@ pub(super) fn draw(recording: &Recording) -> Result<Option<String>, PlotError> {
     let Some(first) = recording.variants.first().filter(|_| !compares_clients) else {
         return Ok(None);
     };
-    let shown: Vec<Shown> = figures(recording)
+    let shown: Vec<Shown<'_>> = figures(recording)
         .into_iter()
         .filter_map(|figure| shown(figure, first, &recording.variants))
         .take(FIGURES_MAX)
@@ -86,41 +92,26 @@ fn how_to_read(recording: &Recording, first: &VariantRecord) -> String {
         "there are no confidence intervals, because each variant ran only once"
     };
     format!(
-        "{}: each mark is the difference between the mean of a variant and that of {}; {intervals}. Differences within the grey area \
+        "{}: each mark is the difference between a variant and {}; {intervals}. Differences within the grey area \
          are negligible. The unit pt is a percentage point.",
         recording.plan.name, first.label
     )
 }
 
-fn figures(recording: &Recording) -> Vec<Figure> {
-    let share = |name: String, read: Read| Figure {
-        name,
-        is_share: true,
+fn figures(recording: &Recording) -> Vec<Figure<'_>> {
+    let groups = &recording.plan.survival.group_names();
+    let of_run = (0..groups.len().min(3)).map(RunMeasure::GroupSurvival);
+    let of_run = of_run.chain([RunMeasure::Fidelity]).map(|measure| Figure {
+        name: measure.title(groups),
         floor: NEGLIGIBLE_SHARE,
-        read,
-    };
-    let mut figures = Vec::new();
-    for (index, group) in recording.plan.survival.groups.iter().enumerate().take(3) {
-        let read = move |one: &Repetition| one.survival.as_ref()?.groups.get(index)?.share();
-        figures.push(share(
-            format!("{} keys still present", group.name),
-            Box::new(read),
-        ));
-    }
-    figures.push(share(
-        "agreement with exact LRU".to_owned(),
-        Box::new(|one| Some(one.survival.as_ref()?.fidelity)),
-    ));
-    figures.extend(
-        main_phase(recording)
-            .into_iter()
-            .flat_map(|name| of_phase(&name)),
-    );
-    figures
+        selector: Selector::Run(measure),
+    });
+    let of_phase = main_phase(recording).into_iter().flat_map(of_phase);
+    of_run.chain(of_phase).collect()
 }
 
 /// Returns the name of the last phase that reads, or else of the last phase with load. Its metrics are compared.
-fn main_phase(recording: &Recording) -> Option<String> {
+fn main_phase(recording: &Recording) -> Option<&str> {
     let repetitions = recording
         .variants
         .iter()
@@ -129,42 +120,32 @@ fn main_phase(recording: &Recording) -> Option<String> {
     let driven: Vec<&PhaseRecord> = phases.phases.iter().filter(|phase| phase.due > 0).collect();
     let reads = |phase: &&&PhaseRecord| phase.hits.saturating_add(phase.misses) > 0;
     let found = driven.iter().rev().find(reads).or(driven.last())?;
-    Some(found.name.clone())
+    Some(&found.name)
 }
 
-fn of_phase(name: &str) -> [Figure; 3] {
-    let figure = |figure: &str, floor, read: fn(&PhaseRecord) -> Option<f64>| {
-        let phase = name.to_owned();
-        Figure {
-            name: format!("{name}: {figure}"),
-            is_share: figure == "hit ratio",
-            floor,
-            read: Box::new(move |one| read(one.phases.iter().find(|one| one.name == phase)?)),
-        }
-    };
-    [
-        figure("hit ratio", NEGLIGIBLE_SHARE, |phase| {
-            let reads = phase.hits.saturating_add(phase.misses);
-            (reads > 0).then(|| phase.hits as f64 / reads as f64)
-        }),
-        figure("requests/s", Metric::Throughput.floor(), |phase| {
-            (phase.operations > 0).then_some(phase.throughput)
-        }),
-        figure("p99", Metric::P99.floor(), |phase| {
-            (phase.latency.count > 0).then(|| phase.latency.percentiles_s.get("99").copied())?
-        }),
-    ]
+fn of_phase(name: &str) -> [Figure<'_>; 3] {
+    let measures = [
+        (Measure::HitRatio, NEGLIGIBLE_SHARE),
+        (Measure::Throughput, Metric::Throughput.floor()),
+        (Measure::LatencyPercentile(99.0), Metric::P99.floor()),
+    ];
+    measures.map(|(measure, floor)| Figure {
+        name: format!("{name}: {}", measure.title()),
+        floor,
+        selector: Scope::phase(name).metric(measure),
+    })
 }
 
 /// Returns the differences of all variants in a metric. `None` if no variant has the metric, or if all variants are
 /// equal.
-fn shown(figure: Figure, first: &VariantRecord, variants: &[VariantRecord]) -> Option<Shown> {
-    let summary = |variant: &VariantRecord| {
-        let values = variant.repetitions.iter().filter_map(&figure.read);
-        Summary::of(&values.collect::<Vec<_>>())
-    };
+fn shown<'a>(
+    figure: Figure<'a>,
+    first: &VariantRecord,
+    variants: &[VariantRecord],
+) -> Option<Shown<'a>> {
+    let summary = |variant: &VariantRecord| figure.selector.summary(variant);
     let mine = summary(first)?;
-    let unit = if figure.is_share { 1.0 } else { mine.mean };
+    let unit = if figure.is_share() { 1.0 } else { mine.mean };
     let difference = |variant: &VariantRecord| {
         let theirs = summary(variant)?;
         let is_first = std::ptr::eq(variant, first);
@@ -194,7 +175,7 @@ struct Sheet {
 }
 
 impl Sheet {
-    fn new(shown: &[Shown], variants: &[VariantRecord], top: f64) -> Self {
+    fn new(shown: &[Shown<'_>], variants: &[VariantRecord], top: f64) -> Self {
         let labels: Vec<&str> = variants
             .iter()
             .map(|variant| variant.label.as_str())
@@ -236,7 +217,7 @@ impl Sheet {
         self.area(self.panels.saturating_sub(1)).bottom + theme::TICK_ROOM + 8.0
     }
 
-    fn draw(&self, canvas: &mut Canvas, index: usize, shown: &Shown) {
+    fn draw(&self, canvas: &mut Canvas, index: usize, shown: &Shown<'_>) {
         let area = self.area(index);
         let panel = Panel {
             area,
@@ -292,7 +273,7 @@ fn draw_difference(canvas: &mut Canvas, panel: &Panel, series: usize, y: f64, on
 /// Creates an axis that covers all differences, zero and the area of negligible differences. Confidence intervals from
 /// few repetitions can be very wide, so they extend the axis by at most half of its length on each side, and are cut
 /// off there.
-fn axis(shown: &Shown, room: f64) -> Axis {
+fn axis(shown: &Shown<'_>, room: f64) -> Axis {
     let known = || shown.differences.iter().flatten();
     let floor = shown.figure.floor;
     let least = known().map(|one| one.by).fold(-floor, f64::min);
@@ -303,7 +284,7 @@ fn axis(shown: &Shown, room: f64) -> Axis {
     let high = ends().map(|(_, high)| high).fold(most, f64::max);
     let (from, to) = (low.max(least - slack), high.min(most + slack));
     let margin = 0.06 * (to - from);
-    let is_share = shown.figure.is_share;
+    let is_share = shown.figure.is_share();
     Axis::with_fitting_labels(from - margin, to + margin, room, |value| {
         if value == 0.0 {
             "0".to_owned()
