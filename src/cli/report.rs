@@ -79,7 +79,7 @@ impl Output {
         let names = files.iter().map(|file| file.display().to_string());
         figures.files = names.collect();
         let report = report::describe(recording, &figures, None);
-        let json = WithMetrics::of(recording, figures.clone());
+        let json = WithMetrics::of(recording, figures);
         self.format
             .print(&json, &report, Some(describe_files(folder, files)))
     }
