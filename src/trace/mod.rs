@@ -9,6 +9,8 @@ mod columns;
 mod csv;
 mod csv_layout;
 mod decompress;
+#[allow(dead_code)]
+mod exchange;
 mod key_list;
 mod lcs;
 mod monitor;
@@ -28,6 +30,7 @@ use thiserror::Error;
 
 pub use crate::workload::plan::{TraceColumns as Columns, TraceFormat as Format};
 pub use decompress::{decompressed, is_compressed};
+pub(crate) use exchange::Exchange;
 pub(crate) use monitor::LOGS_MAX;
 pub use monitor::ttl_option;
 pub use operation::Kind;
@@ -282,6 +285,23 @@ impl Trace {
             Records::Columns(records) => records.next(),
             Records::Ids(records) => records.next(),
             Records::Monitor(records) => records.next(),
+        };
+        next.map_err(|fault| located(&self.file, self.read, fault))
+    }
+
+    /// Like [`next`](Self::next), with what a log of commands knows about the request.
+    #[allow(dead_code)]
+    pub(crate) fn next_exchange(&mut self) -> Result<Option<(Request<'_>, Exchange)>, TraceError> {
+        self.read += 1;
+        fn alone(request: Option<Request<'_>>) -> Option<(Request<'_>, Exchange)> {
+            request.map(|request| (request, Exchange::default()))
+        }
+        let next = match &mut self.records {
+            Records::OracleGeneral(records) => records.next().map(alone),
+            Records::Lcs(records) => records.next().map(alone),
+            Records::Columns(records) => records.next().map(alone),
+            Records::Ids(records) => records.next().map(alone),
+            Records::Monitor(records) => records.next_exchange(),
         };
         next.map_err(|fault| located(&self.file, self.read, fault))
     }

@@ -6,7 +6,7 @@ use std::ops::Range;
 use super::decompress::{Gap, Lines};
 use super::text::{Text, lines};
 use super::time::seconds_to_ns;
-use super::{Action, Fault, Reader, Request, SinceFirst, shown};
+use super::{Action, Exchange, Fault, Reader, Request, SinceFirst, shown};
 use crate::input::BYTE_ORDER_MARK;
 use crate::input::table::is_fence;
 use crate::workload::command_table::Command;
@@ -31,6 +31,8 @@ pub(super) struct Log {
     introduction: usize,
     /// Number of lines that were no commands, apart from the reply `OK`.
     skipped: u64,
+    /// The connection of the last command that no script executed.
+    connection: u64,
     state: State,
     arguments: Vec<Vec<u8>>,
 }
@@ -62,6 +64,12 @@ impl Records {
 
 impl Reader for Records {
     fn next(&mut self) -> Result<Option<Request<'_>>, Fault> {
+        Ok(self.next_exchange()?.map(|(request, _)| request))
+    }
+}
+
+impl Records {
+    pub(super) fn next_exchange(&mut self) -> Result<Option<(Request<'_>, Exchange)>, Fault> {
         let mut earliest: Option<(u64, Head, &mut Log)> = None;
         for log in &mut self.logs {
             if let Some((offset, head)) = log.peek()?
@@ -75,11 +83,18 @@ impl Reader for Records {
         };
         log.state = State::Unread;
         let at_ns = self.times.at(head.time_ns);
-        Ok(Some(Request {
+        log.connection = head.client.unwrap_or(log.connection);
+        let request = Request {
             at_ns: at_ns.map_err(|what| Fault::malformed(offset, what))?,
             database: head.database,
             action: Action::Command(&log.arguments),
-        }))
+        };
+        let exchange = Exchange {
+            connection: log.connection,
+            is_in_script: head.client.is_none(),
+            ..Exchange::default()
+        };
+        Ok(Some((request, exchange)))
     }
 }
 
@@ -91,6 +106,7 @@ impl Log {
             lines: Lines::within(text.bytes, part)?,
             introduction: introduction.unwrap_or(0),
             skipped: 0,
+            connection: 0,
             state: State::Unread,
             arguments: Vec::new(),
         })
@@ -239,6 +255,8 @@ fn unwrapped(line: &[u8]) -> Cow<'_, [u8]> {
 struct Head {
     time_ns: u128,
     database: u32,
+    /// A hash of the client's address; `None` for a command of a script.
+    client: Option<u64>,
 }
 
 /// Splits a line from MONITOR into the time with the brackets, and the command. The address in the brackets may be the
@@ -248,10 +266,11 @@ fn head(line: &[u8]) -> Option<(Head, &[u8])> {
     let (head, rest) = line.split_at_checked(text_end)?;
     let head = std::str::from_utf8(head).ok()?;
     let (time, place) = head.trim_start_matches('+').split_once(" [")?;
-    let (database, _) = place.trim_end().strip_suffix(']')?.split_once(' ')?;
+    let (database, client) = place.trim_end().strip_suffix(']')?.split_once(' ')?;
     let head = Head {
         time_ns: seconds_to_ns(time)?,
         database: database.parse().ok()?,
+        client: (client != "lua").then(|| xxhash_rust::xxh3::xxh3_64(client.as_bytes())),
     };
     Some((head, rest))
 }
