@@ -80,6 +80,8 @@ const NOT_WORKLOAD: [&str; 12] = [
     "expect",
     "notes",
 ];
+/// What differs between a recording and a sum of several.
+pub(super) const RUNS: &str = "number of runs";
 /// Maximum number of characters that a report shows of a differing value.
 const SHOWN: usize = 60;
 
@@ -139,7 +141,7 @@ fn runs_difference(first: &Recording, other: &Recording) -> Option<Difference> {
     let [first, other] = [first, other].map(|one| one.merged.len().max(1));
     (first != other).then(|| Difference {
         aspect: Aspect::Workload,
-        what: "number of runs".to_owned(),
+        what: RUNS.to_owned(),
         first: first.to_string(),
         other: other.to_string(),
     })

@@ -8,6 +8,7 @@
 use schemars::JsonSchema;
 use serde::Serialize;
 
+use super::changes;
 use super::comparable::matching_variants;
 use super::figures::{self, Figure};
 use super::limits::{Stance, stance};
@@ -15,7 +16,7 @@ use crate::recording::metric::{Scope, Selector};
 use crate::recording::model::{Recording, Repetition, VariantRecord};
 use crate::workload::objectives::Tolerance;
 use crate::workload::plan::metric::{AnyMetric, PhaseMeasure, RunMeasure};
-use crate::workload::plan::{Action, Capacity, ClockKind, Load, Plan, Target, Unit};
+use crate::workload::plan::{Action, Better, Capacity, ClockKind, Load, Plan, Target, Unit};
 use crate::workload::tolerance::{Allowance, Amount};
 
 #[doc(hidden)]
@@ -70,6 +71,17 @@ pub(crate) fn compare(
     let has_memory = is_simulated(baseline) == is_simulated(candidate);
     let mut figures = figures::of(&baseline.plan);
     figures.retain(|one| has_memory || one.unit() != Unit::Bytes);
+    let retraced = changes::phases_with_other_trace(baseline, candidate);
+    let is_changed = !changes::described(baseline, candidate).is_empty();
+    figures.retain(|one| {
+        let follows_change = match one.measure_in(&retraced) {
+            // A trace that repeats its reads has more hits, and a shorter one has fewer.
+            Some(PhaseMeasure::Hits) => true,
+            None if one.is_requests() => true,
+            _ => is_changed && one.better() == Better::Neither,
+        };
+        !follows_change || one.tolerance(allowances).is_some()
+    });
     let tolerated = figures
         .iter()
         .filter(|one| one.tolerance(allowances).is_some());
@@ -88,7 +100,8 @@ pub(crate) fn compare(
                 || figure.is_failure()
                     && stance(&candidate.plan, other, figure.metric) == Stance::Limited;
             // The peak depends on when the samples were taken.
-            let repeats = is_exact && figure.metric != AnyMetric::Run(RunMeasure::UsedMemory);
+            let repeats = is_exact && figure.metric != AnyMetric::Run(RunMeasure::UsedMemory)
+                || figure.is_requests();
             let equality = (repeats && !is_judged_otherwise).then_some(Amount::Absolute(0.0));
             let allowed = figure.tolerance(allowances).or(equality);
             let sides = [(&baseline.plan, before), (&candidate.plan, now)];
@@ -218,9 +231,9 @@ fn gate(
         .filter_map(values)
         .map(|(a, b)| (a - b).abs())
         .fold(0.0, f64::max);
-    let better = before.definition().better;
+    let better = figure.better();
     let worse_by = repetitions()
-        .filter(|(a, b)| !is_price_of_a_gain(figure.metric, plan, a, b))
+        .filter(|(a, b)| !is_price_of_a_gain(figure.metric, [plan, other_plan], a, b))
         .filter_map(values)
         .map(|(a, b)| better.worse_by(a, b))
         .fold(0.0, f64::max);
@@ -250,7 +263,7 @@ fn is_of_other_size(metric: AnyMetric, before: &Repetition, now: &Repetition) ->
 /// keys would fail the gate, and so would a server that fits more keys into the same memory.
 fn is_price_of_a_gain(
     metric: AnyMetric,
-    plan: &Plan,
+    [plan, other_plan]: [&Plan; 2],
     before: &Repetition,
     now: &Repetition,
 ) -> bool {
@@ -287,7 +300,27 @@ fn is_price_of_a_gain(
                     .iter()
                     .any(|one| one.errors.contains_key("OOM"));
             let has_limit = (1..=before.maxmemory_bytes).contains(&now.maxmemory_bytes);
-            was_full && has_limit || matches!(plan.capacity, Capacity::Keys(_))
+            let has_no_more_keys = matches!(
+                (plan.capacity, other_plan.capacity),
+                (Capacity::Keys(before), Capacity::Keys(now)) if now <= before
+            );
+            was_full && has_limit || has_no_more_keys
+        }
+        AnyMetric::Phase(phase, _, measure) => {
+            let load = plan.phases.get(phase).and_then(|one| one.load());
+            let phases = before.phases.get(phase).zip(now.phases.get(phase));
+            let Some((load, (a, b))) = load.filter(|one| one.recorded.is_some()).zip(phases) else {
+                return false;
+            };
+            match measure {
+                // The application has stopped repeating reads.
+                PhaseMeasure::HitRatio => b.misses == a.misses && b.hits < a.hits,
+                // The writes of `on_miss` are judged as misses.
+                PhaseMeasure::Operations if changes::fills_misses(load) => {
+                    b.operations.saturating_sub(b.misses) <= a.operations.saturating_sub(a.misses)
+                }
+                _ => false,
+            }
         }
         _ => false,
     }

@@ -3,7 +3,7 @@
 
 use crate::workload::Problems;
 use crate::workload::plan::metric::{AnyMetric, FigureKind, Part, PhaseMeasure, RunMeasure, Topic};
-use crate::workload::plan::{Plan, Unit};
+use crate::workload::plan::{Better, Phase, Plan, Unit};
 use crate::workload::tolerance::{self, Allowance, Amount};
 
 #[derive(Debug, Clone)]
@@ -23,7 +23,8 @@ pub(crate) fn of(plan: &Plan) -> Vec<Figure> {
         let spaces = spaces.map(|(index, space)| (Part::Space(index), Some(&space.name)));
         for (part, space) in std::iter::once((Part::Whole, None)).chain(spaces) {
             let measures = PhaseMeasure::named().filter(|(_, measure)| {
-                measure.definition().kind != FigureKind::Speed
+                let is_of_trace = *measure == PhaseMeasure::Operations && has_fixed_requests(phase);
+                (measure.definition().kind != FigureKind::Speed || is_of_trace)
                     && (space.is_none() || measure.is_of_space())
             });
             figures.extend(measures.map(|(name, measure)| {
@@ -47,6 +48,13 @@ pub(crate) fn of(plan: &Plan) -> Vec<Figure> {
     of_run.sort_by_key(|one| one.metric.definition().topic != Topic::Survival);
     figures.extend(of_run);
     figures
+}
+
+/// Whether a trace decides how many requests the phase sends, and not the speed of the server.
+fn has_fixed_requests(phase: &Phase) -> bool {
+    phase.load().is_some_and(|load| {
+        load.recorded.is_some() && (load.until.elapsed().is_none() || load.is_open_loop())
+    })
 }
 
 fn of_whole_run(measure: RunMeasure, groups: &[&str]) -> Figure {
@@ -80,6 +88,30 @@ pub(crate) fn allowance(option: &str, text: &str, plan: &Plan) -> Result<Allowan
 impl Figure {
     pub(crate) fn unit(&self) -> Unit {
         self.metric.definition().unit
+    }
+
+    /// The requests of a trace are work that the application asks for, so fewer are better.
+    pub(crate) fn better(&self) -> Better {
+        match self.is_requests() {
+            true => Better::Lower,
+            false => self.metric.definition().better,
+        }
+    }
+
+    /// Whether the figure is the number of requests of a replay.
+    pub(crate) fn is_requests(&self) -> bool {
+        matches!(
+            self.metric,
+            AnyMetric::Phase(_, _, PhaseMeasure::Operations)
+        )
+    }
+
+    /// The measure, if the figure belongs to one of `phases`.
+    pub(crate) fn measure_in(&self, phases: &[usize]) -> Option<PhaseMeasure> {
+        match self.metric {
+            AnyMetric::Phase(phase, _, measure) if phases.contains(&phase) => Some(measure),
+            _ => None,
+        }
     }
 
     pub(crate) fn answers_to(&self, allowance: &Allowance) -> bool {
@@ -126,7 +158,16 @@ impl Figure {
             AnyMetric::Phase(_, _, PhaseMeasure::HitRatio)
                 | AnyMetric::Run(RunMeasure::Survivors | RunMeasure::GroupSurvivors(_))
         );
+        // Whoever accepts a longer trace accepts its misses. The hit ratio still judges them.
+        let is_of_longer_trace = matches!(
+            (self.metric, other.metric),
+            (
+                AnyMetric::Phase(phase, _, PhaseMeasure::Misses),
+                AnyMetric::Phase(same, _, PhaseMeasure::Operations)
+            ) if phase == same
+        );
         self.leader() == other.leader()
+            || is_of_longer_trace
             || self.metric == AnyMetric::Run(RunMeasure::Fidelity) && is_about_survivors
     }
 

@@ -12,6 +12,7 @@ pub mod ab;
 pub mod ab_decision;
 mod ab_result;
 pub(crate) mod behaviour;
+pub(crate) mod changes;
 pub mod comparable;
 pub mod exact;
 pub mod expectations;

@@ -2,8 +2,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::Contested;
 use super::comparable::{self, Aspect, Difference, matching_variants};
+use super::{Contested, changes};
 use crate::recording::model::{Recording, Server, VariantRecord};
 use crate::workload::plan::{Capacity, Directive, Plan};
 
@@ -39,10 +39,16 @@ pub(crate) fn of_recordings(baseline: &Recording, candidate: &Recording) -> Vec<
         let limits = found.iter_mut().filter(|one| one.what == MAXMEMORY);
         limits.for_each(|one| one.what.push_str(" (calibrated)"));
     }
+    found.extend(changes::described(baseline, candidate));
+    let unjudged = changes::others(&baseline.plan, &candidate.plan);
     let others = comparable::differences(baseline, candidate).into_iter();
-    found.extend(
-        others.filter(|one| !matches!(one.aspect, Aspect::Configuration | Aspect::Machine)),
-    );
+    found.extend(others.filter(|one| match one.aspect {
+        Aspect::Configuration | Aspect::Machine => false,
+        Aspect::Workload => {
+            one.what == comparable::RUNS || unjudged.iter().any(|other| other.what == one.what)
+        }
+        _ => true,
+    }));
     found
 }
 

@@ -237,7 +237,7 @@ fn spelt(name: &Template, number: u64) -> String {
     )
 }
 
-fn values(values: &Values) -> String {
+pub(crate) fn values(values: &Values) -> String {
     match values {
         Values::Template(template) => format!("{} and so on", spelt(template, 0)),
         Values::Sized(filler) => {
@@ -268,7 +268,7 @@ fn sizes(sizes: &SizeDistribution) -> String {
     }
 }
 
-fn capacity(capacity: &Capacity) -> String {
+pub(crate) fn capacity(capacity: &Capacity) -> String {
     match capacity {
         Capacity::AsConfigured => "as the server is configured".to_owned(),
         Capacity::Keys(keys) => format!("{keys} keys (cachebench finds the maxmemory for them)"),
@@ -410,15 +410,19 @@ fn stretch(stretch: &RateStep) -> String {
 }
 
 fn ttl(ttl: Ttl) -> String {
-    match ttl {
-        Ttl::None => String::new(),
-        Ttl::After(after) => format!(", ttl {}", time(after)),
-        Ttl::Uniform { min, max } => format!(", ttl {} to {}", time(min), time(max)),
+    ttl_setting(ttl).map_or(String::new(), |setting| format!(", ttl {setting}"))
+}
+
+pub(crate) fn ttl_setting(ttl: Ttl) -> Option<String> {
+    Some(match ttl {
+        Ttl::None => return None,
+        Ttl::After(after) => time(after),
+        Ttl::Uniform { min, max } => format!("{} to {}", time(min), time(max)),
         Ttl::Lognormal { median, sigma, .. } => {
-            format!(", ttl lognormal, median {}, sigma {sigma}", time(median))
+            format!("lognormal, median {}, sigma {sigma}", time(median))
         }
-        Ttl::Exponential { mean, .. } => format!(", ttl exponential, mean {}", time(mean)),
-    }
+        Ttl::Exponential { mean, .. } => format!("exponential, mean {}", time(mean)),
+    })
 }
 
 /// Describes the operations of a phase, as in `get 60% of sessions, set 40%`.

@@ -17,7 +17,7 @@ mod command_template;
 pub mod commands;
 mod context;
 mod csv_files;
-mod describe;
+pub(crate) mod describe;
 mod directives;
 pub(crate) mod examples;
 pub(crate) mod expression;

@@ -389,3 +389,89 @@ fn what_a_run_could_not_check_is_inconclusive() {
         assert_eq!(with_outcome(&result, "cannot_tell"), [name], "{result:#}");
     }
 }
+
+/// Writes a log and a table with `views` views of `pages` pages. The first view of a page stores it, and each view reads it `reads` times.
+fn write_views(place: &Place, views: u32, pages: u32, reads: usize) {
+    let (mut log, mut table) = (String::new(), "key,op,size\n".to_owned());
+    for view in 0..views {
+        let key = format!("page:{}", view % pages);
+        let start = format!("{}.000000 [0 127.0.0.1:5000]", 1_700_000_000 + view);
+        for read in 0..reads {
+            log += &format!("{start} \"GET\" \"{key}\"\n");
+            table += &format!("{key},get,5\n");
+            if view < pages && read == 0 {
+                log += &format!("{start} \"SET\" \"{key}\" \"value\"\n");
+                table += &format!("{key},set,5\n");
+            }
+        }
+    }
+    std::fs::write(place.folder().join("views.log"), log).unwrap();
+    std::fs::write(place.folder().join("views.csv"), table).unwrap();
+}
+
+#[test]
+fn a_changed_trace_is_judged_by_its_requests_and_misses() {
+    for trace in [
+        "file: views.log, format: monitor",
+        "file: views.csv, format: csv, columns: { key: key, operation: op, size: size }",
+    ] {
+        let place = Place::with(&format!(
+            "phases: [ replay: {{ {trace}, speed: as_fast_as_possible }} ]"
+        ));
+        write_views(&place, 80, 20, 2);
+        place.must_end(0, "run workload.yaml --quiet --out base");
+        let verdict = |code, subject: &str| {
+            let line = format!("gate {subject} --baseline base --quiet --output-format json");
+            let result: Value = serde_json::from_str(&place.must_end(code, &line).stdout).unwrap();
+            assert!(result["other_trace"].as_str().unwrap().contains("changed"));
+            assert_eq!(result["settings"][0]["what"], "trace of replay");
+            with_outcome(&result, "failed").join(", ")
+        };
+        write_views(&place, 80, 20, 4);
+        assert_eq!(verdict(3, "workload.yaml --out twice"), "replay.operations");
+        assert_eq!(verdict(3, "twice"), "replay.operations");
+        assert_eq!(verdict(0, "twice --tolerance operations=100%"), "");
+        // Fewer reads lower the hit ratio, although nothing is worse.
+        write_views(&place, 80, 20, 1);
+        assert_eq!(verdict(0, "workload.yaml"), "");
+        write_views(&place, 160, 40, 2);
+        assert!(verdict(3, "workload.yaml").starts_with("replay.operations, replay.misses"));
+    }
+}
+
+#[test]
+fn other_ttls_values_and_capacities_are_judged() {
+    let place = Place::with("");
+    let write = |capacity: &str, size: &str, ttl: &str| {
+        let workload = format!(
+            "target: {{ embedded: {{ maxmemory-policy: allkeys-lru }} }}\nkeys: {{ count: 200 }}\ncapacity: {{ bytes: {capacity} }}\n\
+             values: {{ fixed: {size} }}\nphases: [ save: {{ {ttl} }}, pause: 1m, read ]\n"
+        );
+        std::fs::write(place.workload(), workload).unwrap();
+    };
+    write("10mb", "1000b", "");
+    place.must_end(0, "run workload.yaml --quiet --out base");
+    let verdict = |code| {
+        let line = "gate workload.yaml --baseline base --quiet --output-format json";
+        let result: Value = serde_json::from_str(&place.must_end(code, line).stdout).unwrap();
+        let setting = result["settings"].as_array().unwrap().last().unwrap();
+        let first = with_outcome(&result, "failed").first().copied();
+        format!(
+            "{} {}: {}",
+            setting["what"],
+            setting["other"],
+            first.unwrap_or("passed")
+        )
+    };
+    write("10mb", "1000b", "ttl: 30s");
+    assert_eq!(verdict(3), r#""ttl of save" "30s": read.hit_ratio"#);
+    write("10mb", "2000b", "");
+    assert_eq!(verdict(3), r#""values" "2000b each": bytes per key"#);
+    write("10mb", "500b", "");
+    assert_eq!(verdict(0), r#""values" "500b each": passed"#);
+    write("100kb", "1000b", "");
+    assert_eq!(
+        verdict(3),
+        r#""capacity" "100kb (maxmemory)": read.hit_ratio"#
+    );
+}

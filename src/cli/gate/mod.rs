@@ -285,7 +285,7 @@ const SAME_WORKLOAD: &str = "use the same workload file, --clients, --seed and -
 /// Returns an error if the baseline was recorded with another workload, because its metrics are not comparable.
 fn require_same_workload(baseline: &Recording, plan: &Plan) -> anyhow::Result<()> {
     let plan = &plan.clone().masked();
-    let differing: Vec<String> = comparable::plan_differences(&baseline.plan, plan)
+    let differing: Vec<String> = gate::changes::others(&baseline.plan, plan)
         .into_iter()
         .filter(|one| one.aspect.makes_incomparable())
         .map(|one| {

@@ -14,6 +14,7 @@ use crate::report::document::{
 use crate::report::unit::Unit;
 use crate::stats::format;
 use crate::workload::plan::Better;
+use crate::workload::plan::metric::PhaseMeasure;
 
 /// Sizes below this number of bytes are shown with fractions, because a change of bytes per key is often less than one.
 const SMALL_BYTES: f64 = 100_000.0;
@@ -25,6 +26,8 @@ pub(super) struct Row {
     unit: Unit,
     better: Better,
     outcome: Passage,
+    /// Whether the row is a hit ratio of another trace with as many misses, so that a higher one is no gain.
+    has_no_fewer_misses: bool,
 }
 
 /// The variants whose results differ from the baseline by design, by their labels there, each with the reasons.
@@ -53,7 +56,13 @@ pub(super) fn by_design(
 }
 
 /// Chooses the metrics that say something. One that only repeats another, as the misses repeat the hit ratio, is left out.
-pub(super) fn rows(baseline: &Recording, gates: &[ExactGate], by_design: &ByDesign) -> Vec<Row> {
+/// `retraced` are the phases with another trace, in which the hit ratio does not tell the numbers of requests and misses.
+pub(super) fn rows(
+    baseline: &Recording,
+    gates: &[ExactGate],
+    by_design: &ByDesign,
+    retraced: &[usize],
+) -> Vec<Row> {
     let figures = figures::of(&baseline.plan);
     let mut rows = Vec::new();
     for variant in &baseline.variants {
@@ -71,7 +80,9 @@ pub(super) fn rows(baseline: &Recording, gates: &[ExactGate], by_design: &ByDesi
             let leader = compared
                 .iter()
                 .find(|(one, _)| one.metric == figure.leader());
+            let measure = figure.measure_in(retraced);
             let is_told = match leader {
+                _ if figure.is_requests() || measure == Some(PhaseMeasure::Misses) => true,
                 _ if figure.is_main() || gate.tolerance > 0.0 => true,
                 Some((one, leader)) if one.metric != figure.metric => leader.held && !gate.held,
                 _ => !gate.held || gate.difference > 0.0,
@@ -87,8 +98,14 @@ pub(super) fn rows(baseline: &Recording, gates: &[ExactGate], by_design: &ByDesi
             rows.extend(is_told.then(|| Row {
                 gate: gate.clone(),
                 unit: figure.unit(),
-                better: figure.metric.definition().better,
+                better: figure.better(),
                 outcome,
+                has_no_fewer_misses: measure == Some(PhaseMeasure::HitRatio)
+                    && !compared.iter().any(|(one, misses)| {
+                        one.leader() == figure.metric
+                            && one.measure_in(retraced) == Some(PhaseMeasure::Misses)
+                            && misses.candidate < Some(misses.baseline)
+                    }),
             }));
         }
     }
@@ -180,6 +197,7 @@ impl Row {
             _ if gate.worse_by > 0.0 => "tolerated",
             // The catalogue calls the value worse, but it is the price of a gain elsewhere.
             (_, Some(by)) if by > 0.0 => "accepted",
+            _ if self.has_no_fewer_misses => "not worse",
             _ => "better",
         };
         let is_of_one = mean_worse_by.is_some_and(|by| gate.worse_by > by * 1.001 + 1e-9);

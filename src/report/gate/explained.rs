@@ -10,7 +10,7 @@ use super::{Check, GateFigures, Parts, Passage, SCHEMA, SPEED_NOTE, ab, ab_notes
 use super::{candidate, incomparable, objective, passage, unchecked};
 use crate::gate::comparable::{Aspect, Difference};
 use crate::gate::failures::Unexpected;
-use crate::gate::{AbResult, figures, settings, unanswered};
+use crate::gate::{AbResult, changes, figures, settings, unanswered};
 use crate::recording::model::{Outcome, Recording};
 use crate::recording::provenance::Provenance;
 use crate::report::figures::Figures;
@@ -48,6 +48,8 @@ pub(crate) struct Context {
     pub(super) baseline_provenance: Provenance,
     /// Why results differ from the baseline by design, which makes them inconclusive; absent if they do not.
     pub(super) other_release: Option<String>,
+    /// Says which phases have replayed another trace than in the baseline; absent if none has.
+    pub(super) other_trace: Option<String>,
     /// The address of the report with the plots, as in the Markdown; absent if there is none.
     pub(crate) report: Option<String>,
     /// The verdicts of the A/B test on all metrics, and what `contest` has no fields for; absent if there was no A/B test.
@@ -136,7 +138,9 @@ impl Context {
         if let (Some(before), Some(now)) = (parts.baseline, parts.recording) {
             let by_design = baseline::by_design((before, &basis.baseline), (now, &basis.candidate));
             context.settings = Some(settings::of_recordings(before, now));
-            context.rows = baseline::rows(before, parts.exact, &by_design);
+            let retraced = changes::phases_with_other_trace(before, now);
+            context.rows = baseline::rows(before, parts.exact, &by_design, &retraced);
+            context.other_trace = other_trace(&now.plan, &retraced);
             context.other_release = other_release(before, now, basis, &by_design);
         }
         context
@@ -158,6 +162,18 @@ impl Context {
         (!differing.is_empty())
             .then(|| format!("The configuration differs from that of the baseline: {differing}."))
     }
+}
+
+fn other_trace(plan: &Plan, phases: &[usize]) -> Option<String> {
+    let phases = phases.iter().filter_map(|index| plan.phases.get(*index));
+    let names: Vec<String> = phases.map(|phase| format!("`{}`", phase.name)).collect();
+    (!names.is_empty()).then(|| {
+        format!(
+            "The trace of {} has changed since the baseline, so more requests or more misses fail the gate, whatever the hit ratio is. \
+             To accept a longer trace, add an option such as `--tolerance operations=10%`, or record a new baseline.",
+            names.join(" and ")
+        )
+    })
 }
 
 fn other_release(

@@ -59,7 +59,7 @@ impl GateFigures {
                 .as_ref()
                 .map(|why| Notice::caution("another release", why)),
             sections: vec![
-                settings(context),
+                settings(context).with_all(context.other_trace.as_deref().map(document::prose)),
                 match context.rows.as_slice() {
                     [] => checks(Kind::Exact),
                     rows => with_table(Section::headed(Kind::Exact.name()), rows),

@@ -230,9 +230,19 @@ impl Operation {
 
     /// Adds the option `PX` with the time to live of the phase to a SET command.
     pub(crate) fn expire(&mut self) {
-        let option = Argument::One(vec![ArgumentPart::Text("PX".to_owned())]);
-        self.words
-            .extend([option, Argument::One(vec![ArgumentPart::TtlMs])]);
+        self.words.extend(Self::ttl_option());
+    }
+
+    /// Reverses [`expire`](Self::expire).
+    pub(crate) fn persist(&mut self) {
+        if let Some(rest) = self.words.strip_suffix(&Self::ttl_option()) {
+            self.words.truncate(rest.len());
+        }
+    }
+
+    fn ttl_option() -> [Argument; 2] {
+        [ArgumentPart::Text("PX".to_owned()), ArgumentPart::TtlMs]
+            .map(|part| Argument::One(vec![part]))
     }
 
     /// The number of keys in one request of this operation.
