@@ -256,6 +256,7 @@ fn of_requests(scope: Scope<'_>, measure: PhaseMeasure, repetition: &Repetition)
         PhaseMeasure::Unanswered => sum(&|phase| Some(phase.unanswered())),
         PhaseMeasure::Hits => Some(hits()? as f64),
         PhaseMeasure::Misses => Some(misses()? as f64),
+        PhaseMeasure::MissingFields => sum(&|phase| Some(phase.missing_fields())),
         PhaseMeasure::HitRatio => {
             let (hits, misses) = (hits()?, misses()?);
             Reads { hits, misses }.hit_ratio()

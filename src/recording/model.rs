@@ -409,7 +409,8 @@ pub struct PhaseRecord {
     pub hits: u64,
     /// Number of reads that did not find their key.
     pub misses: u64,
-    /// Hits and misses by key space; empty if there is only one key space.
+    /// Hits and misses by key space; none if there is only one key space. The misses of the entry `(fields)` are the fields and
+    /// members that reads did not find in keys that exist.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub reads_by_space: BTreeMap<String, Reads>,
     /// The result of checking read values against their checksums; absent if values were not verified.
@@ -514,7 +515,30 @@ const WITHOUT_REPLY: [&str; 5] = [
     "request_timeout",
 ];
 
+/// The entry of `reads_by_space` with the missing fields. No key space can have this name.
+const FIELDS: &str = "(fields)";
+
 impl PhaseRecord {
+    /// Returns the number of fields and members that reads did not find in keys that exist.
+    pub(crate) fn missing_fields(&self) -> u64 {
+        self.reads_by_space
+            .get(FIELDS)
+            .map_or(0, |reads| reads.misses)
+    }
+
+    #[allow(dead_code)]
+    pub(crate) fn set_missing_fields(&mut self, misses: u64) {
+        if misses > 0 {
+            let reads = Reads { hits: 0, misses };
+            self.reads_by_space.insert(FIELDS.to_owned(), reads);
+        }
+    }
+
+    /// Returns the names of the key spaces that were counted separately.
+    pub(crate) fn spaces(&self) -> impl Iterator<Item = &String> {
+        self.reads_by_space.keys().filter(|name| *name != FIELDS)
+    }
+
     /// Returns the number of failed requests, with or without an error reply.
     #[must_use]
     pub fn failed(&self) -> u64 {

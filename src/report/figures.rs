@@ -345,9 +345,7 @@ fn kinds(variant: &VariantRecord, scope: Scope<'_>) -> Vec<KindFigures> {
 /// Returns the results for each key space in the phases of `scope`.
 fn spaces(variant: &VariantRecord, scope: Scope<'_>) -> Vec<SpaceFigures> {
     let phases = scope.phases(&variant.repetitions);
-    let names: BTreeSet<&String> = phases
-        .flat_map(|phase| phase.reads_by_space.keys())
-        .collect();
+    let names: BTreeSet<&String> = phases.flat_map(|phase| phase.spaces()).collect();
     let space = |name: &String| {
         let metric = |measure| scope.space(name).metric(measure);
         let count = |measure, one: &Repetition| metric(measure).of_repetition(one);

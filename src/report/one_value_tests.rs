@@ -83,7 +83,17 @@ fn phase(k: u64) -> PhaseRecord {
         due: 1001 * k + 2,
         hits: 100 * k,
         misses: 100,
-        reads_by_space: [("users".to_owned(), Reads { hits: k, misses: 3 })].into(),
+        reads_by_space: [
+            ("users".to_owned(), Reads { hits: k, misses: 3 }),
+            (
+                "(fields)".to_owned(),
+                Reads {
+                    hits: 0,
+                    misses: 11 * k,
+                },
+            ),
+        ]
+        .into(),
         verified: Some(Verified {
             values: 90,
             corrupt: 4 * k,
@@ -226,6 +236,7 @@ fn truth() -> BTreeMap<String, f64> {
         ("mix.stale_age.max", 0.006),
         ("mix.cache_memory", 5300.0),
         ("mix.cache_errors", 21.0),
+        ("mix.missing_fields", 33.0),
         ("mix.delivered", 3000.0),
         ("mix.lost", 6.0),
         ("mix.undetermined", 24.0),

@@ -17,6 +17,8 @@ mod monitor;
 mod operation;
 mod oracle_general;
 mod recognize;
+#[allow(dead_code, unused_imports)]
+pub(crate) mod replayed;
 mod text;
 mod time;
 mod time_unit;

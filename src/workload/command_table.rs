@@ -6,6 +6,9 @@
 //! permissive. `tests/` compares this part with the installed servers, and prints the lines that are missing. After the `;` is what
 //! cachebench adds: further [`Flag`]s, and the fields of [`Command`] that name their word.
 
+#[allow(dead_code)]
+mod lookup;
+
 use std::sync::LazyLock;
 
 use super::command_keys::{self, KnownArgument, UnknownKeys};
@@ -13,6 +16,8 @@ use super::plan::Effect;
 use super::words::counted;
 
 pub(crate) use super::command_keys::FirstKey;
+#[allow(unused_imports)]
+pub(crate) use lookup::{KeyType, Lookup, Miss, NoField};
 
 const TEXT: &str = include_str!("command_table.txt");
 
@@ -41,6 +46,7 @@ pub(crate) struct Command {
     /// `ttl_option=`: the index of the first argument that can be an option such as `EX`.
     pub(crate) ttl_option: Option<usize>,
     pub(crate) has_subcommands: bool,
+    lookup: Lookup,
 }
 
 /// A property of a command. Those up to `Blocking` are flags or ACL categories that servers report.
@@ -167,6 +173,39 @@ impl Command {
         }
     }
 
+    /// The command or subcommand of a recorded request. The result is none if it is unknown.
+    pub(crate) fn of(words: &[Vec<u8>]) -> Option<&'static Self> {
+        let command = Self::named(words.first()?)?;
+        match words.get(1) {
+            Some(name) if command.has_subcommands => command.subcommand(name),
+            _ => Some(command),
+        }
+    }
+
+    /// Replaces `indices` by those of the keys in a recorded request. Returns false if keys are missing or cannot be found.
+    pub(crate) fn find_keys(&self, words: &[Vec<u8>], indices: &mut Vec<usize>) -> bool {
+        indices.clear();
+        match self.keys {
+            "" => return true,
+            // Nearly all requests have one of these two forms, which need no allocation.
+            "1" => indices.extend(1..words.len().min(2)),
+            "1:-1:1:0" => indices.extend(1..words.len()),
+            _ => {
+                let known =
+                    |word| str::from_utf8(word).map_or(KnownArgument::Other, KnownArgument::Text);
+                let arguments: Vec<_> = words.iter().map(|word| known(word)).collect();
+                indices.extend(self.keys(&arguments).unwrap_or_default());
+            }
+        }
+        !indices.is_empty()
+    }
+
+    /// Whether a server can accept the command with this number of `words`, which include its name.
+    pub(crate) fn takes(&self, words: usize) -> bool {
+        let least = self.arity.unsigned_abs();
+        words == least || self.arity < 0 && words > least
+    }
+
     #[inline]
     pub(crate) fn has(&self, flag: Flag) -> bool {
         self.flags & 1 << flag as u16 != 0
@@ -187,7 +226,7 @@ impl Command {
     }
 
     /// Whether the command can have keys among its arguments.
-    pub(super) fn has_keys(&self) -> bool {
+    pub(crate) fn has_keys(&self) -> bool {
         !self.keys.is_empty()
     }
 
@@ -214,6 +253,10 @@ impl Command {
             date: None,
             ttl_option: None,
             has_subcommands: false,
+            lookup: match flags.contains("readonly") && !keys.is_empty() {
+                true => Lookup::of_readonly(),
+                false => Lookup::default(),
+            },
         };
         for word in flags.split(',').chain(added.split_whitespace()) {
             match word.split_once('=') {
@@ -230,7 +273,7 @@ impl Command {
                 Some(("date_s", name)) => command.date = Some((1000, name)),
                 Some(("date_ms", name)) => command.date = Some((1, name)),
                 Some(("ttl_option", index)) => command.ttl_option = Some(index.parse().ok()?),
-                Some(_) => return None,
+                Some((name, value)) => command.lookup.set(name, value)?,
             }
         }
         Some(command)

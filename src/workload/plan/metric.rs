@@ -223,6 +223,8 @@ catalogue! {
         "cpu_per_request" as "server CPU per request" => CpuPerRequest, Seconds, Lower, Mean, Speed, ServerCpu;
         /// The number of commands to the cache server that failed or timed out, so that the application continued without the cache.
         "cache_errors" => CacheErrors, Count, Lower, Mean, Errors, Application;
+        /// The number of fields and members that reads did not find in keys that exist. These reads are hits.
+        "missing_fields" as "missing fields" => MissingFields, Count, Lower, Mean, Keys, Reads;
     }
 }
 

@@ -1,0 +1,113 @@
+//! The write that follows a miss with `on_miss: set`. It stands for an application that loads the key from its database.
+
+use super::Replayed;
+use crate::workload::command_table::KeyType;
+
+/// Values up to this length consist of digits, because they may be counters. A longer one could exceed the range of INCR.
+pub(crate) const COUNTER_DIGITS: usize = 18;
+/// A collection gets no more elements, however many a recorded reply had.
+const ELEMENTS_MAX: usize = 100_000;
+
+/// How a missing key is written.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) struct Fill {
+    key_type: KeyType,
+    /// The fields or members that the read has asked for.
+    names: Vec<Vec<u8>>,
+    /// The number of elements, if the read names none.
+    elements: usize,
+    /// The size of all values together, if the log shows it.
+    bytes: Option<usize>,
+}
+
+impl Replayed<'_> {
+    /// How the key with the index `key` among [`Self::looked_up`] is written after a miss. The result is none if nothing is written,
+    /// because the command does not ask for a value, as EXISTS and TTL, or changes the key itself, as GETDEL.
+    pub(crate) fn fill(&self, _key: usize) -> Option<Fill> {
+        let lookup = self.lookup()?;
+        let names = match self.command.name {
+            "hget" | "zrank" | "zrevrank" | "hstrlen" => self.words.get(2..3),
+            _ => lookup.no_field.and(self.words.get(2..)),
+        };
+        Some(Fill {
+            key_type: lookup.fill?,
+            names: names.unwrap_or_default().to_vec(),
+            elements: 1,
+            bytes: None,
+        })
+    }
+}
+
+impl Fill {
+    /// Whether the key becomes a string.
+    pub(crate) fn is_string(&self) -> bool {
+        matches!(self.key_type, KeyType::String | KeyType::HyperLogLog)
+    }
+
+    /// Calls `execute` with each command that writes `key`. The first one creates it.
+    ///
+    /// `bytes` is the size that the phase's `values` give the key, which its elements share, and `ttl_ms` the phase's `ttl`, or 0.
+    /// `value` returns a value with the given length.
+    pub(crate) fn commands(
+        &self,
+        key: &[u8],
+        (bytes, ttl_ms): (usize, u64),
+        value: impl Fn(usize) -> Vec<u8>,
+        execute: &mut impl FnMut(&[&[u8]]),
+    ) {
+        let count = match self.names.len() {
+            0 => self.elements.clamp(1, ELEMENTS_MAX),
+            names => names,
+        };
+        let value = match self.bytes.unwrap_or(bytes) / count {
+            length @ 1..=COUNTER_DIGITS => vec![b'1'; length],
+            length => value(length),
+        };
+        let ttl = ttl_ms.to_string();
+        if self.key_type == KeyType::String {
+            let words: [&[u8]; 5] = [b"SET", key, &value, b"PX", ttl.as_bytes()];
+            return execute(&words[..if ttl_ms > 0 { 5 } else { 3 }]);
+        }
+        let members = self.members(count, &value);
+        let mut words: Vec<&[u8]> = match self.key_type {
+            KeyType::String | KeyType::HyperLogLog => vec![b"PFADD", key],
+            KeyType::Hash => vec![b"HSET", key],
+            KeyType::List => vec![b"RPUSH", key],
+            KeyType::Set => vec![b"SADD", key],
+            KeyType::SortedSet => vec![b"ZADD", key],
+            // Every ID that the log adds later is larger.
+            KeyType::Stream => vec![b"XADD", key, b"0-1"],
+        };
+        for member in &members {
+            match self.key_type {
+                KeyType::Hash | KeyType::Stream => words.extend([&member[..], &value]),
+                KeyType::SortedSet => words.extend([&b"0"[..], member]),
+                _ => words.push(member),
+            }
+        }
+        execute(&words);
+        if ttl_ms > 0 {
+            execute(&[b"PEXPIRE", key, ttl.as_bytes()]);
+        }
+    }
+
+    /// The fields of a hash or stream, or else the elements, which then hold the bytes of `value` themselves.
+    fn members(&self, count: usize, value: &[u8]) -> Vec<Vec<u8>> {
+        let has_fields = matches!(self.key_type, KeyType::Hash | KeyType::Stream);
+        let numbered = |number: usize| {
+            let mut member = number.to_string().into_bytes();
+            match has_fields {
+                true => _ = member.splice(..0, *b"field"),
+                false => member.extend(value.get(member.len()..).unwrap_or_default()),
+            }
+            member
+        };
+        // The members of a set that a read names are too small to stand for the key, so others are added.
+        let unnamed = match has_fields && !self.names.is_empty() {
+            true => 0,
+            false => count,
+        };
+        let names = self.names.iter().cloned();
+        names.chain((1..=unnamed).map(numbered)).collect()
+    }
+}
