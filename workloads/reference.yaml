@@ -116,6 +116,31 @@ keys:
                                 # a single key space, write keys: sessions or range: sessions. Each key space is also a survival group
                                 # and has its own metrics PHASE.sessions.hits, misses and hit_ratio
 
+# A key space can also describe its data and its traffic, which phases of the kind traffic send. See workloads/visitors.yaml
+#   keys:
+#     sessions:
+#       count: 2000               the number of keys; with a lifetime, of those in use at the same time
+#       rate: 400/s               requests for all of them together. The first requests of new keys come on top
+#       distribution: uniform     (default) or any other that is shown below, for keys without a lifetime
+#       lifetime: 5m              (default: keys do not die) the mean time for which a key gets requests. As many keys are born as die
+#       new: 50/s                 instead of count: the keys that are born. Without a lifetime, each gets one request
+#       operations: read          (default) reads, and writes after a miss. Or shares of read: and of
+#                                   lookup: only reads      write: writes, and restarts the ttl
+#                                   modify: reads, and then writes in any case
+#                                   delete: deletes         update: writes, and sets the ttl only if the key has none (Redis 7.0)
+#       first: write              (default) the first request of a new key, in the same form as operations
+#       type: string              (default) or counter, hash, list, set, zset
+#       elements: 1               (default) fields or elements of a collection; values gives the size of each
+#       ttl: none                 (default) or 30m, 30m ± 10%
+#       sliding: false            (default) true: reads restart the ttl. 30%: this share of the reads does
+#     pages:
+#       classes:                  keys that are used differently. Each class takes count, new, lifetime, rate, distribution,
+#         - { count: 100, rate: 900/s }                                                        operations and first
+#         - { new: 20/s, first: read }
+#   phases:
+#     - traffic: { for: 5m }      also name, warm_up, count, clients, pipeline, read_from, and rate (default: random arrivals at the
+#                                 total rate of the key spaces). With rate: closed, for is the time of the traffic, not of the run
+
 values: { fixed: 100b }         # (default) generated data of a fixed size. Or:
                                 #   { template: "value-{i}" }
                                 #   { uniform: { min: 0b, max: 4kb } }                      (default min: 0b)

@@ -250,6 +250,11 @@ fn parts(of: &Plan, beside: &Plan) -> serde_json::Map<String, Value> {
         return serde_json::Map::new();
     };
     parts.retain(|name, _| !NOT_WORKLOAD.contains(&name.as_str()));
+    if let Some(traffic) = of.key_traffic() {
+        // Types and TTLs are compared with the operations of the phases.
+        let classes: Vec<_> = traffic.classes().collect();
+        parts.insert("classes".to_owned(), serde_json::json!(classes));
+    }
     let is_endpoint = |one: &Plan| one.target.is_external();
     if let (true, Some(Value::Object(keys))) = (
         is_endpoint(of) || is_endpoint(beside),

@@ -160,6 +160,12 @@ impl Engine {
     #[inline]
     fn draw_batch(&mut self) {
         let source = &mut self.source;
+        if let Some(classes) = &mut source.classes {
+            for sent in &mut self.batch {
+                (sent.operation, sent.key) = classes.draw(&mut source.stream);
+            }
+            return;
+        }
         for sent in &mut self.batch {
             sent.operation = source.operations.draw(&mut source.stream);
             let Some(rule) = self.rules.get(usize::from(sent.operation)) else {

@@ -22,6 +22,7 @@ use super::counters::{Counts, Measured};
 use super::error::LoadError;
 use super::job::Job;
 use super::key_history::KeyHistory;
+use super::phase_traffic::PhaseTraffic;
 use super::replay::TraceReplay;
 use super::schedule::{has_a_core, nanoseconds};
 use super::stop_flag::StopFlag;
@@ -30,6 +31,7 @@ use super::worker_state::State;
 use crate::system;
 use crate::traffic::Stream;
 use crate::traffic::rng::below;
+use crate::workload::plan::KeyTraffic;
 
 /// While a server is silent, the thread wakes at this interval, to see that the machine itself is running.
 const TICK: Duration = Duration::from_millis(10);
@@ -199,6 +201,17 @@ impl InterleavedLoad {
         self.sides
             .first()
             .map_or(0, |side| side.engine.schedule.taken())
+    }
+
+    /// Lets all servers get the traffic of the key spaces, if `phase` is a `traffic` phase.
+    pub(crate) fn send_key_traffic(
+        &mut self,
+        phase: &PhaseTraffic<'_>,
+        traffic: Option<&KeyTraffic>,
+    ) {
+        for side in &mut self.sides {
+            side.engine.source.classes = phase.classes(traffic, 0);
+        }
     }
 
     /// Gives each server one time slice. It lasts `length_ns` nanoseconds or, without a length, until all requests that the

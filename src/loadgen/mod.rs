@@ -63,6 +63,7 @@ pub use verify_writes::{StoredValue, read_back};
 pub use virtual_clock::VirtualTime;
 
 use crate::recording::application::ApplicationRecord;
+use crate::workload::plan::KeyTraffic;
 use counters::{Measured, WorkerCounters};
 use pubsub::subscribers::Subscribers;
 use schedule::nanoseconds;
@@ -119,7 +120,20 @@ pub fn drive(
     interrupt: &StopFlag,
     progress: &mut dyn FnMut(&PhaseProgress),
 ) -> Result<PhaseResult, LoadError> {
-    let mut driven = run_phases_in_parallel(std::slice::from_ref(job), known, interrupt, progress)?;
+    drive_with_key_traffic(job, None, known, interrupt, progress)
+}
+
+/// Like [`drive`], for a plan that may have `traffic` phases.
+pub(crate) fn drive_with_key_traffic(
+    job: &Job<'_>,
+    traffic: Option<&KeyTraffic>,
+    known: KeyHistory,
+    interrupt: &StopFlag,
+    progress: &mut dyn FnMut(&PhaseProgress),
+) -> Result<PhaseResult, LoadError> {
+    let (jobs, all) = (std::slice::from_ref(job), Share::default());
+    let mut driven =
+        run_with_key_traffic((jobs, traffic), known, all, interrupt, &|| (), progress)?;
     driven.pop().ok_or(LoadError::Cancelled)
 }
 
@@ -146,6 +160,18 @@ pub fn run_phases_in_parallel(
 /// See [`drive`].
 pub fn run_share(
     jobs: &[Job<'_>],
+    known: KeyHistory,
+    share: Share<'_>,
+    interrupt: &StopFlag,
+    started: &dyn Fn(),
+    progress: &mut dyn FnMut(&PhaseProgress),
+) -> Result<Vec<PhaseResult>, LoadError> {
+    run_with_key_traffic((jobs, None), known, share, interrupt, started, progress)
+}
+
+/// Like [`run_share`], for a plan that may have `traffic` phases. Their jobs do not contain the classes of keys.
+pub(crate) fn run_with_key_traffic(
+    (jobs, key_traffic): (&[Job<'_>], Option<&KeyTraffic>),
     mut known: KeyHistory,
     share: Share<'_>,
     interrupt: &StopFlag,
@@ -170,6 +196,7 @@ pub fn run_share(
                 messages: messages.clone(),
                 start: started,
                 interrupt,
+                key_traffic,
             };
             // The first worker gets the accesses and writes of earlier phases and adds its own to them.
             let own = match starts.is_empty() {

@@ -6,8 +6,8 @@ use std::ops::Range;
 use super::insert_sequence::Inserts;
 use super::reply_rules::Rule;
 use super::resp::encode::Encoder;
-use crate::traffic::{KeyNames, Keys, Operations, Spaces, Stream, ValueGenerator};
-use crate::workload::plan::{KeySpace, Load, Plan, Values};
+use crate::traffic::{KeyClasses, KeyNames, Keys, Operations, Spaces, Stream, ValueGenerator};
+use crate::workload::plan::{KeySpace, KeyTraffic, Load, Plan, Values};
 
 /// The requests of one phase in one repetition.
 #[derive(Debug, Clone, Copy)]
@@ -36,6 +36,8 @@ pub(super) struct Source {
     /// For each key space that an operation uses separately, the generator of its keys.
     of_spaces: Vec<Option<Keys>>,
     pub(super) inserts: Inserts,
+    /// In a `traffic` phase, this draws the operations and the keys instead of `operations` and `keys`.
+    pub(super) classes: Option<Box<KeyClasses>>,
     pub(super) stream: Stream,
     /// Generator for the random numbers in commands. It is separate from `stream`, because follow-up requests use it at
     /// unpredictable times, and the keys must not depend on that.
@@ -130,12 +132,26 @@ impl<'a> PhaseTraffic<'a> {
                 worker,
                 self.worker_count(),
             ),
+            classes: None,
             operations: Operations::new(&self.load.operations),
             keys: self.key_numbers(worker),
             of_spaces: self.keys_of_spaces(worker),
             stream: Stream::new(self.seed, self.repetition, self.phase, worker),
             numbers: Stream::of_numbers(self.seed, self.repetition, self.phase, worker),
         }
+    }
+
+    /// Returns the generator of worker `worker` for the traffic of the key spaces, or `None` if this phase does not send it.
+    pub(super) fn classes(
+        &self,
+        traffic: Option<&KeyTraffic>,
+        worker: u64,
+    ) -> Option<Box<KeyClasses>> {
+        let (traffic, workers) = (traffic?, self.worker_count());
+        let before = traffic.requests_before(self.phase as usize)?;
+        Some(Box::new(KeyClasses::new(
+            traffic, before, self.seed, worker, workers,
+        )))
     }
 
     fn key_numbers(&self, worker: u64) -> Keys {

@@ -7,7 +7,7 @@
 use super::phase_traffic::{PhaseTraffic, Source};
 use super::reply_rules::Rule;
 use crate::traffic::belady::Use;
-use crate::workload::plan::Effect;
+use crate::workload::plan::{Effect, KeyTraffic};
 
 /// An iterator over the keys that all workers of a phase requested.
 pub struct RegeneratedRequests {
@@ -26,11 +26,25 @@ impl RegeneratedRequests {
     /// Prepares to generate the keys that the phase requested, in which worker `w` sent `taken[w]` requests.
     #[must_use]
     pub fn new(traffic: &PhaseTraffic<'_>, taken: &[u64]) -> Self {
+        Self::with_key_traffic(traffic, None, taken)
+    }
+
+    /// Like [`new`](Self::new), for a plan that may have `traffic` phases.
+    pub(crate) fn with_key_traffic(
+        traffic: &PhaseTraffic<'_>,
+        of_keys: Option<&KeyTraffic>,
+        taken: &[u64],
+    ) -> Self {
+        let source = |worker| {
+            let mut source = traffic.source(worker);
+            source.classes = traffic.classes(of_keys, worker);
+            source
+        };
         let sources = (0..).zip(taken).filter(|(_, taken)| **taken > 0);
         Self {
             rules: traffic.rules(),
             workers: sources
-                .map(|(worker, taken)| (traffic.source(worker), *taken))
+                .map(|(worker, taken)| (source(worker), *taken))
                 .collect(),
             turn: 0,
             further: 0,
@@ -71,6 +85,11 @@ impl Iterator for RegeneratedRequests {
         let key = if let Some(rule) = self.rule.filter(|_| self.further > 0) {
             self.further -= 1;
             source.draw(rule)
+        } else if let Some(classes) = &mut source.classes {
+            let (operation, key) = classes.draw(&mut source.stream);
+            self.rule = self.rules.get(usize::from(operation)).copied();
+            self.operation = operation;
+            key
         } else {
             let operation = source.operations.draw(&mut source.stream);
             let rule = self.rules.get(usize::from(operation))?;

@@ -27,6 +27,7 @@ use super::stop_flag::StopFlag;
 use super::worker_state::State;
 use crate::traffic::rng::derive;
 use crate::traffic::worker_share;
+use crate::workload::plan::KeyTraffic;
 
 /// Interval at which a worker reports its progress and checks time limits.
 const TICK: Duration = Duration::from_millis(100);
@@ -85,6 +86,8 @@ pub(super) struct Line<'a> {
     /// Receives the start time of the phase in nanoseconds since the job's origin. Closed if the phase is cancelled.
     pub(super) start: Receiver<u64>,
     pub(super) interrupt: &'a StopFlag,
+    /// The traffic of the key spaces, if the plan has `traffic` phases.
+    pub(super) key_traffic: Option<&'a KeyTraffic>,
 }
 
 impl Line<'_> {
@@ -123,6 +126,7 @@ pub(super) fn work(
         .build_local(LocalOptions::default())?;
     runtime.block_on(async {
         let connections = connect(job, line).await?;
+        let classes = job.traffic.classes(line.key_traffic, line.worker);
         line.tell(Message::Ready);
         // Waiting for the start may block the thread, because the runtime has no active tasks yet.
         let began_ns = line.start.recv().map_err(|_| LoadError::Cancelled)?;
@@ -132,6 +136,7 @@ pub(super) fn work(
             done: Notify::new(),
             room: Notify::new(),
         });
+        shared.state.borrow_mut().engine.source.classes = classes;
         begin(&shared, job, line.number)?;
         run_until_done(&shared, job, line).await;
         line.tell(Message::Progress(Box::new(

@@ -18,7 +18,7 @@ use crate::gate::ab_decision::{Decision, Figures, PAIRS_A_LAUNCH, Pair, next_che
 use crate::gate::{AbResult, Contested, Replayed};
 use crate::loadgen::{
     Access, InterleavedLoad, Job, KeyHistory, Limits, LoadError, PhaseTraffic, SliceResult,
-    ThreadUsage, drive,
+    ThreadUsage, drive_with_key_traffic,
 };
 use crate::recording::model::{Outcome, Server};
 use crate::stats::percentile_s;
@@ -340,6 +340,9 @@ impl<'a> AbRun<'a> {
         let jobs: Vec<Job<'_>> = jobs.collect();
         let mut turns =
             InterleavedLoad::open(&jobs, self.order()).map_err(|fault| self.fault(&fault))?;
+        if let Some(job) = jobs.first() {
+            turns.send_key_traffic(&job.traffic, plan.key_traffic().as_ref());
+        }
         drop(jobs);
         self.warm_up(&mut turns)?;
         let last = wanted.min(self.pairs.len() + PAIRS_A_LAUNCH);
@@ -431,8 +434,15 @@ impl<'a> AbRun<'a> {
         job.virtual_time = side.virtual_time(self.contest.baseline);
         let replay = replaying(&job).map_err(|fault| self.fault(&fault))?;
         job.replay = replay.as_ref();
-        let driven = drive(&job, KeyHistory::default(), self.interrupt, &mut |_| ())
-            .map_err(|fault| self.fault(&fault))?;
+        let traffic = self.contest.baseline.key_traffic();
+        let driven = drive_with_key_traffic(
+            &job,
+            traffic.as_ref(),
+            KeyHistory::default(),
+            self.interrupt,
+            &mut |_| (),
+        )
+        .map_err(|fault| self.fault(&fault))?;
         match driven.fault {
             Some(fault) => Err(self.fault(&fault)),
             None if driven.interrupted => Err(RunError::Interrupted),

@@ -8,7 +8,7 @@ use crate::stats::format;
 use crate::traffic;
 use crate::traffic::belady::{Cache, ExistingKeys, Use, optimal_hits};
 use crate::traffic::key_frequency::key_frequencies;
-use crate::workload::plan::{Effect, Load, Operation, RecordedTrace};
+use crate::workload::plan::{Effect, KeyTraffic, Load, Operation, RecordedTrace};
 
 /// Maximum number of requests in a phase for which requests per key are counted. This takes one or two seconds.
 const COUNTED_MAX: u64 = 1 << 27;
@@ -44,6 +44,8 @@ pub(super) struct RequestAnalysis {
     is_fresh: bool,
     /// The most requested key of the phase that was analysed last.
     hottest: Option<u64>,
+    /// The traffic of the key spaces, if the plan has `traffic` phases.
+    pub(super) key_traffic: Option<KeyTraffic>,
 }
 
 impl RequestAnalysis {
@@ -56,6 +58,7 @@ impl RequestAnalysis {
             made: ExistingKeys::none(keys),
             is_fresh: true,
             hottest: None,
+            key_traffic: None,
         };
         if held.before {
             drawing.assume_all_present();
@@ -172,7 +175,9 @@ impl RequestAnalysis {
     /// Returns for each key how many requests the phase has sent.
     fn counts(&self, traffic: &PhaseTraffic<'_>, taken: &[u64]) -> Vec<u64> {
         let mut counts = vec![0; self.keys];
-        for (key, _) in RegeneratedRequests::new(traffic, taken) {
+        for (key, _) in
+            RegeneratedRequests::with_key_traffic(traffic, self.key_traffic.as_ref(), taken)
+        {
             if let Some(count) = counts.get_mut(key as usize) {
                 *count += 1;
             }
@@ -182,7 +187,9 @@ impl RequestAnalysis {
 
     fn optimal_hits(&mut self, traffic: &PhaseTraffic<'_>, taken: &[u64]) -> Option<Ideal> {
         let cache = self.cache(traffic);
-        let uses = || RegeneratedRequests::new(traffic, taken).filter_map(numbered);
+        let of_keys = self.key_traffic.as_ref();
+        let uses =
+            || RegeneratedRequests::with_key_traffic(traffic, of_keys, taken).filter_map(numbered);
         let best = optimal_hits(uses, self.keys, cache, &mut self.made);
         self.best(best, self.keys)
     }

@@ -27,7 +27,7 @@ use crate::loadgen::last_access::AccessTimes;
 use crate::loadgen::server_address::Peer;
 use crate::loadgen::{
     Job, KeyHistory, Limits, LoadError, PhaseProgress, PhaseResult, PhaseTraffic, Share,
-    StoredValue, SubscriberShare, TraceReplay, run_share,
+    StoredValue, SubscriberShare, TraceReplay, run_with_key_traffic,
 };
 use crate::recording::model::{PhaseRecord, Repetition, Sample};
 use crate::survival;
@@ -138,7 +138,7 @@ impl Run<'_> {
     fn note_written_keys(&self, state: &mut RepetitionState) {
         let is_counted =
             !state.has_uncounted && self.parts.is_none() && state.application.is_none();
-        if !is_counted || !self.plan.target.is_external() {
+        if !is_counted || !self.plan.target.is_external() || self.plan.key_traffic().is_some() {
             return;
         }
         let phases = self.plan.phases.iter().zip(&state.taken).enumerate();
@@ -458,7 +458,7 @@ impl Run<'_> {
         let mut jobs = jobs(self.plan, state, index, phases);
         let replays = jobs.iter().map(replaying).collect::<Result<Vec<_>, _>>()?;
         let mut untimed = read_traces(&mut jobs, &replays, self.plan.nominal_rate);
-        let is_first = self.is_first();
+        let (is_first, key_traffic) = (self.is_first(), self.plan.key_traffic());
         let publishes = phases.iter().any(Phase::publishes);
         let parts = self.parts.as_deref_mut().filter(|_| publishes);
         let place = (self.begun, index);
@@ -488,7 +488,8 @@ impl Run<'_> {
         let events = hand.as_ref().map(|control| of_cluster(control, events));
         let events = events.unwrap_or_default();
         let (driven, mut done, missed) = with_events(events, state.origin, |started| {
-            run_share(&jobs, known, share, self.interrupt, started, &mut progress)
+            let sent = (jobs.as_slice(), key_traffic.as_ref());
+            run_with_key_traffic(sent, known, share, self.interrupt, started, &mut progress)
         });
         let start = others.as_ref().and_then(OtherParts::start);
         if let Some(slot_load) = &mut slot_load {
@@ -516,6 +517,7 @@ impl Run<'_> {
             before: state.had_keys,
         };
         let mut drawing = RequestAnalysis::new(held, self.plan.keys.count);
+        drawing.key_traffic = self.plan.key_traffic();
         for (index, phase) in self.plan.phases.iter().enumerate() {
             if phase.beside
                 || self

@@ -3,13 +3,16 @@
 //! Each operation becomes a list of steps: the requests that a cache gets for each of its keys, with those of the operations that
 //! follow its replies. The steps are found in the same way as for the recorded commands of a trace.
 
+use std::time::Duration;
+
 use super::request::Kind;
 use crate::loadgen::replay::key_uses;
 use crate::trace::{Action, Key, Request};
 use crate::traffic::KeyNames;
 use crate::traffic::belady::Use;
 use crate::workload::plan::{
-    Argument, ArgumentPart, Effect, FollowUpCondition, Load, Operation, Plan,
+    Argument, ArgumentPart, Effect, FollowUpCondition, KeyRequest, KeyTraffic, Load, Operation,
+    Plan, Ttl,
 };
 
 /// Stands for the name of the requested key in the text of a command. No key in a workload contains this character.
@@ -158,6 +161,38 @@ impl Step {
     }
 }
 
+/// Returns the steps of each of the `operations` of a `traffic` phase. They follow from the kind of request, whichever commands its
+/// data type needs.
+pub(super) fn steps_of_traffic(traffic: &KeyTraffic, operations: usize) -> Vec<Vec<Step>> {
+    let mut all = vec![Vec::new(); operations];
+    for meaning in &traffic.meanings {
+        let ttl = match traffic.spaces.get(meaning.space).map(|space| space.ttl) {
+            Some(Ttl::After(time)) => NewTtl::Fixed(time.as_millis() as u64),
+            Some(Ttl::Uniform { min, max }) => NewTtl::Between(min, max),
+            _ => NewTtl::Fixed(0),
+        };
+        let step = |kind, ttl| Step {
+            first: 0,
+            is_constant: false,
+            kind,
+            ttl,
+        };
+        let first = match meaning.request {
+            KeyRequest::Read => step(Kind::ReadAndFill, ttl),
+            KeyRequest::Lookup | KeyRequest::Modify => step(Kind::Read, NewTtl::Kept),
+            KeyRequest::Write => step(Kind::Write, ttl),
+            KeyRequest::Update => step(Kind::Add, ttl),
+            KeyRequest::Delete => step(Kind::Delete, NewTtl::Kept),
+        };
+        if let Some(steps) = all.get_mut(usize::from(meaning.operation)) {
+            steps.push(first);
+            steps.extend((meaning.request == KeyRequest::Modify).then(|| step(Kind::Write, ttl)));
+            steps.extend(meaning.slides.then(|| step(Kind::SetTtl, ttl)));
+        }
+    }
+    all
+}
+
 /// The TTL of a key after a request.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum NewTtl {
@@ -167,6 +202,8 @@ pub(super) enum NewTtl {
     OfPhase,
     /// The request sets this TTL in milliseconds. With 0, the key does not expire.
     Fixed(u64),
+    /// The request sets a random TTL in this range.
+    Between(Duration, Duration),
 }
 
 /// Returns the TTL of a key after `steps`, which follow a miss of this key, or `None` if they do not write it.

@@ -7,7 +7,7 @@ use super::Classify;
 use super::expiry::Expiry;
 use super::key_numbers::KeyNumbers;
 use super::key_sampling::KeySampling;
-use super::operations::{KeyForms, NewTtl, Step};
+use super::operations::{KeyForms, NewTtl, Step, steps_of_traffic};
 use super::read_ahead;
 use super::request::{BLOCK, KEEP, Kind, NEVER, Request, ttl};
 use super::value_sizes::ValueSizes;
@@ -21,8 +21,8 @@ use crate::traffic::rng::mix;
 use crate::traffic::{KeyNames, Stream, TtlDistribution, ValueGenerator};
 use crate::workload::nominal_rate;
 use crate::workload::plan::{
-    Action, Effect, FollowUpCondition, Load, PhaseEnd, Plan, Rate, RecordedTrace, Speed, Ttl,
-    Values,
+    Action, Choice, Effect, FollowUpCondition, KeyTraffic, Load, PhaseEnd, Plan, Rate,
+    RecordedTrace, Speed, Ttl, Values,
 };
 
 /// Number of requests that are read at once. With fewer requests, starting the threads for each chunk would take longer.
@@ -44,6 +44,7 @@ pub(super) struct PlanRequests<'a> {
     pub(super) sizes: ValueSizes,
     names: KeyNames,
     forms: KeyForms,
+    key_traffic: Option<KeyTraffic>,
     values: ValueGenerator,
     classes: Option<Classify<'a>>,
     name: Vec<u8>,
@@ -107,6 +108,7 @@ impl<'a> PlanRequests<'a> {
             sizes: ValueSizes::new(needs_bytes),
             names: KeyNames::new(&plan.keys),
             forms: KeyForms::of(plan),
+            key_traffic: plan.key_traffic(),
             values: ValueGenerator::of(&plan.keys, &plan.values, plan.seed),
             classes: None,
             name: Vec::new(),
@@ -211,8 +213,11 @@ impl<'a> PlanRequests<'a> {
     }
 
     fn generated(&self, load: &'a Load, index: usize, nominal_rate: f64) -> Source<'a> {
+        let of_keys = self.key_traffic.as_ref();
+        let of_keys = of_keys.filter(|traffic| traffic.requests_before(index).is_some());
         let rate = match &load.pace {
-            Rate::Closed => nominal_rate,
+            Rate::Closed if self.plan.has(Choice::NominalRate) => nominal_rate,
+            Rate::Closed => of_keys.map_or(nominal_rate, KeyTraffic::rate),
             Rate::Constant(rate) | Rate::Poisson(rate) => *rate,
             Rate::Profile(steps) => {
                 mean_rate(steps.iter().map(|step| (step.from, step.to, step.length)))
@@ -226,8 +231,11 @@ impl<'a> PlanRequests<'a> {
         };
         let traffic = PhaseTraffic::of(self.plan, load, index, 0, 1);
         Source::Generated(Box::new(GeneratedSource {
-            requests: RegeneratedRequests::new(&traffic, &[count]),
-            steps: self.forms.steps(load),
+            requests: RegeneratedRequests::with_key_traffic(&traffic, of_keys, &[count]),
+            steps: match of_keys {
+                Some(of_keys) => steps_of_traffic(of_keys, load.operations.len()),
+                None => self.forms.steps(load),
+            },
             load,
             ttl: TtlDistribution::new(load.ttl),
             stream: Stream::of_numbers(self.plan.seed, 0, index as u64, 0),
@@ -338,6 +346,9 @@ impl<'a> PlanRequests<'a> {
                 let ttl_ms = match (step.ttl, source.load.ttl) {
                     (NewTtl::Kept, _) => None,
                     (NewTtl::Fixed(ttl_ms), _) => Some(ttl_ms),
+                    (NewTtl::Between(min, max), _) => Some(
+                        TtlDistribution::new(Ttl::Uniform { min, max }).draw_ms(&mut source.stream),
+                    ),
                     (NewTtl::OfPhase, Ttl::None) => Some(0),
                     (NewTtl::OfPhase, _) => Some(source.ttl.draw_ms(&mut source.stream)),
                 };
@@ -359,6 +370,14 @@ impl<'a> PlanRequests<'a> {
     fn generated_bytes(&self, key: u64, has_ttl: bool) -> u32 {
         let value_bytes = self.values.length(key) as u64;
         let name_bytes = self.names.length(key) as u64;
+        if let Some(space) = self
+            .key_traffic
+            .as_ref()
+            .and_then(|traffic| traffic.space_of(key))
+        {
+            let bytes = space.data_bytes(value_bytes);
+            return key_bytes(self.server, name_bytes, bytes, has_ttl);
+        }
         key_bytes(self.server, name_bytes, value_bytes, has_ttl)
     }
 }

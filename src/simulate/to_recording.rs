@@ -141,7 +141,7 @@ fn left_out(plan: &Plan, is_in_bytes: bool) -> impl Iterator<Item = String> {
              present; use `cachebench run` if the workload has many of them",
         ),
         (
-            is_in_bytes && plan.operations().any(Operation::writes_elements),
+            is_in_bytes && plan.key_traffic().is_none() && plan.operations().any(Operation::writes_elements),
             "hashes, lists and other collections counted as if they were a single value; give cache sizes in keys, as in \
              --capacity 14000",
         ),

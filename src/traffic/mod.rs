@@ -13,6 +13,7 @@
 pub mod arrivals;
 pub mod belady;
 pub mod distribution;
+mod key_classes;
 pub mod key_frequency;
 pub mod key_names;
 pub mod number_text;
@@ -36,6 +37,7 @@ pub use distribution::uniform::Uniform;
 pub use distribution::weighted_spaces::Spaces;
 pub use distribution::ycsb_zipfian::YcsbZipfian;
 pub use distribution::zipfian::Zipfian;
+pub(crate) use key_classes::KeyClasses;
 pub use key_names::KeyNames;
 pub use number_text::NumberedText;
 pub use rng::Stream;

@@ -6,9 +6,10 @@ use std::time::Duration;
 use super::directives::{NO_EVICTION, POLICY};
 use super::plan::{
     Action, Application, Capacity, ClusterAction, Contents, Database, Directive, Event,
-    Expectation, FanOut, FollowUpCondition, KeyDistribution, Load, Operation, Origin, Phase,
-    PhaseEnd, Plan, PopularityShare, Rate, RateStep, ReadFrom, RecordedTrace, SizeDistribution,
-    Space, Speed, Subscription, Target, Template, Threads, Ttl, Values,
+    Expectation, FanOut, FollowUpCondition, KeyClass, KeyDistribution, KeyType, Load, Members,
+    Operation, Origin, Phase, PhaseEnd, Plan, PopularityShare, Rate, RateStep, ReadFrom,
+    RecordedTrace, SizeDistribution, Space, SpaceTraffic, Speed, Subscription, Target, Template,
+    Threads, Ttl, Values,
 };
 use super::ttl::writes_without;
 use super::warnings;
@@ -37,10 +38,7 @@ pub fn describe(plan: &Plan) -> String {
     list("seed", vec![plan.seed.to_string()]);
     let spaces = &plan.keys.spaces;
     if !spaces.is_empty() {
-        list(
-            "keys",
-            spaces.iter().map(|one| space(one, spaces)).collect(),
-        );
+        list("keys", key_spaces(plan));
     } else {
         list("keys", vec![keys(plan)]);
         if plan.application.is_none() {
@@ -94,20 +92,21 @@ fn database(origin: &Origin) -> String {
 }
 
 fn phases(plan: &Plan) -> Vec<String> {
-    let phase = |phase: &Phase| {
+    let traffic = plan.key_traffic().unwrap_or_default();
+    let phase = |(index, phase): (usize, &Phase)| {
         let parallel = if phase.beside { "in parallel, " } else { "" };
         let warm_up = if plan.is_warm_up(&phase.name) {
             " (warm-up)"
         } else {
             ""
         };
-        format!(
-            "{parallel}{}{warm_up}: {}",
-            phase.name,
-            action(phase, &plan.keys.spaces)
-        )
+        let action = match (phase.load(), traffic.requests_before(index)) {
+            (Some(load), Some(_)) => format!("the traffic of the key spaces{}", extent(load)),
+            _ => action(phase, &plan.keys.spaces),
+        };
+        format!("{parallel}{}{warm_up}: {action}", phase.name)
     };
-    plan.phases.iter().map(phase).collect()
+    plan.phases.iter().enumerate().map(phase).collect()
 }
 
 fn events(plan: &Plan) -> Vec<String> {
@@ -213,6 +212,48 @@ fn keys(plan: &Plan) -> String {
 fn numbered(count: u64, name: &Template) -> String {
     let (first, last) = (spelt(name, 0), spelt(name, count.saturating_sub(1)));
     format!("{count}, {first} to {last}")
+}
+
+fn key_spaces(plan: &Plan) -> Vec<String> {
+    let (spaces, traffic) = (&plan.keys.spaces, plan.key_traffic().unwrap_or_default());
+    let line = |(index, one): (usize, &Space)| match traffic.spaces.get(index) {
+        Some(own) if !own.classes.is_empty() => space_with_traffic(one, own),
+        _ => space(one, spaces),
+    };
+    spaces.iter().enumerate().map(line).collect()
+}
+
+/// Describes a key space by the keys that are in use, and by the requests that they get.
+fn space_with_traffic(one: &Space, traffic: &SpaceTraffic) -> String {
+    let in_use = |class: &KeyClass| match class.members {
+        Members::Lasting { .. } => (class.keys.end - class.keys.start) as f64,
+        Members::Passing { alive } => alive,
+    };
+    let sum = |of: &dyn Fn(&KeyClass) -> f64| {
+        (traffic.classes.iter().map(of).sum::<f64>() * 100.0).round() / 100.0
+    };
+    let born = match sum(&KeyClass::births) {
+        0.0 => String::new(),
+        births => format!(", {births}/s are born"),
+    };
+    let (kind, elements) = (traffic.key_type.name(), traffic.elements);
+    let contents = match traffic.key_type {
+        KeyType::String => values(&one.values),
+        KeyType::Counter => kind.to_owned(),
+        _ => format!("{kind} of {elements} x {}", values(&one.values)),
+    };
+    let sliding = if traffic.sliding > 0.0 {
+        ", sliding"
+    } else {
+        ""
+    };
+    format!(
+        "{}: {:.0} in use{born}; {contents}{}{sliding}; {} requests/s",
+        one.name,
+        sum(&in_use),
+        ttl(traffic.ttl),
+        sum(&KeyClass::rate)
+    )
 }
 
 /// Describes one key space. The weights of `all` key spaces determine which share of the requests it gets.
@@ -331,6 +372,25 @@ fn load(load: &Load, spaces: &[Space]) -> String {
             order(load)
         ),
     };
+    text.push_str(&extent(load));
+    text.push_str(&ttl(load.ttl));
+    let lasting = writes_without(load).into_iter().map(|one| &one.name);
+    let lasting: Vec<&String> = lasting.collect();
+    if !lasting.is_empty() {
+        let _ = write!(text, " (not for keys written by {})", or_list(&lasting));
+    }
+    text.push_str(&follows(load));
+    text.push_str(match load.read_from {
+        ReadFrom::Masters => "",
+        ReadFrom::Replicas => ", reads from replicas",
+        ReadFrom::Any => ", reads from masters and replicas",
+    });
+    text
+}
+
+/// Describes the end, the rate and the clients of a phase, as in `; for 5s, closed loop, 1 client`.
+fn extent(load: &Load) -> String {
+    let mut text = String::new();
     let _ = match load.until {
         PhaseEnd::Count(u64::MAX) => write!(text, "; until the trace ends"),
         PhaseEnd::Count(count) => write!(text, "; {}", counted(count, "request")),
@@ -349,18 +409,6 @@ fn load(load: &Load, spaces: &[Space]) -> String {
     if load.pipeline > 1 {
         let _ = write!(text, ", pipeline {}", load.pipeline);
     }
-    text.push_str(&ttl(load.ttl));
-    let lasting = writes_without(load).into_iter().map(|one| &one.name);
-    let lasting: Vec<&String> = lasting.collect();
-    if !lasting.is_empty() {
-        let _ = write!(text, " (not for keys written by {})", or_list(&lasting));
-    }
-    text.push_str(&follows(load));
-    text.push_str(match load.read_from {
-        ReadFrom::Masters => "",
-        ReadFrom::Replicas => ", reads from replicas",
-        ReadFrom::Any => ", reads from masters and replicas",
-    });
     text
 }
 
@@ -391,7 +439,7 @@ fn pace(pace: &Rate) -> String {
     match pace {
         Rate::Closed => ", closed loop".to_owned(),
         Rate::Constant(rate) => format!(", {rate}/s (open loop)"),
-        Rate::Poisson(rate) => format!(", {rate}/s at random (open loop)"),
+        Rate::Poisson(rate) => format!(", {}/s at random (open loop)", (rate * 1e6).round() / 1e6),
         Rate::Profile(stretches) => {
             let stretches: Vec<String> = stretches.iter().map(stretch).collect();
             format!(", {} (open loop)", stretches.join(", then "))

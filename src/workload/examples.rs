@@ -46,6 +46,7 @@ static FILES: &[BuiltIn] = built_in![
     "shop_outage.yaml",
     "stampede.yaml",
     "traces/moving_readers.csv",
+    "visitors.yaml",
     "what_clients_see.yaml",
     "write_flood.yaml",
     "ycsb/workloada.yaml",

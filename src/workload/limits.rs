@@ -18,6 +18,8 @@ pub const DEPTH: usize = 32;
 pub const KEYS: u64 = 1_000_000_000;
 /// The maximum number of key spaces in a workload.
 pub const SPACES: usize = 64;
+/// The maximum number of classes of keys in a key space.
+pub(crate) const CLASSES: usize = 1000;
 /// The maximum number of keys for which a run can check whether they survived.
 pub const PROBED_KEYS: u64 = 100_000_000;
 /// The maximum size of a value in bytes, which is also the limit of Redis.

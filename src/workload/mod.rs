@@ -42,6 +42,7 @@ mod target_url;
 #[cfg(test)]
 mod tests;
 pub(crate) mod tolerance;
+mod traffic_commands;
 mod ttl;
 mod warnings;
 #[doc(hidden)]

@@ -601,6 +601,24 @@ scalar!(bool, "flag", "`true` or `false`; also `yes` or `no`.", {
     "anyOf": [{ "type": "boolean" }, { "enum": ["yes", "no", "on", "off"] }]
 });
 
+/// The share of the reads that restart a time to live. `true` stands for all, and `false` for none.
+#[derive(Debug, Clone, Copy, Default, PartialEq)]
+pub(super) struct Sliding(pub(super) f64);
+
+impl FromText for Sliding {
+    const EXPECTED: &'static str = "true, false, or a share such as 30%";
+
+    fn from_text(text: &str) -> Result<Self, String> {
+        let all_or_none = bool::from_text(text).map(f64::from);
+        let share = all_or_none.or_else(|_| Fraction::from_text(text).map(|share| share.0));
+        share.map(Self).map_err(|_| invalid::<Self>(text))
+    }
+}
+
+scalar!(Sliding, "sliding", "`true`, `false`, or a share such as `30%`.", {
+    "anyOf": [{ "type": ["boolean", "number"] }, { "enum": ["yes", "no", "on", "off"] }, { "type": "string", "pattern": pattern!("%?") }]
+});
+
 /// Parses a number without a unit, such as `0.99` or `1e-3`. It cannot be negative or infinite.
 pub(super) fn decimal(text: &str) -> Option<f64> {
     match Numeral::split(text)? {

@@ -15,13 +15,13 @@ use super::from_yaml::{
 use super::json_schema::{Definitions, join, schema_of};
 use super::limits;
 use super::plan::{
-    self, Balance, CachePlace, ClockKind, Effect, KeyChoice, LostReplies, OnWrite, Protocol, Rate,
-    ReadFrom, Resend, Speed, Subscription, SurvivalCsv, Template, Threads, TimeNotation,
-    TraceOperation, Ttl, Verification,
+    self, Balance, CachePlace, ClockKind, Effect, KeyChoice, KeyRequest, KeyType, LostReplies,
+    OnWrite, Protocol, Rate, ReadFrom, Resend, Speed, Subscription, SurvivalCsv, Template, Threads,
+    TimeNotation, TraceOperation, Ttl, Verification,
 };
 use super::quantity::{
     AsConfigured, CommandText, Count, DirectiveValue, Fraction, KeyRange, Name, Number, PerSecond,
-    PositiveDuration, ShareOrWeight, Size, SlotRange, Title, Weight, scalar,
+    PositiveDuration, ShareOrWeight, Size, Sliding, SlotRange, Title, Weight, scalar,
 };
 use super::target_url::{MASTERS, Program, REPLICAS};
 use super::words;
@@ -288,13 +288,96 @@ settings! {
         /// The name of each key, such as `session:{i}`. `{i}` stands for the number of the key in its key space. The
         /// default is the name of the key space and the number, as in `sessions:{i}`.
         name: Template;
-        /// The number of keys in the key space.
-        count: Count, in 1..=limits::KEYS, missing "`count` is missing; write the number of keys in the key space, as in sessions: { count: 10000 }";
+        /// The number of keys in the key space. With a `lifetime`, the number that are in use at the same time. It is required
+        /// unless the key space has `new` or `classes`.
+        count: Count, in 1..=limits::KEYS;
         /// How often a phase that draws from all keys chooses this key space, relative to the weights of the others.
         weight: Weight = 1;
         /// The values that are stored under the keys of this key space, as in `{ fixed: 1kb }`. The default is the
         /// `values` of the workload.
         values: Values;
+        /// The data type of the keys in `traffic` phases: `string`, `counter`, `hash`, `list`, `set` or `zset`.
+        type_ as "type": KeyType = "string";
+        /// The number of fields or elements in each key of a collection. `values` gives the size of each.
+        elements: Count = 1, in 1..=limits::KEYS_PER_REQUEST;
+        /// The time to live of the keys that `traffic` phases write: `none`, or a time such as `30s` or `30s ± 10%`.
+        ttl: Ttl = "none";
+        /// Whether reads restart the time to live: `true`, `false`, or the share of the reads that do, such as `30%`.
+        sliding: Sliding = false;
+        /// The requests per second that all keys of the key space get together in `traffic` phases, such as `500/s`. The first
+        /// requests of new keys come on top.
+        rate: PerSecond;
+        /// The distribution of these requests over keys that do not die, such as `zipfian`.
+        distribution: Distribution = "uniform";
+        /// The mean time for which a key is used, such as `5m`. Keys then die at random and get no more requests, and as many are
+        /// born. A dead key stays in the cache until it expires or is evicted.
+        lifetime: PositiveDuration;
+        /// The number of keys that are born per second, instead of `count`, such as `50/s`. Without a `lifetime`, each gets one request.
+        new: PerSecond;
+        /// What the requests do: one of `read` (and write after a miss), `lookup` (only read), `modify` (read, then write), `write`,
+        /// `update` (write, and keep the time to live) and `delete`, or several with shares, as in `{ read: 95%, delete: 5% }`.
+        operations: KeyRequests = "read";
+        /// What the first request of a new key does, in the same form as `operations`.
+        first: KeyRequests = "write";
+        /// Classes of keys that are used differently, as in `[{ count: 100, rate: 900/s }, { count: 50k, rate: 100/s }]`.
+        classes: Vec<Spanned<KeyClass>>, items 1..=limits::CLASSES;
+    }
+
+    /// Keys of a key space that are used in the same way.
+    KeyClass "key_class", "a map with `count` and `rate`, or with `new`, as in { count: 100, rate: 900/s }" {
+        /// The number of keys in the class. With a `lifetime`, the number that are in use at the same time.
+        count: Count, in 1..=limits::KEYS;
+        /// The number of keys that are born per second, instead of `count`, such as `50/s`. Without a `lifetime`, each gets one request.
+        new: PerSecond;
+        /// The mean time for which a key is used, such as `5m`. By default, keys do not die.
+        lifetime: PositiveDuration;
+        /// The requests per second that all keys of the class get together, such as `500/s`. The first requests of new keys come on top.
+        rate: PerSecond;
+        /// The distribution of these requests over keys that do not die, such as `zipfian`.
+        distribution: Distribution = "uniform";
+        /// What the requests do. The default is the `operations` of the key space.
+        operations: KeyRequests;
+        /// What the first request of a new key does. The default is the `first` of the key space.
+        first: KeyRequests;
+    }
+
+    /// Kinds of requests, with shares that add up to 100% or with weights.
+    KeyRequestShares "key_request_shares", "a map of requests to shares, as in { read: 95%, write: 5% }" {
+        /// Requests that read a key, and write it after a miss (cache-aside).
+        read: ShareOrWeight;
+        /// Requests that read a key, and write nothing after a miss.
+        lookup: ShareOrWeight;
+        /// Requests that read a key and then write it in any case, which restarts its time to live.
+        modify: ShareOrWeight;
+        /// Requests that write a key and restart its time to live.
+        write: ShareOrWeight;
+        /// Requests that write a key, and set a time to live only if it has none. This needs Redis 7.0 or later.
+        update: ShareOrWeight;
+        /// Requests that delete a key.
+        delete: ShareOrWeight;
+    }
+
+    /// Sends the traffic that the key spaces describe.
+    Traffic "traffic", "a map with the settings of a traffic phase, as in { for: 60s, clients: 10 }" {
+        /// The name of the phase. The default is `traffic`, with a number if necessary.
+        name: Name;
+        /// Whether the phase only prepares the cache for the next ones. The answer and the verdict of `cachebench compare` then leave it
+        /// out; tables, plots and expectations still have it.
+        warm_up: bool = false;
+        /// The time after which the phase ends, such as `30s`. With `rate: closed`, the phase ends after as many requests as the key
+        /// spaces get in this time.
+        for_ as "for": PositiveDuration;
+        /// The number of requests after which the phase ends. Commands that follow a reply do not count.
+        count: Count, in 1..=limits::REQUESTS;
+        /// The number of connections that send requests.
+        clients: Count = 1, in 1..=limits::CLIENTS;
+        /// The maximum number of requests in flight per connection.
+        pipeline: Count = 1, in 1..=limits::PIPELINE;
+        /// When requests are sent. By default, at random times with the total rate of the key spaces. Another rate sends the same
+        /// requests faster or slower, and `closed` as fast as possible. Lifetimes then change with the speed, and times to live do not.
+        rate: Rate;
+        /// The cluster nodes that receive read-only commands: `masters`, `replicas` (with READONLY) or `any`.
+        read_from: ReadFrom = "masters";
     }
 
     /// The requests of a phase.
@@ -726,6 +809,10 @@ text_or_map! {
     Operations "operations", "an operation, a command, or a map of operations to shares such as { get: 95%, set: 5% }":
         One(CommandText) | Mix(Entries<OperationShare>);
 
+    /// One kind of request, or several with their shares.
+    KeyRequests "key_requests", "read, lookup, modify, write, update or delete, or a map with their shares such as { read: 95%, write: 5% }":
+        One(KeyRequest) | Mix(Box<KeyRequestShares>);
+
     /// The share of the requests that use an operation, or a map with more settings.
     OperationShare "sent", "a share such as 95% or 0.95, or a map with `share` and other settings of an operation":
         Share(ShareOrWeight) | Settings(Box<OperationSettings>);
@@ -772,6 +859,8 @@ choice! {
         "flood" => Flood(Load),
         /// Sends several operations, chosen at random by their shares.
         "mix" => Mix(Load),
+        /// Sends the traffic that the key spaces describe with `rate`, `new` or `classes`.
+        "traffic" => Traffic(Traffic),
         /// Sends the requests of a recorded trace again.
         "replay" => Replay(Replay),
         /// Publishes messages to subscribers, and measures how long each delivery takes.
@@ -830,6 +919,8 @@ plain_words! {
     ClockKind: "clock", "clock";
     Effect: "effect", "effect";
     KeyChoice: "key_choice", "value of `key`";
+    KeyRequest: "key_request", "request";
+    KeyType: "key_type", "type";
     Protocol: "protocol", "protocol";
     ReadFrom: "read_from", "value of `read_from`";
     Subscription: "subscribe", "value of `subscribe`";

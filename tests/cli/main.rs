@@ -24,6 +24,7 @@ mod gate_files;
 mod history;
 mod hostile;
 mod judging;
+mod key_traffic;
 mod large_runs;
 mod metrics;
 mod mishaps;

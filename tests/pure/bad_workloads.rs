@@ -55,7 +55,7 @@ fn a_misspelt_phase() {
 phases:
   - sav: { keys: all }"#,
         r#"
-w.yaml:3:5: unknown phase `sav`; known: save, read, flood, mix, replay, fan_out, pause, parallel; did you mean `save`?
+w.yaml:3:5: unknown phase `sav`; known: save, read, flood, mix, traffic, replay, fan_out, pause, parallel; did you mean `save`?
   |
 3 |   - sav: { keys: all }
   |     ^^^
@@ -814,7 +814,7 @@ phases:
   - save:
     keys: all"#,
         r#"
-w.yaml:3:5: found 2 keys at the same level, but the phase must have exactly one (save, read, flood, mix, replay, fan_out, pause or parallel); indent the settings of `save` further than `save`
+w.yaml:3:5: found 2 keys at the same level, but the phase must have exactly one (save, read, flood, mix, traffic, replay, fan_out, pause or parallel); indent the settings of `save` further than `save`
   |
 3 |   - save:
   |     ^

@@ -13,6 +13,7 @@ NAME_CHARACTERS workload/limits.rs workload | characters of a name
 KEYS workload/limits.rs workload | keys in all key spaces
 PROBED_KEYS workload/limits.rs workload | keys with `survival` or `read_back`
 SPACES workload/limits.rs workload | key spaces
+CLASSES workload/limits.rs workload | classes of keys in a key space
 GROUPS workload/limits.rs workload | survival groups
 TEMPLATE_BYTES workload/limits.rs workload | length of a key name or command template
 VALUE_BYTES workload/limits.rs workload | size of a value

@@ -2,6 +2,8 @@
 
 use std::ops::Range;
 
+use super::key_classes::setting_for_traffic;
+use super::traffic::Described;
 use super::values;
 use crate::workload::context::Context;
 use crate::workload::from_yaml::{Entries, FromText, Spanned};
@@ -22,9 +24,16 @@ pub(super) struct Keys {
 }
 
 /// Checks the keys of the workload. Key spaces without values of their own get `values`.
-pub(super) fn keys(workload: &Workload, values: &Values, cx: &Context<'_>) -> Keys {
+pub(super) fn keys(
+    workload: &Workload,
+    values: &Values,
+    traffic: &Described,
+    cx: &Context<'_>,
+) -> Keys {
     let (one, span) = match workload.keys.get() {
-        Some((syntax::Keys::Spaces(entries), span)) => return spaces(entries, span, values, cx),
+        Some((syntax::Keys::Spaces(entries), span)) => {
+            return spaces(entries, span, values, traffic, cx);
+        }
         Some((syntax::Keys::One(one), span)) => (one, span),
         None => (&OneKind::default(), cx.document),
     };
@@ -147,20 +156,27 @@ fn spaces(
     Entries(entries): &Entries<syntax::Space>,
     span: Span,
     values: &Values,
+    traffic: &Described,
     cx: &Context<'_>,
 ) -> Keys {
     let mut are_valid = !cx.is_too_long(span, entries.len(), limits::SPACES, "key spaces");
     let mut spaces: Vec<Space> = Vec::new();
-    for entry in entries.iter().take(limits::SPACES) {
-        let found = space(entry, &spaces, values, cx);
+    for (index, entry) in entries.iter().take(limits::SPACES).enumerate() {
+        let found = space(entry, traffic.count(index), &spaces, values, cx);
         are_valid &= found.as_ref().is_some_and(|(_, is_valid)| *is_valid);
         spaces.extend(found.map(|(space, _)| space));
     }
     let count = spaces.last().map_or(0, |last| last.keys.end);
     if count > limits::KEYS {
         let most = limits::KEYS;
+        let cure = match traffic.has_births() {
+            true => {
+                ", with those that are born in the run; shorten the `traffic` phases or lower `count` and `new`"
+            }
+            false => "; lower their `count`",
+        };
         let message = format!(
-            "the key spaces have {count} keys in total; lower their `count` until the total is at most {most}"
+            "the key spaces have {count} keys in total{cure} until the total is at most {most}"
         );
         cx.report(span, message);
     }
@@ -176,14 +192,19 @@ fn spaces(
 }
 
 /// Checks one key space. The second result says whether its number of keys is valid. `before` are the key spaces that
-/// precede it in the file.
+/// precede it in the file, and `in_classes` is the number of keys that its traffic needs.
 fn space(
     (name, space): &(Spanned<String>, Spanned<syntax::Space>),
+    in_classes: Option<u64>,
     before: &[Space],
     values: &Values,
     cx: &Context<'_>,
 ) -> Option<(Space, bool)> {
-    let ((name, name_span), (space, _)) = (name.get()?, space.get()?);
+    let ((name, name_span), (space, space_span)) = (name.get()?, space.get()?);
+    if !space.count.is_written() && setting_for_traffic(space).is_none() {
+        cx.report(space_span, "`count` is missing; write the number of keys in the key space, as in sessions: { count: 10000 }");
+    }
+    let count = in_classes.or(space.count.get().map(|(count, _)| count.0));
     let message = match Name::from_text(name) {
         Ok(_) if name == "all" => {
             "a key space cannot have the name `all`, which stands for all keys; choose another name"
@@ -214,12 +235,12 @@ fn space(
     }
     let found = Space {
         name: name.clone(),
-        keys: start..start + space.count.value().0.max(1),
+        keys: start..start + count.unwrap_or(1),
         spelt,
         weight: space.weight.value().0,
         values: values::of_space(&space.values, values, cx),
     };
-    Some((found, space.count.get().is_some()))
+    Some((found, count.is_some()))
 }
 
 /// Whether both templates can produce the same key name, because their texts before and after the number differ only in

@@ -11,6 +11,7 @@ mod endpoint;
 mod events;
 mod expectations;
 mod fan_out;
+mod key_classes;
 mod keys;
 mod load;
 mod operations;
@@ -21,6 +22,7 @@ mod replay;
 mod shares;
 mod survival;
 mod target;
+mod traffic;
 mod values;
 
 pub(super) use expectations::{needs_read_back, needs_survival};
@@ -38,8 +40,9 @@ pub(super) fn check(workload: &Workload, cx: &Context<'_>) -> Plan {
     let name = workload.name.get();
     let name = name.map_or(cx.name.clone(), |(Title(name), _)| name.clone());
     let values = values::values(&workload.values, cx);
-    let keys = keys::keys(workload, &values, cx);
-    let phases = phases::phases(workload, &keys, &values, cx);
+    let mut traffic = traffic::Described::of(workload, cx);
+    let keys = keys::keys(workload, &values, &traffic, cx);
+    let phases = phases::phases(workload, &keys, &values, &traffic, cx);
     let application = application::application(workload, &phases, cx);
     let target::Driven { target, directives } =
         target::target(&workload.target, &phases, application.is_some(), cx);
@@ -77,6 +80,7 @@ pub(super) fn check(workload: &Workload, cx: &Context<'_>) -> Plan {
         notes: Vec::new(),
     };
     target::set_nominal_rate(&mut plan, workload);
+    traffic.keep(&mut plan);
     target::set_allow_evict(&mut plan, workload, cx);
     plan.expect = expectations::expectations(&workload.expect, &plan, cx);
     answer::keep(&mut plan, workload, cx);
@@ -86,6 +90,7 @@ pub(super) fn check(workload: &Workload, cx: &Context<'_>) -> Plan {
     survival::check_key_count(&plan, workload, cx);
     read_back::decide(&mut plan, workload, cx);
     application::check(&mut plan, workload, cx);
+    traffic.check(&plan, cx);
     client::check(&plan, workload, cx);
     compare::check_conflicts(&plan, workload, cx);
     target::check_directives(&plan, workload, cx);

@@ -78,7 +78,7 @@ fn distribution_in_capitals(
 
 /// Converts a distribution of requests over `count` keys to the form of the plan. `count` is none if the number of keys
 /// is unknown.
-fn order(
+pub(super) fn order(
     written: &Distribution,
     span: Span,
     count: Option<u64>,

@@ -8,6 +8,7 @@ use super::keys::Keys;
 use super::load::{Named, check_bytes_in_flight, clients, until};
 use super::operations::{followers, operations};
 use super::order::{Drawn, drawn};
+use super::traffic::Described;
 use super::values::largest;
 use super::{fan_out, replay};
 use crate::workload::context::Context;
@@ -24,6 +25,7 @@ const RESERVED: [&str; 3] = ["survival", "read_back", "server"];
 /// What the checks of a phase need to know about the keys and values of the workload.
 struct Data<'a> {
     keys: &'a Keys,
+    traffic: &'a Described,
     /// The size of the largest value in bytes.
     largest_value: u64,
     /// Whether the workload verifies the values that it reads.
@@ -40,6 +42,7 @@ pub(super) fn phases(
     workload: &Workload,
     keys: &Keys,
     values: &Values,
+    traffic: &Described,
     cx: &Context<'_>,
 ) -> Vec<Phase> {
     let list = workload.phases.value_or(Vec::new);
@@ -50,6 +53,7 @@ pub(super) fn phases(
     let of_spaces = keys.spaces.iter().map(|space| largest(&space.values));
     let data = Data {
         keys,
+        traffic,
         largest_value: of_spaces.fold(largest(values), u64::max),
         verifies: values.are_verified(),
         has_application: workload.has_application(),
@@ -89,6 +93,7 @@ pub(super) fn warm_ups(workload: &Workload) -> Vec<Option<Span>> {
             | syntax::Phase::Read(load)
             | syntax::Phase::Flood(load)
             | syntax::Phase::Mix(load) => &load.warm_up,
+            syntax::Phase::Traffic(traffic) => &traffic.warm_up,
             syntax::Phase::Replay(replay) => &replay.warm_up,
             syntax::Phase::FanOut(fan_out) => &fan_out.warm_up,
             syntax::Phase::Pause(_) | syntax::Phase::Parallel(_) => return None,
@@ -155,6 +160,7 @@ fn kind_and_name(phase: &Spanned<syntax::Phase>) -> (&'static str, Option<(&Name
         Some(syntax::Phase::Read(load)) => ("read", load.name.get()),
         Some(syntax::Phase::Flood(load)) => ("flood", load.name.get()),
         Some(syntax::Phase::Mix(load)) => ("mix", load.name.get()),
+        Some(syntax::Phase::Traffic(traffic)) => ("traffic", traffic.name.get()),
         Some(syntax::Phase::Replay(replay)) => ("replay", replay.name.get()),
         Some(syntax::Phase::FanOut(fan_out)) => ("fan_out", fan_out.name.get()),
         Some(syntax::Phase::Pause(pause)) => match pause.get() {
@@ -183,6 +189,13 @@ fn action(phase: &Spanned<syntax::Phase>, name: &str, data: &Data<'_>, cx: &Cont
         syntax::Phase::Save(load) | syntax::Phase::Flood(load) => (Some("set"), load),
         syntax::Phase::Read(load) => (Some("get"), load),
         syntax::Phase::Mix(load) => (None, load),
+        syntax::Phase::Traffic(traffic) => {
+            let keys = data.keys.count.unwrap_or(1);
+            let load = data.traffic.load(traffic, (name, span), keys, cx);
+            data.traffic
+                .check_bytes_in_flight(&load, &data.keys.spaces, span, cx);
+            return Action::Load(load);
+        }
         syntax::Phase::Replay(replay) => {
             if data.verifies {
                 cx.report(span, "cachebench cannot verify the values of a replay, which have the sizes in the trace; remove \

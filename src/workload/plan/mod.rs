@@ -7,6 +7,7 @@ mod application;
 mod choice;
 mod client;
 mod cluster_event;
+mod key_traffic;
 mod keys;
 mod load;
 mod masked;
@@ -31,6 +32,9 @@ pub(crate) use choice::Choice;
 pub use client::{Client, ClientLibrary, LostReplies, Resend, Resubscribe, Resubscriptions};
 pub(crate) use cluster_event::SLOTS;
 pub use cluster_event::{ClusterAction, ClusterNode, Event, SlotMove};
+pub(crate) use key_traffic::{
+    KeyClass, KeyRequest, KeyTraffic, KeyType, Meaning, Members, SpaceTraffic,
+};
 pub use keys::{
     Contents, GeneratedValues, HistogramBucket, KeySpace, SizeDistribution, Space, Template, Values,
 };

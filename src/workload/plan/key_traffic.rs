@@ -1,0 +1,230 @@
+//! The traffic that key spaces describe for themselves, and that phases of the kind `traffic` send.
+//!
+//! The [`Load`](super::Load) of such a phase has its commands, its rate and its end. Which key gets which command is decided here.
+
+use std::ops::Range;
+
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
+use super::{KeyDistribution, Plan, Ttl};
+
+/// The key under which a plan keeps the traffic.
+const KEPT_AS: &str = "traffic";
+
+/// The traffic of all key spaces.
+#[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
+pub(crate) struct KeyTraffic {
+    /// One entry for each key space of the plan, in the same order.
+    pub(crate) spaces: Vec<SpaceTraffic>,
+    /// What the operations mean with which requests begin.
+    pub(crate) meanings: Vec<Meaning>,
+    /// For each phase that sends the traffic, its index and the number of requests in earlier such phases.
+    pub(crate) phases: Vec<(usize, u64)>,
+}
+
+/// The data and the traffic of one key space.
+#[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
+pub(crate) struct SpaceTraffic {
+    pub(crate) key_type: KeyType,
+    /// The number of values in each key.
+    pub(crate) elements: u32,
+    /// None, one time, or a uniform distribution.
+    pub(crate) ttl: Ttl,
+    /// The share of the reads that restart the TTL.
+    pub(crate) sliding: f64,
+    pub(crate) classes: Vec<KeyClass>,
+}
+
+/// Keys of a key space that are used in the same way.
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+pub(crate) struct KeyClass {
+    /// The numbers of all keys that the class has during the run.
+    pub(crate) keys: Range<u64>,
+    pub(crate) members: Members,
+    /// Requests per second for living keys, by the index of their operation.
+    pub(crate) later: Vec<(u16, f64)>,
+    /// First requests of new keys per second, by the index of their operation.
+    pub(crate) first: Vec<(u16, f64)>,
+}
+
+/// Which keys of a class get requests.
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+pub(crate) enum Members {
+    /// The same keys at all times.
+    Lasting {
+        order: KeyDistribution,
+        scattered: bool,
+    },
+    /// Keys are born in the order of their numbers, and `alive` of them get requests at any time.
+    Passing { alive: f64 },
+}
+
+/// The request with which an operation begins.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct Meaning {
+    /// The index of the operation in the phase.
+    pub(crate) operation: u16,
+    pub(crate) space: usize,
+    pub(crate) request: KeyRequest,
+    /// Whether a read restarts the TTL.
+    pub(crate) slides: bool,
+}
+
+/// What a request of a key space does with its key.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename = "key_request", rename_all = "snake_case")]
+pub(crate) enum KeyRequest {
+    /// Reads the key, and writes it after a miss (cache-aside).
+    Read,
+    /// Reads the key, and writes nothing after a miss.
+    Lookup,
+    /// Reads the key, and then writes it in any case, which restarts its time to live.
+    Modify,
+    /// Writes the key and restarts its time to live.
+    Write,
+    /// Writes the key, and sets a time to live only if it has none.
+    Update,
+    /// Deletes the key.
+    Delete,
+}
+
+impl KeyRequest {
+    pub(crate) const ALL: [Self; 6] = [
+        Self::Read,
+        Self::Lookup,
+        Self::Modify,
+        Self::Write,
+        Self::Update,
+        Self::Delete,
+    ];
+
+    /// The word in a workload file.
+    pub(crate) fn name(self) -> &'static str {
+        match self {
+            Self::Read => "read",
+            Self::Lookup => "lookup",
+            Self::Modify => "modify",
+            Self::Write => "write",
+            Self::Update => "update",
+            Self::Delete => "delete",
+        }
+    }
+
+    /// Whether `sliding` decides if the request restarts the TTL.
+    pub(crate) fn may_slide(self) -> bool {
+        matches!(self, Self::Read | Self::Lookup)
+    }
+}
+
+/// The data type of the keys in a key space.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename = "key_type", rename_all = "snake_case")]
+pub(crate) enum KeyType {
+    /// A value, which SET writes and GET reads.
+    #[default]
+    String,
+    /// A number, which INCR writes and GET reads.
+    Counter,
+    /// Fields, which HSET writes and HGETALL reads.
+    Hash,
+    /// Elements, which RPUSH and LTRIM write and LRANGE reads.
+    List,
+    /// Members, which SADD writes and SMEMBERS reads.
+    Set,
+    /// Members with scores, which ZADD writes and ZRANGE reads.
+    Zset,
+}
+
+impl KeyType {
+    /// The word in a workload file.
+    pub(crate) fn name(self) -> &'static str {
+        match self {
+            Self::String => "string",
+            Self::Counter => "counter",
+            Self::Hash => "hash",
+            Self::List => "list",
+            Self::Set => "set",
+            Self::Zset => "zset",
+        }
+    }
+
+    pub(crate) fn is_collection(self) -> bool {
+        !matches!(self, Self::String | Self::Counter)
+    }
+}
+
+impl SpaceTraffic {
+    /// The bytes that a key takes without its name if each of its values has `value` bytes. A collection counts as one listpack.
+    pub(crate) fn data_bytes(&self, value: u64) -> u64 {
+        // A listpack stores a length before and after each text. A hash adds `field0` to each value, a set `0:`, and a sorted set also
+        // a score.
+        let overhead = match self.key_type {
+            KeyType::String => return value,
+            KeyType::Counter => return 0,
+            KeyType::Hash => 10,
+            KeyType::List => 2,
+            KeyType::Set => 4,
+            KeyType::Zset => 6,
+        };
+        u64::from(self.elements) * (value + overhead)
+    }
+}
+
+impl KeyClass {
+    /// How far back the births of living keys reach, as a multiple of their number. The longest lifetime that is drawn is 5.2 times
+    /// the mean.
+    const HISTORY: f64 = 5.5;
+
+    /// The number of keys that are born before the run, so that `alive` keys of all ages exist at its start.
+    pub(crate) fn born_before(alive: f64) -> u64 {
+        (alive * Self::HISTORY).ceil() as u64
+    }
+
+    /// New keys per second.
+    pub(crate) fn births(&self) -> f64 {
+        self.first.iter().map(|(_, rate)| rate).sum()
+    }
+
+    /// Requests per second.
+    pub(crate) fn rate(&self) -> f64 {
+        self.births() + self.later.iter().map(|(_, rate)| rate).sum::<f64>()
+    }
+}
+
+impl KeyTraffic {
+    pub(crate) fn classes(&self) -> impl Iterator<Item = &KeyClass> {
+        self.spaces.iter().flat_map(|space| &space.classes)
+    }
+
+    /// Requests per second, without those that follow a reply.
+    pub(crate) fn rate(&self) -> f64 {
+        self.classes().map(KeyClass::rate).sum()
+    }
+
+    /// The key space of the key with this number. It is none if that key space has no traffic.
+    pub(crate) fn space_of(&self, key: u64) -> Option<&SpaceTraffic> {
+        self.spaces.iter().find(|space| {
+            let ends = space.classes.first().zip(space.classes.last());
+            ends.is_some_and(|(first, last)| (first.keys.start..last.keys.end).contains(&key))
+        })
+    }
+
+    /// The number of requests before the phase with the index `phase`. It is none if that phase does not send this traffic.
+    pub(crate) fn requests_before(&self, phase: usize) -> Option<u64> {
+        let found = self.phases.iter().find(|(index, _)| *index == phase);
+        found.map(|(_, before)| *before)
+    }
+}
+
+impl Plan {
+    pub(crate) fn keep_key_traffic(&mut self, traffic: &KeyTraffic) {
+        self.keep(KEPT_AS, &serde_json::to_string(traffic).unwrap_or_default());
+    }
+
+    /// The traffic of the key spaces. It is none unless the workload has a phase of the kind `traffic`.
+    pub(crate) fn key_traffic(&self) -> Option<KeyTraffic> {
+        self.kept(KEPT_AS)
+            .find_map(|text| serde_json::from_str(text).ok())
+    }
+}
