@@ -60,7 +60,8 @@ fn replays(contest: &Contested) -> Vec<String> {
     };
     vec![
         format!(
-            "Both servers got the same {} requests of the trace{}, {}. Each replay started with an empty cache.",
+            "Both servers got the same {} requests of the trace{}, {}. Each replay started with an empty cache. The table leaves its \
+             start out as the warm-up; these figures include it.",
             format::count(first.requests),
             if first.is_whole {
                 ""
