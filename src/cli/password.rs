@@ -24,7 +24,7 @@ impl PasswordArgs {
         self.password_env.as_deref().filter(|name| !name.is_empty())
     }
 
-    /// Lets the variable replace any other password of `endpoint`.
+    /// Sets the password of `endpoint` from the variable of `--password-env`, in place of any other.
     pub(super) fn apply(&self, endpoint: &mut Endpoint) {
         if let Some(name) = self.variable() {
             name.clone_into(&mut endpoint.password_env);

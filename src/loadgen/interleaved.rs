@@ -48,7 +48,7 @@ pub struct InterleavedLoad {
     draws: Stream,
     /// Whether the thread polls while it waits for replies.
     busy_polls: bool,
-    /// The cores on which the thread takes turns, if the machine is busy.
+    /// The cores between which the thread alternates if the machine is busy.
     cores: Vec<usize>,
 }
 

@@ -147,7 +147,7 @@ fn check_labels(name: &str, elements: &[Element]) {
     assert!(texts.len() > 4, "{name} has hardly a word");
     for (place, text) in texts.iter().enumerate() {
         let (left, top, right, bottom) = bounds(text);
-        // The heading of a file is above the height 0.
+        // In an SVG file, the heading stands above the plot, at negative coordinates.
         let inside =
             left >= 0.0 && (top >= 0.0 || bottom < 0.0) && right <= width && bottom <= height;
         assert!(

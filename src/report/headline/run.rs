@@ -12,7 +12,7 @@ use crate::workload::plan::{Phase, Plan};
 /// The errors by which a server says that it accepts no writes.
 const REFUSALS: [&str; 3] = ["OOM", "MISCONF", "NOREPLICAS"];
 
-/// Failed requests are fast and are no misses, so more than this share of them flatters a variant.
+/// Failed requests are fast and are no misses, so with more than this share of them a variant looks better than it is.
 const FAILED_MAX: f64 = 0.01;
 
 pub(super) struct Run<'a> {

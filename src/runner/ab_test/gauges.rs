@@ -14,7 +14,7 @@ const SETTLE: Duration = Duration::from_millis(300);
 pub(super) struct Gauges {
     /// For each server, the memory beyond that of its startup that it used before the test.
     foreign_bytes: Vec<u64>,
-    /// Whether baseline and candidate are two databases of one server, or two ways to it.
+    /// Whether baseline and candidate are two databases of one server, or two addresses of it.
     pub(super) is_one_server: bool,
 }
 
