@@ -4,6 +4,7 @@
 use std::collections::BTreeMap;
 use std::fs;
 
+use hdrhistogram::Histogram;
 use serde_json::{Number, Value};
 
 use super::comparison::ComparisonFigures;
@@ -12,13 +13,33 @@ use super::trend::{Question, TrendFigures};
 use super::{Figures, comparison, html, text, trend};
 use crate::gate::exact;
 use crate::plot;
-use crate::recording::model::Recording;
+use crate::recording::model::{Latency, Recording};
 use crate::workload::plan::{Measure, Metric};
 
 const RECORDINGS: [&str; 2] = [
     "tests/fixtures/schema_1.json",
     "tests/fixtures/schema_1_open_loop.json",
 ];
+
+/// Reads a recording, and gives its histograms one significant digit. With three, their buckets take most of the time of a report.
+fn fixture(path: &str) -> Value {
+    fn coarsen(value: &mut Value) {
+        if value.get("histogram").is_some_and(Value::is_string) {
+            let fine: Latency = serde_json::from_value(value.clone()).unwrap();
+            let mut coarse = Histogram::new(1).unwrap();
+            coarse.add(fine.histogram().unwrap()).unwrap();
+            value["histogram"] = Latency::of(&coarse).histogram.into();
+        }
+        match value {
+            Value::Array(items) => items.iter_mut().for_each(coarsen),
+            Value::Object(fields) => fields.values_mut().for_each(coarsen),
+            _ => {}
+        }
+    }
+    let mut value = serde_json::from_str(&fs::read_to_string(path).unwrap()).unwrap();
+    coarsen(&mut value);
+    value
+}
 
 /// Finds all numbers and lists in the variants of a recording. `found` maps the name of each field to its JSON pointers
 /// (RFC 6901).
@@ -99,7 +120,7 @@ fn extreme_numbers_in_a_recording_do_not_panic() {
     let hostile: Vec<Value> = hostile.map(Value::Number).collect();
     let mut read = 0;
     for path in RECORDINGS {
-        let original: Value = serde_json::from_str(&fs::read_to_string(path).unwrap()).unwrap();
+        let original = fixture(path);
         let whole: Recording = serde_json::from_value(original.clone()).unwrap();
         let mut found = BTreeMap::new();
         places(&original["cells"], "cells", "/cells", &mut found);
@@ -121,8 +142,7 @@ fn extreme_numbers_in_a_recording_do_not_panic() {
 /// The lists in a recording are emptied, shortened, reversed or doubled.
 #[test]
 fn changed_lists_in_a_recording_do_not_panic() {
-    let original = fs::read_to_string(RECORDINGS[0]).unwrap();
-    let original: Value = serde_json::from_str(&original).unwrap();
+    let original = fixture(RECORDINGS[0]);
     let whole: Recording = serde_json::from_value(original.clone()).unwrap();
     let mut found = BTreeMap::new();
     places(&original["cells"], "cells", "/cells", &mut found);
@@ -132,7 +152,7 @@ fn changed_lists_in_a_recording_do_not_panic() {
         |items| items.reverse(),
         |items| items.extend(items.clone()),
     ];
-    // Each list is changed in one way, because reading a recording takes half a second.
+    // Each list is changed in one way, because all reports of a recording take long.
     let lists = found.values().filter_map(|places| places.first());
     for (at, change) in lists.zip(changes.iter().cycle()) {
         let mut value = original.clone();

@@ -13,12 +13,6 @@ use crate::tool::{Ending, Place};
 const WORKLOAD: &str = "keys: { count: 20 }\nphases: [ save, read ]\n";
 const GREEN: &str = "<testsuites failures=\"0\" errors=\"0\"/>";
 
-fn place_with_baseline() -> Place {
-    let place = Place::with(WORKLOAD);
-    place.must_end(0, "run workload.yaml --quiet --out base");
-    place
-}
-
 fn is_red(place: &Place) -> bool {
     let xml = place.text("gate.xml");
     xml.contains("<failure ") || xml.contains("<error ")
@@ -26,7 +20,7 @@ fn is_red(place: &Place) -> bool {
 
 #[test]
 fn no_output_replaces_the_baseline() {
-    let place = place_with_baseline();
+    let place = Place::with_baseline(WORKLOAD, "");
     let before = place.text("base/recording.json");
     symlink("base", place.folder().join("link")).unwrap();
     symlink("base/recording.json", place.folder().join("link.json")).unwrap();
@@ -59,7 +53,7 @@ fn no_output_replaces_the_baseline() {
 
 #[test]
 fn junit_is_red_exactly_if_the_exit_code_is_not_zero() {
-    let place = place_with_baseline();
+    let place = Place::with_baseline(WORKLOAD, "");
     let mut interrupted = place.json("base/recording.json");
     interrupted["outcome"] = "interrupted".into();
     fs::write(
@@ -129,7 +123,7 @@ fn a_killed_gate_leaves_no_green_files() {
 
 #[test]
 fn the_verdict_links_to_the_artifacts_of_a_job() {
-    let place = place_with_baseline();
+    let place = Place::with_baseline(WORKLOAD, "");
     let folder = place.folder().to_str().unwrap();
     let github = [
         ("GITHUB_SERVER_URL", "https://example.com"),

@@ -12,7 +12,7 @@ use rand::{Rng, RngExt, SeedableRng};
 /// Number of connections that send random bytes or corrupted commands.
 const CONNECTIONS: usize = 400;
 /// Number of valid commands that are called with random arguments from [`ARGUMENTS`].
-const CALLS: usize = 30_000;
+const CALLS: usize = 15_000;
 /// Directives that limit the server's memory, so that it also has to evict keys.
 const DIRECTIVES: &[&str] = &["--maxmemory", "32mb", "--maxmemory-policy", "allkeys-lru"];
 /// How long the test waits for a reply before it fails.

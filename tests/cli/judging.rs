@@ -565,6 +565,8 @@ fn two_targets_get_the_same_requests_of_a_trace() {
         "embedded",
         "--out",
         "t",
+        "--metric",
+        "hit_ratio",
         "--slice",
         "1ms",
         "--pair",

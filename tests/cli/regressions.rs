@@ -126,15 +126,6 @@ phases:
   - read: { pipeline: 10 }
 "#;
 
-fn place_with_baseline(workload: &str, options: &str) -> Place {
-    let place = Place::with(workload);
-    place.must_end(
-        0,
-        &format!("run workload.yaml --quiet --out base {options}"),
-    );
-    place
-}
-
 /// Runs a gate and returns its JSON. The exit code must agree with the checks.
 fn gate(place: &Place, options: &str) -> Value {
     let line = format!("gate {options} --quiet --output-format json");
@@ -197,7 +188,7 @@ fn failures_fail_with_and_without_a_baseline_unless_they_have_a_limit() {
 #[test]
 fn a_stored_baseline_finds_a_worse_key_space_and_more_memory() {
     let proxy = Proxy::start();
-    let place = place_with_baseline(TWO_SPACES, &proxy.with(equal));
+    let place = Place::with_baseline(TWO_SPACES, &proxy.with(equal));
     let cases: [(Change, &str); 4] = [
         (equal, ""),
         (shrinks, ""),
@@ -244,7 +235,7 @@ expect: [ save.errors > 0, mix.errors > 0 ]
 
 #[test]
 fn expected_errors_may_not_grow_and_meet_no_objective_for_latency() {
-    let place = place_with_baseline(FULL, "");
+    let place = Place::with_baseline(FULL, "");
     assert_eq!(
         failed(&place, "workload.yaml --baseline base --out same"),
         ""
@@ -301,7 +292,7 @@ survival: { groups: { all: 0..400 } }
 
 #[test]
 fn every_exact_metric_is_compared_and_the_verdict_names_the_setting() {
-    let place = place_with_baseline(EVICTING, "");
+    let place = Place::with_baseline(EVICTING, "");
     let with =
         |set: &str| format!("workload.yaml --baseline base --out new --set target.embedded.{set}");
     assert_eq!(
@@ -334,7 +325,7 @@ fn every_exact_metric_is_compared_and_the_verdict_names_the_setting() {
 /// The results of the earlier releases are imitated by another policy.
 #[test]
 fn what_another_release_has_changed_by_design_is_inconclusive() {
-    let place = place_with_baseline(EVICTING, "");
+    let place = Place::with_baseline(EVICTING, "");
     place.must_end(
         0,
         "run workload.yaml --quiet --out new --set target.embedded.maxmemory-policy=allkeys-random",

@@ -14,6 +14,14 @@ pub(crate) struct Place {
 }
 
 impl Place {
+    /// Returns a folder with `workload`, and with its recording in `base`.
+    pub(crate) fn with_baseline(workload: &str, options: &str) -> Self {
+        let place = Self::with(workload);
+        let line = format!("run workload.yaml --quiet --out base {options}");
+        place.must_end(0, &line);
+        place
+    }
+
     /// Creates the temporary folder and writes `workload` to a file in it.
     pub(crate) fn with(workload: &str) -> Self {
         let place = Self {

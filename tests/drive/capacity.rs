@@ -176,9 +176,9 @@ phases:
 #[test]
 fn capacity_refers_to_later_phases_to_templates_and_to_the_written_key_space() {
     for phases in [
-        "save: { keys: 0..100 }, mix: { keys: uniform, count: 4k, operations: 'HSET {key} {fields:20}' }",
-        "mix: { keys: uniform, count: 4k, operations: 'SET page:{key} {value}{value}{value}' }",
-        "save: { keys: large }",
+        "save: { keys: 0..100 }, mix: { keys: uniform, count: 4k, pipeline: 16, operations: 'HSET {key} {fields:20}' }",
+        "mix: { keys: uniform, count: 4k, pipeline: 16, operations: 'SET page:{key} {value}{value}{value}' }",
+        "save: { keys: large, pipeline: 16 }",
     ] {
         let yaml = format!(
             "
@@ -228,7 +228,7 @@ fn a_variant_that_keeps_another_number_of_keys_than_wanted_causes_a_warning() {
     let yaml = "
 keys: { small: { count: 1000, values: { fixed: 20b } }, large: { count: 4000, values: { fixed: 1kb } } }
 capacity: { keys: 1000 }
-phases: [ save: { keys: small }, read: { keys: small }, flood: { keys: large } ]
+phases: [ save: { keys: small, pipeline: 16 }, read: { keys: small, pipeline: 16 }, flood: { keys: large, pipeline: 16 } ]
 compare: { maxmemory-policy: [allkeys-lru, allkeys-lfu] }
 ";
     let recording = run(&workload::parse(yaml).expect("a workload"), |_| ()).expect("a recording");

@@ -72,7 +72,7 @@ capacity: { keys: 1000 }
 target: { embedded: { maxmemory-policy: allkeys-lru-exact } }
 phases:
   - save: { keys: all }
-  - mix: { operations: { get: 90%, del: 10% }, keys: { zipfian: {} }, count: 40k, on_miss: set }
+  - mix: { operations: { get: 90%, del: 10% }, keys: { zipfian: {} }, count: 40k, on_miss: set, pipeline: 8 }
   - read: { keys: 0..100 }
 ",
     );

@@ -29,6 +29,18 @@ survival: { groups: { all: 0..4000 } }
 read_back: true
 ";
 
+/// For tests of how parts meet, in which the requests do not matter.
+const SHORT: &str = "
+name: parts
+keys: { count: 200 }
+phases:
+  - save: { keys: 0..100, clients: 6 }
+  - mix: { clients: 6, count: 500, operations: { get: 90%, set: 10% }, keys: uniform }
+  - pause: 100ms
+survival: { groups: { all: 0..200 } }
+read_back: true
+";
+
 /// Two servers: the measured one, and the one at which the parts meet.
 struct Servers {
     target: Server,
@@ -173,7 +185,7 @@ fn a_missing_part_ends_all_others_with_the_same_message() {
     let Some(servers) = Servers::start() else {
         return;
     };
-    let folder = folder(MIX);
+    let folder = folder(SHORT);
     // Both parts must have started by then.
     let waits = ["--quiet", "--wait", "8s"];
     let parts = ["1/3", "3/3"].map(|part| servers.part(folder.path(), part, &waits));
@@ -192,7 +204,7 @@ fn the_parts_can_meet_at_once_after_a_failed_start() {
     let Some(servers) = Servers::start() else {
         return;
     };
-    let folder = folder(MIX);
+    let folder = folder(SHORT);
     let alone = end(servers.part(folder.path(), "1/2", &["--quiet", "--wait", "1s"]));
     let error = error_of(&alone);
     assert!(error.contains("part 2 of 2 has not come"), "{error}");
@@ -234,7 +246,7 @@ fn part_1_can_be_interrupted_while_it_waits() {
     let Some(servers) = Servers::start() else {
         return;
     };
-    let folder = folder(MIX);
+    let folder = folder(SHORT);
     let mut first = servers.part(folder.path(), "1/2", &["--quiet"]);
     let mut meeting = servers.meeting.connect();
     // Part 1 gives its second sign of life half a second after the first, while it waits.
@@ -520,7 +532,7 @@ fn a_part_that_cannot_reach_the_target_is_named() {
     let Some(servers) = Servers::start() else {
         return;
     };
-    let folder = folder(MIX);
+    let folder = folder(SHORT);
     let first = servers.part(folder.path(), "1/2", &["--quiet"]);
     let nowhere = format!("redis://127.0.0.1:{}", free_port());
     let meet = servers.meeting.url();
@@ -541,7 +553,7 @@ fn parts_do_not_meet_where_their_keys_could_be_evicted() {
         return;
     };
     let servers = Servers { target, meeting };
-    let folder = folder(MIX);
+    let folder = folder(SHORT);
     for (server, why) in [
         (&servers.target, "which is the server that they measure"),
         (&servers.meeting, "maxmemory-policy noeviction"),
@@ -603,7 +615,7 @@ fn parts_that_measure_different_servers_are_named() {
     let (Some(servers), Some(others)) = (Servers::start(), Servers::start()) else {
         return;
     };
-    let folder = folder(MIX);
+    let folder = folder(SHORT);
     let meet = servers.meeting.url();
     let parts = [("1/2", &servers), ("2/2", &others)]
         .map(|(part, of)| of.run(folder.path(), &["--part", part, "--meet", &meet]));
@@ -643,7 +655,7 @@ fn part_1_starts_the_meeting_server_if_there_is_none() {
     let Some(servers) = Servers::start() else {
         return;
     };
-    let folder = folder(MIX);
+    let folder = folder(SHORT);
     let meet = format!("redis://127.0.0.1:{}", free_port());
     let parts = ["2/2", "1/2"].map(|part| {
         let arguments = ["--quiet", "--part", part, "--meet", &meet];
@@ -660,7 +672,7 @@ fn recordings_are_merged_by_hand() {
     let Some(servers) = Servers::start() else {
         return;
     };
-    let folders = [folder(MIX), folder(MIX)];
+    let folders = [folder(SHORT), folder(SHORT)];
     for folder in &folders {
         assert!(
             end(servers.run(folder.path(), &["--quiet"]))

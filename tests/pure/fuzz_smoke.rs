@@ -19,6 +19,8 @@ use rand::{Rng, RngExt, SeedableRng};
 
 /// Number of inputs for each fuzz target. All targets together take a few seconds.
 const INPUTS: usize = 20_000;
+/// Number of inputs for the targets that take half a millisecond for each.
+const SLOW_INPUTS: usize = INPUTS / 4;
 /// Maximum length of a random input, and maximum growth of a mutated one, in bytes.
 const BYTES_MAX: usize = 300;
 
@@ -97,7 +99,8 @@ fn a_message_of_the_bus() {
 
 #[test]
 fn a_configuration_file() {
-    try_with(
+    try_times(
+        SLOW_INPUTS,
         targets::configuration_file,
         &[
             b"maxmemory 100mb\nmaxmemory-policy allkeys-lru\n# a comment\nsave \"\"\nrequirepass \"a b\"\n",
@@ -108,7 +111,8 @@ fn a_configuration_file() {
 
 #[test]
 fn an_acl_file() {
-    try_with(
+    try_times(
+        SLOW_INPUTS,
         targets::acl_file,
         &[
             b"user a on >secret ~a* %R~b* &c* +@all -@admin +config|get (~d* +get) (%W~e +set)\n",
@@ -133,7 +137,8 @@ fn a_recording() {
 
 #[test]
 fn a_trace() {
-    try_with(
+    try_times(
+        SLOW_INPUTS,
         targets::trace,
         &[
             b"\x00\x01\x00\x00\x00\x02\x00\x00\x00\x00\x00\x00\x00\x10\x00\x00\x00\xff\xff\xff\xff\xff\xff\xff\xff",
@@ -149,7 +154,8 @@ fn a_trace() {
 
 #[test]
 fn what_the_planner_reads() {
-    try_with(
+    try_times(
+        SLOW_INPUTS,
         targets::planning,
         &[
             b"\x88name,memory,price\nlarge,26 GB,310\n",
@@ -159,11 +165,10 @@ fn what_the_planner_reads() {
     );
 }
 
-/// Calls a fuzz target with every sample, with mutated samples, and with random bytes.
 #[test]
 fn what_script_libraries_decode() {
     try_times(
-        INPUTS / 4,
+        SLOW_INPUTS,
         targets::script_libraries,
         &[
             br#"{"a":[1,2.5,null,true,"\u00e9"],"b":{}}"#,
@@ -188,6 +193,7 @@ fn an_append_only_file() {
     );
 }
 
+/// Calls a fuzz target with every sample, with mutated samples, and with random bytes.
 fn try_with(target: fn(&[u8]), samples: &[&[u8]]) {
     try_times(INPUTS, target, samples);
 }

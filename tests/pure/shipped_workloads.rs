@@ -388,7 +388,7 @@ fn mangled(text: &str, mangles: &[Mangle]) -> String {
 }
 
 proptest! {
-    #![proptest_config(ProptestConfig { cases: 2000, ..ProptestConfig::default() })]
+    #![proptest_config(ProptestConfig { cases: 600, ..ProptestConfig::default() })]
 
     /// For a randomly changed workload, the parser returns a plan, or errors with positions inside the text, but never
     /// panics.

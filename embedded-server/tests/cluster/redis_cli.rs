@@ -135,10 +135,14 @@ fn redis_cli_creates_and_resizes_a_cluster_without_losing_keys() {
     cluster(&["check", first]);
     cluster(&["add-node", fourth, first]);
     wait_until_agreed(&nodes);
-    cluster(&["rebalance", first, "--cluster-use-empty-masters"]);
+    // A small weight moves 500 slots and not 4,096, each of which takes seven commands.
+    let weight = format!("{}=0.1", id(3));
+    let options = ["--cluster-use-empty-masters", "--cluster-weight", &weight];
+    cluster(&[&["rebalance", first], &options[..]].concat());
     wait_until_agreed(&nodes);
     cluster(&["check", first]);
     assert_eq!(keys(&nodes), KEYS + 2);
+    assert!(keys(&nodes[3..]) > 0, "the new master has got keys");
     cluster(&["set-timeout", first, "6000"]);
     let told = cluster(&["call", first, "config", "get", "cluster-node-timeout"]).unwrap();
     assert_eq!(told.matches("6000").count(), 4, "{told}");

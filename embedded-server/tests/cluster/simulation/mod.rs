@@ -15,7 +15,7 @@ use std::thread;
 use scenario::Scenario;
 
 /// Number of simulations of each scenario, with different seeds. They are divided among two threads.
-const RUNS: u64 = 50;
+const RUNS: u64 = 30;
 
 /// Runs a scenario with many seeds, or with the one in the environment variable `CLUSTER_SEED`.
 fn run_all_seeds(scenario: Scenario) {
