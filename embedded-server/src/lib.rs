@@ -78,6 +78,8 @@ pub mod lifecycle;
 #[doc(hidden)]
 pub mod log;
 #[doc(hidden)]
+pub mod memory_model;
+#[doc(hidden)]
 pub mod persistence;
 #[doc(hidden)]
 pub mod rdb;

@@ -31,6 +31,9 @@ pub(super) struct SimulationOutput {
     schema: &'static str,
     /// The result of the simulation in two or three sentences.
     answer: String,
+    /// Whose bytes the sizes in bytes are, and how to get those of a real server; absent if they are a real server's.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    memory_note: Option<&'static str>,
     #[serde(flatten)]
     simulation: Simulation,
 }
@@ -50,7 +53,7 @@ pub(super) struct Arguments {
     /// sizes in the workload, or 1% to 100% of the keys; unlimited if a workload has expectations but no size]
     #[arg(long, value_name = "SIZE,...", value_delimiter = ',')]
     capacity: Vec<String>,
-    /// Server whose memory per key counts if sizes are in bytes: embedded, redis-7.0 (of Debian), redis-7.4, redis-8.2 or
+    /// Server whose memory per key counts if sizes are in bytes: embedded, redis-7.0 (of Debian), redis-7.4, redis-8.2, redis-8.8 or
     /// valkey-9.1 [default: the most similar one to the target of a workload; for a trace, only names and values count]
     #[arg(long, value_name = "SERVER")]
     server: Option<String>,
@@ -93,14 +96,16 @@ fn save_and_print(recording: &Recording, arguments: &Arguments) -> anyhow::Resul
     let files: Vec<PathBuf> = [saved.path.clone()].into_iter().chain(files).collect();
     let simulation = Simulation::of(recording, &files);
     let answer = report::headline::of(recording).text();
+    let memory_note = report::whose_bytes::note(recording);
     let report = match is_workload(&arguments.source) {
         true => report::describe(recording, &Figures::of(recording), None),
-        false => simulation.describe(&answer),
+        false => simulation.describe(&answer, memory_note),
     };
     let written = super::report::describe_files(folder, &files);
     let output = SimulationOutput {
         schema: SCHEMA,
         answer,
+        memory_note,
         simulation,
     };
     arguments.format.print(&output, &report, Some(written))?;
@@ -170,9 +175,8 @@ fn server_of(target: &Target) -> ServerMemory {
 }
 
 pub(super) fn server_named(name: &str) -> Result<ServerMemory, BadInput> {
-    let known = ServerMemory::ALL.map(|(name, _)| name);
-    let found = ServerMemory::ALL.iter().find(|(known, _)| *known == name);
-    found.map(|(_, server)| *server).ok_or_else(|| {
+    let known = ServerMemory::names();
+    ServerMemory::named(name).ok_or_else(|| {
         BadInput(format!(
             "--server: {}",
             words::unknown("server", name, &known)

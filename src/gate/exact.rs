@@ -129,7 +129,7 @@ pub fn nondeterminism_reason_of_pair(
         .or_else(|| differ.then(|| BESIDE_SIMULATION.to_owned()))
 }
 
-fn is_simulated(recording: &Recording) -> bool {
+pub(crate) fn is_simulated(recording: &Recording) -> bool {
     recording.server.target == SIMULATED
 }
 

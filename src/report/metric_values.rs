@@ -20,6 +20,9 @@ pub(crate) struct WithMetrics {
     /// For the label of each variant, the metrics that it has measured, by their names in expectations, such as
     /// `mix.latency.p99`. The time of a recovery that did not happen, or of a lost delivery, is null.
     metrics: BTreeMap<String, BTreeMap<String, Option<f64>>>,
+    /// Whose bytes the sizes in bytes are, and how to get those of a real server; absent if they are a real server's.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    memory_note: Option<&'static str>,
 }
 
 impl WithMetrics {
@@ -29,6 +32,7 @@ impl WithMetrics {
         Self {
             figures,
             metrics: metrics.collect(),
+            memory_note: super::whose_bytes::note(recording),
         }
     }
 }

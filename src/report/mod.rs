@@ -49,6 +49,7 @@ pub mod trend;
 #[doc(hidden)]
 pub mod unit;
 mod verified_values;
+pub(crate) mod whose_bytes;
 
 use std::io::Write as _;
 use std::path::{Path, PathBuf};
@@ -76,9 +77,11 @@ pub(crate) fn describe(
     let is_summed_up = clients::compares_libraries(recording);
     let is_outage = is_about(&[Topic::Outage]) && !is_summed_up;
     let is_load = is_about(&[Topic::Speed, Topic::HitRatio, Topic::Errors, Topic::Memory]);
+    let [deciding_bytes, other_bytes] = whose_bytes::sections(recording, headline.topic);
     let sections = vec![
         layout::tiles(&headline),
         plots.deciding,
+        deciding_bytes,
         Section::notices(figures.warnings.iter().map(Notice::warning)),
         expectations::section(figures),
         application::section(variants),
@@ -102,6 +105,7 @@ pub(crate) fn describe(
         key_frequency::section(variants).folded_if(true),
         plots.supporting,
         plots.others,
+        other_bytes,
         environment::section(recording, is_page),
     ];
     Document {

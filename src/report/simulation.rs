@@ -64,10 +64,10 @@ impl Simulation {
     /// Formats a table with a row for each cache, in lines of at most `columns` characters.
     #[must_use]
     pub fn text(&self, columns: usize) -> String {
-        terminal::render(&self.describe(""), columns)
+        terminal::render(&self.describe("", None), columns)
     }
 
-    pub(crate) fn describe(&self, answer: &str) -> Document {
+    pub(crate) fn describe(&self, answer: &str, memory_note: Option<&str>) -> Document {
         let table = TableOf::new(&self.caches)
             .column("capacity", |cache| cache.size())
             .column("policy", |cache| cache.policy.clone())
@@ -82,6 +82,7 @@ impl Simulation {
             sections: vec![
                 Section::notices(self.warnings.iter().map(Notice::warning)),
                 Section::default().with(table),
+                super::whose_bytes::section(memory_note),
             ],
             ..Document::default()
         }

@@ -1,11 +1,14 @@
-//! The memory that real servers need for string keys, so that a cache size in bytes means the `maxmemory` of a server.
+//! The memory that servers need for string keys, so that a cache size in bytes means the `maxmemory` of a server.
 //!
-//! The formulas follow the structures and the allocator (jemalloc) of each version. `used_memory` of real servers with 50,000 to
-//! 300,000 keys differs from them by less than 0.5 %.
+//! The formulas for real servers are those of the embedded server's module `memory_model`.
 
+use embedded_server::memory_model::Model;
 use eviction::alloc_size::{heap_bytes, memory_of_string};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
+
+/// The number of different commands that a server gets in a usual run. It keeps a latency histogram for each of them.
+const USUAL_COMMANDS: u64 = 6;
 
 /// A server version, which determines how much memory a key needs.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
@@ -19,7 +22,7 @@ pub enum ServerMemory {
     /// Redis 7.4, and official builds and images of the versions from 7.0 to 8.0.
     #[serde(rename = "redis-7.4")]
     Redis74,
-    /// Redis 8.2.
+    /// Redis 8.2 to 8.8, which need the same memory for strings. Users can also write `redis-8.8`.
     #[serde(rename = "redis-8.2")]
     Redis82,
     /// Valkey 9.1.
@@ -46,154 +49,97 @@ impl ServerMemory {
             .map_or("", |(name, _)| name)
     }
 
+    /// Returns the names of all servers that users can write.
+    pub(crate) fn names() -> Vec<&'static str> {
+        let real = Model::ALL.iter().map(|model| model.name());
+        [Self::Embedded.name()].into_iter().chain(real).collect()
+    }
+
+    /// Returns the server with this name.
+    pub(crate) fn named(name: &str) -> Option<Self> {
+        let is_embedded = name == Self::Embedded.name();
+        (Model::named(name).map(Self::of_model)).or(is_embedded.then_some(Self::Embedded))
+    }
+
+    /// Returns the server that needs the same memory for strings as `model`.
+    pub(crate) fn of_model(model: Model) -> Self {
+        match model {
+            Model::Redis70 => Self::Redis70,
+            Model::Redis74 => Self::Redis74,
+            Model::Valkey91 => Self::Valkey91,
+            _ => Self::Redis82,
+        }
+    }
+
+    /// Returns the model of the newest real server that this one stands for, or `None` for the embedded server.
+    pub(crate) fn model(self) -> Option<Model> {
+        match self {
+            Self::Embedded => None,
+            Self::Redis70 => Some(Model::Redis70),
+            Self::Redis74 => Some(Model::Redis74),
+            Self::Redis82 => Some(Model::Redis88),
+            Self::Valkey91 => Some(Model::Valkey91),
+        }
+    }
+
     /// Returns the server whose memory is most similar to that of `name` (`redis` or `valkey`) in `version`, such as `7.2.4`.
     #[must_use]
     pub fn closest(name: &str, version: &str) -> Self {
-        let mut numbers = version.split('.').map(|number| number.parse().unwrap_or(0));
-        let version = (numbers.next().unwrap_or(0), numbers.next().unwrap_or(0));
-        match name {
-            "valkey" if version >= (8, 1) => Self::Valkey91,
-            "redis" if version >= (8, 2) => Self::Redis82,
-            "redis" if version == (7, 0) => Self::Redis70,
-            _ => Self::Redis74,
-        }
+        Self::of_model(Model::closest(name, version))
     }
 
     /// Returns the memory in bytes that a server with `clients` connections uses without any key. It counts towards `maxmemory`.
     #[must_use]
     pub fn without_keys_bytes(self, clients: u64) -> u64 {
-        let (server, client) = match self {
-            Self::Embedded => (30_000, 0),
-            Self::Redis70 | Self::Redis74 => (876_000, 50_000),
-            Self::Redis82 => (705_000, 50_000),
-            Self::Valkey91 => (928_000, 50_000),
-        };
-        server + clients * client
+        (self.model()).map_or(30_000, |model| model.empty_bytes(clients, USUAL_COMMANDS))
     }
 
     /// Returns the memory in bytes for a key with a string value. The hash tables are not included.
     #[must_use]
     pub fn key_bytes(self, key_length: u64, value_length: u64, has_ttl: bool) -> u64 {
-        if self == Self::Embedded {
-            return memory_of_string(key_length as usize, value_length as usize, has_ttl);
-        }
-        let (key, value) = (key_string(key_length), string(value_length));
-        // Small values are stored in the same allocation as their object, which in newer servers also contains the key.
-        let together = match self {
-            Self::Redis70 | Self::Redis74 => (value_length <= 44).then_some(value_length + 20),
-            Self::Redis82 => (16 + key + value <= 64).then_some(17 + key + ttl(has_ttl) + value),
-            // Valkey reserves at least 8 bytes for the value, which is the size of a pointer.
-            Self::Valkey91 => {
-                Some(9 + key + ttl(has_ttl) + value.max(8)).filter(|bytes| *bytes <= 128)
-            }
-            Self::Embedded => None,
-        };
-        match (self, together) {
-            (Self::Redis70 | Self::Redis74, Some(object)) => {
-                self.key_without_value_bytes(key_length, has_ttl) - 16 + self.allocated(object)
-            }
-            (_, Some(together)) => self.allocated(together),
-            (_, None) => self.key_without_value_bytes(key_length, has_ttl) + self.allocated(value),
+        match self.model() {
+            Some(model) => model.string_key_bytes(key_length, value_length, has_ttl),
+            None => memory_of_string(key_length as usize, value_length as usize, has_ttl),
         }
     }
 
     /// Returns the memory in bytes for a key and the object that refers to its value, if the value has an allocation of its own.
     #[must_use]
     pub fn key_without_value_bytes(self, key_length: u64, has_ttl: bool) -> u64 {
-        let key = key_string(key_length);
-        match self {
-            // Each hash table has an entry of 24 bytes for the key.
-            Self::Redis70 | Self::Redis74 => {
-                self.allocated(24) * (1 + u64::from(has_ttl)) + self.allocated(key) + 16
-            }
-            Self::Redis82 | Self::Valkey91 => self.allocated(17 + key + ttl(has_ttl)),
-            Self::Embedded => memory_of_string(key_length as usize, 0, has_ttl),
+        match self.model() {
+            Some(model) => model.key_without_value_bytes(key_length, has_ttl),
+            None => memory_of_string(key_length as usize, 0, has_ttl),
         }
     }
 
     /// Returns the memory in bytes for a string that is a part of a value, such as a member of a set.
     #[must_use]
     pub fn string_bytes(self, length: u64) -> u64 {
-        self.allocated(key_string(length))
+        match self.model() {
+            Some(model) => model.string_bytes(length),
+            None => self.allocated(length + 2),
+        }
     }
 
     /// Returns the size that the allocator reserves for `bytes`. The packages of Debian use its default sizes, and official builds
     /// finer ones.
     #[must_use]
     pub fn allocated(self, bytes: u64) -> u64 {
-        match self {
-            Self::Redis70 => size_class(bytes, 16),
-            Self::Redis74 | Self::Redis82 | Self::Valkey91 => size_class(bytes, 8),
-            Self::Embedded => heap_bytes(bytes as usize) as u64,
+        match self.model() {
+            Some(model) => model.allocated(bytes),
+            None => heap_bytes(bytes as usize) as u64,
         }
     }
 
     /// Returns the memory in bytes of the hash table for `keys` keys. Keys with a TTL are also in a second table.
     #[must_use]
     pub fn table_bytes(self, keys: u64) -> u64 {
-        if keys == 0 {
-            return 0;
-        }
-        match self {
+        match self.model() {
+            Some(model) => model.table_bytes(keys),
             // A bucket has 64 bytes and room for 7 keys. The table grows by an eighth, so that 85 % of the room is used on average.
-            Self::Embedded => keys * 64 * 100 / (7 * 85),
-            Self::Redis70 | Self::Redis74 => 8 * keys.next_power_of_two(),
-            Self::Redis82 => {
-                let buckets = keys.next_power_of_two();
-                let used = buckets as f64 * (1.0 - (-(keys as f64) / buckets as f64).exp());
-                8 * buckets + 16 * (keys as f64 - used).max(0.0) as u64
-            }
-            Self::Valkey91 => {
-                let buckets = keys.div_ceil(7).next_power_of_two();
-                let chained = chained_buckets(keys as f64 / buckets as f64);
-                (64.0 * buckets as f64 * (1.0 + chained)) as u64
-            }
+            None => keys * 64 * 100 / (7 * 85),
         }
     }
-}
-
-/// Returns the number of chained buckets for each bucket of Valkey's hash table, with `load` keys per bucket on average. A bucket
-/// has room for 7 keys, or for 6 and a reference to the next bucket. The number of keys in a bucket follows a Poisson distribution.
-fn chained_buckets(load: f64) -> f64 {
-    let (mut probability, mut at_most, mut chained) = ((-load).exp(), 0.0, 0.0);
-    for keys in 0..32 {
-        at_most += probability;
-        // A bucket needs another chained bucket for its 8th key, its 14th, its 20th and so on.
-        if keys >= 7 && (keys - 7) % 6 == 0 {
-            chained += 1.0 - at_most;
-        }
-        probability *= load / f64::from(keys + 1);
-    }
-    chained
-}
-
-/// The length of the expire time that newer servers store with the key, in bytes.
-fn ttl(has_ttl: bool) -> u64 {
-    if has_ttl { 8 } else { 0 }
-}
-
-/// The length of a string in memory, with its header and the zero byte at the end.
-fn string(length: u64) -> u64 {
-    match length {
-        0..=255 => length + 4,
-        256..=65_535 => length + 6,
-        _ => length + 10,
-    }
-}
-
-/// The length of a key name in memory. Keys below 32 bytes have a shorter header than values.
-fn key_string(length: u64) -> u64 {
-    match length {
-        0..=31 => length + 2,
-        _ => string(length),
-    }
-}
-
-/// Returns the size that jemalloc allocates for `bytes`, if its smallest sizes are multiples of `quantum`. Above 8 times `quantum`,
-/// there are four sizes between two powers of two.
-fn size_class(bytes: u64, quantum: u64) -> u64 {
-    let step = (bytes.max(1).next_power_of_two() / 8).max(quantum);
-    bytes.max(1).next_multiple_of(step)
 }
 
 #[cfg(test)]

@@ -55,7 +55,7 @@ use crate::loadgen::resp::encode::Encoder;
 use crate::loadgen::{Access, Limits, StopFlag, VirtualTime, run_for_each_key};
 use crate::recording::model::Server;
 use crate::workload::plan::{
-    Capacity, ClockKind, Directive, Endpoint, KeySpace, Operation, Plan, Target,
+    Capacity, ClockKind, Directive, Endpoint, KeySpace, MEMORY_LIKE, Operation, Plan, Target,
 };
 pub(crate) use cpu_times::CpuTimes;
 use delete_keys::Clearing;
@@ -578,7 +578,14 @@ impl RunningTarget {
             Err(TargetError::Command { .. }) => BTreeMap::new(),
             answer => answer?,
         };
+        // The embedded server shows this directive only if it is asked by name.
+        let mut like = match all.contains_key("lru-clock-resolution") {
+            true => self.control.configuration(MEMORY_LIKE)?,
+            false => BTreeMap::new(),
+        };
+        like.retain(|_, server| server != "none");
         all.retain(|name, _| DIRECTIVES.contains(&name.as_str()));
+        all.append(&mut like);
         Ok(all)
     }
 }

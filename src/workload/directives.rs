@@ -5,7 +5,7 @@ use std::path::Path;
 
 use super::context::Context;
 use super::from_yaml::{FromText, Spanned};
-use super::plan::{Directive, Target};
+use super::plan::{Directive, MEMORY_LIKE, Target};
 use super::problem::ProblemList;
 use super::quantity::{DirectiveValue, Size};
 use super::{limits, words};
@@ -43,12 +43,13 @@ const POLICIES: [&str; 13] = [
 const POLICY_PREFIXES: [&str; 2] = ["allkeys-", "volatile-"];
 
 /// Common server directives of a cache. An unknown directive is reported only if it looks like a misspelt one of these.
-const DIRECTIVES: [&str; 21] = [
+const DIRECTIVES: [&str; 22] = [
     "maxmemory",
     "maxmemory-policy",
     "maxmemory-samples",
     "maxmemory-eviction-tenacity",
     "maxmemory-clients",
+    MEMORY_LIKE,
     "lfu-log-factor",
     "lfu-decay-time",
     "lru-clock-resolution",
@@ -95,6 +96,10 @@ pub(super) fn directive(
     let (key, span) = name.get()?;
     let key = key.to_ascii_lowercase();
     let is_program = target.is_spawned();
+    // A workload that stands for a real server is also run with one as its `--target`, which needs no model of its memory.
+    if key == MEMORY_LIKE && !target.is_embedded() && cx.target.is_some() {
+        return None;
+    }
     if let Some(why) = why_ignored(&key, target) {
         cx.warn(format!(
             "the run ignores the directive `{key}`, because {why}; remove `{key}`"
@@ -137,6 +142,11 @@ fn why_ignored(name: &str, target: &Target) -> Option<&'static str> {
 
 /// The error message for a directive that cannot be set on the server `target`, or whose name is misspelt.
 pub(super) fn refusal(name: &str, target: &Target) -> Option<String> {
+    if name == MEMORY_LIKE && !target.is_embedded() {
+        return Some(format!(
+            "only the embedded server has the directive `{name}`, since other servers count their own memory; remove `{name}`"
+        ));
+    }
     if !OWN_DIRECTIVES.contains(&name) {
         return misspelt(name);
     }
@@ -183,7 +193,7 @@ pub(super) fn as_servers_read(name: &str, text: &str) -> String {
     let unit = lower.trim_start_matches(|letter: char| letter.is_ascii_digit());
     let is_size = OF_SIZES.iter().any(|end| name.ends_with(end));
     match (Size::from_text(text), bool::from_text(text)) {
-        _ if name == POLICY => lower,
+        _ if name == POLICY || name == MEMORY_LIKE => lower,
         (Ok(Size(size)), _) if is_size && !UNITS.contains(&unit) => {
             // Directives that count something accept no unit, and no directive accepts terabytes.
             Some(words::bytes(size))

@@ -27,6 +27,7 @@ mod drawn;
 mod fan_out;
 mod hidden_limit;
 mod lost_writes;
+mod memory_like;
 mod nominal_rate;
 mod operations;
 mod other_servers;

@@ -214,6 +214,7 @@ fn must_not_change_now(name: &str) -> bool {
 
 fn resetstat(context: &mut Context<'_>, _: &Arguments<'_>) -> Outcome {
     context.server.stats = Stats::default();
+    context.server.count_histograms();
     context.server.keyspace.reset_counters();
     context.reply.ok();
     Ok(())

@@ -353,7 +353,11 @@ fn record_duration(
 ) {
     let Context { server, client, .. } = context;
     if let Some(stats) = server.stats.of_mut(command) {
+        let had_histogram = stats.histogram.is_some();
         stats.time(ns, server.config.latency_tracking);
+        if !had_histogram && server.config.latency_tracking {
+            server.count_histograms();
+        }
     }
     let event = if command.flags.has(Flags::FAST) {
         "fast-command"

@@ -202,7 +202,7 @@ fn memory(lines: &mut Lines, server: &Server, _: &Client) {
         format!("{:.2}%", 100.0 * ratio(used, peak)),
     );
     lines.put("used_memory_overhead", used.saturating_sub(dataset));
-    lines.put("used_memory_startup", 0);
+    lines.put("used_memory_startup", server.startup_and_client_bytes().0);
     lines.put("used_memory_dataset", dataset);
     lines.put(
         "used_memory_dataset_perc",
@@ -214,6 +214,9 @@ fn memory(lines: &mut Lines, server: &Server, _: &Client) {
     scripts(lines, server);
     lines.put_bytes("maxmemory", server.config.keyspace.maxmemory);
     lines.put("maxmemory_policy", server.config.keyspace.policy);
+    if let Some(model) = keyspace.memory_model() {
+        lines.put("memory_like", model.name());
+    }
     fragmentation(lines, resident, used);
     buffers(lines, server);
 }
@@ -258,7 +261,7 @@ fn buffers(lines: &mut Lines, server: &Server) {
     lines.put("mem_replication_backlog", backlog);
     lines.put("mem_total_replication_buffers", backlog + waiting);
     lines.put("mem_clients_slaves", taken);
-    lines.put("mem_clients_normal", server.clients.memory.bytes);
+    lines.put("mem_clients_normal", server.startup_and_client_bytes().1);
     let links = server
         .cluster
         .iter()

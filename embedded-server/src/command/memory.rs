@@ -137,6 +137,7 @@ fn figures(context: &Context<'_>) -> Vec<(&'static str, Figure)> {
     let peak = server.stats.peak_memory.max(used);
     let keys: u64 = keyspace.databases().map(|db| keyspace.len(db) as u64).sum();
     let ratio = |part: u64, whole: u64| part as f64 / whole.max(1) as f64;
+    let (startup, clients) = server.startup_and_client_bytes();
     let beyond = resident as i64 - used as i64;
     let (backlog, scripting) = (server.replication.backlog_bytes(), &server.scripting);
     let replicas: usize = server
@@ -146,10 +147,10 @@ fn figures(context: &Context<'_>) -> Vec<(&'static str, Figure)> {
     vec![
         ("peak.allocated", Count(peak)),
         ("total.allocated", Count(used)),
-        ("startup.allocated", Count(0)),
+        ("startup.allocated", Count(startup)),
         ("replication.backlog", Count(backlog as u64)),
         ("clients.slaves", Count(replicas as u64)),
-        ("clients.normal", Count(server.clients.memory.bytes as u64)),
+        ("clients.normal", Count(clients)),
         ("cluster.links", Count(0)),
         ("aof.buffer", Count(0)),
         ("lua.caches", Count(scripting.figures.cached_bytes as u64)),

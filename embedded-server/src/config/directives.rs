@@ -2,7 +2,7 @@
 //!
 //! Names and default values are those of Redis 7.0. Many directives are [`inert`], since they control features that this server
 //! does not have; the log warns if one of them is changed. Three default values differ: `save` is empty, `bind` contains only the loopback interface, and
-//! `enable-debug-command` is `local`. `seed`, `lru-clock-resolution`, `reported-version`, `cluster-quick-failover` and the policies
+//! `enable-debug-command` is `local`. `seed`, `memory-like`, `lru-clock-resolution`, `reported-version`, `cluster-quick-failover` and the policies
 //! `allkeys-lru-exact`, `allkeys-sieve` and `allkeys-s3fifo` exist only in this server.
 
 use std::sync::OnceLock;
@@ -115,7 +115,7 @@ const fn guarded(name: &'static str, kind: Kind, default: &'static str) -> Direc
     }
 }
 
-/// Creates a directive for tests, which CONFIG GET shows only by its full name.
+/// Creates a directive for tests or one that Redis 7.0 lacks, which CONFIG GET shows only by its full name.
 const fn hidden(name: &'static str, kind: Kind, default: &'static str) -> Directive {
     Directive {
         hidden: true,
@@ -232,6 +232,7 @@ pub static DIRECTIVES: &[Directive] = &[
     Directive { hidden: true, ..fixed("seed", int(0, LONG_MAX), "0") },
     // Directives for memory and eviction.
     live("maxmemory", mem(0, LONG_MAX), "0"),
+    hidden("memory-like", Kind::Choice(&crate::memory_model::DIRECTIVE_VALUES), "none"),
     live("maxmemory-policy", Kind::Policy, "noeviction"),
     live("maxmemory-samples", int(1, INT_MAX), "5"),
     live("maxmemory-eviction-tenacity", int(0, 100), "10"),
@@ -263,6 +264,8 @@ pub static DIRECTIVES: &[Directive] = &[
     alias("list-max-ziplist-size", "list-max-listpack-size"),
     inert(live("list-compress-depth", int(0, INT_MAX), "0")),
     live("set-max-intset-entries", int(0, LONG_MAX), "512"),
+    hidden("set-max-listpack-entries", int(0, LONG_MAX), "128"),
+    hidden("set-max-listpack-value", int(0, LONG_MAX), "64"),
     live("zset-max-listpack-entries", int(0, LONG_MAX), "128"),
     alias("zset-max-ziplist-entries", "zset-max-listpack-entries"),
     live("zset-max-listpack-value", mem(0, LONG_MAX), "64"),

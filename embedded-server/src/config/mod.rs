@@ -20,6 +20,7 @@ use crate::acl::{DeclaredUser, RefusedRule, RuleError};
 use crate::command_info::{REDIS_VERSION, RenameError, Renames};
 use crate::keyspace::Settings;
 use crate::keyspace::event_classes::Events;
+use crate::memory_model::{Model, Rules};
 use crate::types::Limits;
 
 #[doc(hidden)]
@@ -326,6 +327,21 @@ impl Config {
         version.unwrap_or_else(|| ReportedVersion {
             server: "redis",
             number: REDIS_VERSION.to_owned(),
+        })
+    }
+
+    /// The rules by which the server counts memory, or `None` if `memory-like` names no real server.
+    pub(crate) fn memory_rules(&self) -> Option<Rules> {
+        let model = Model::named(&self.get("memory-like")?)?;
+        let Settings {
+            maxmemory, policy, ..
+        } = self.keyspace;
+        Some(Rules {
+            model,
+            limits: self.limits.clone(),
+            set_max_listpack_entries: self.number("set-max-listpack-entries"),
+            set_max_listpack_value: self.number("set-max-listpack-value"),
+            shares_integers: maxmemory == 0 || !policy.needs_access_data(),
         })
     }
 

@@ -33,7 +33,7 @@ pub struct ObjectInfo {
     pub idle_ms: u64,
     /// The LFU counter of the key from 0 to 255, or `None` if the eviction policy is not an LFU policy.
     pub frequency: Option<u8>,
-    /// The memory of the key in bytes. See [`Entry::bytes`].
+    /// The memory of the key in bytes. See [`Entry::bytes`]. With the directive `memory-like`, it is the memory in a real server.
     pub bytes: usize,
 }
 
@@ -106,10 +106,12 @@ impl Keyspace {
     /// Returns the data for the replies of OBJECT and MEMORY USAGE, for a key that the caller has already looked up.
     pub fn info_of(&self, entry: &Entry<'_>) -> ObjectInfo {
         let history = self.evictor.history(entry.0.access());
+        let modelled = self.modelled.as_ref();
+        let modelled = modelled.and_then(|memory| memory.of_entry(&self.dicts, entry));
         ObjectInfo {
             idle_ms: history.idle_ms,
             frequency: history.frequency,
-            bytes: entry.bytes(),
+            bytes: modelled.map_or_else(|| entry.bytes(), |bytes| bytes as usize),
         }
     }
 

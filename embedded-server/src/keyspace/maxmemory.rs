@@ -21,16 +21,22 @@ const STEP_EVICTIONS_MIN: u64 = 16;
 
 impl Keyspace {
     /// Returns the memory in bytes that counts towards `maxmemory`. It includes the exact memory of keys, values, hash tables and
-    /// access metadata, with the rounding of the allocators, and the value of [`Keyspace::set_outside_memory`].
+    /// access metadata, with the rounding of the allocators, and the value of [`Keyspace::set_outside_memory`]. With the
+    /// directive `memory-like`, keys, values, hash tables and the server itself count as in a real server.
     #[inline]
     pub fn used_memory(&self) -> u64 {
-        (self.dict_bytes + self.evictor.memory_bytes()) as u64
-            + self.fixed_memory()
-            + self.outside_memory
+        let keys = match &self.modelled {
+            None => self.dict_bytes as u64 + self.fixed_memory(),
+            Some(modelled) => modelled.bytes(),
+        };
+        keys + self.evictor.memory_bytes() as u64 + self.outside_memory
     }
 
     /// Returns the memory in bytes that all keys and values use, without hash tables and fixed overhead.
     pub fn dataset_memory(&self) -> u64 {
+        if let Some(modelled) = &self.modelled {
+            return modelled.dataset_bytes();
+        }
         self.dicts
             .iter()
             .map(|dict| dict.dataset_bytes() as u64)
@@ -41,7 +47,8 @@ impl Keyspace {
     /// fit into a given `maxmemory`, so a new field changes the results of seeded runs.
     #[inline]
     fn fixed_memory(&self) -> u64 {
-        (size_of::<Self>() + self.dicts.len() * Dict::FIXED_BYTES) as u64
+        let own = size_of::<Self>() - size_of_val(&self.modelled);
+        (own + self.dicts.len() * Dict::FIXED_BYTES) as u64
     }
 
     /// Returns for how many milliseconds memory has been above `maxmemory` without interruption, 0 if it is not

@@ -20,7 +20,7 @@
 //! Invariants:
 //! - A lookup never returns an expired key. It removes the key first, or only hides it while expiration is paused.
 //! - [`Keyspace::used_memory`] is the exact sum of the memory that entries, values, hash tables and access metadata use, and of
-//!   the value of [`Keyspace::set_outside_memory`].
+//!   the value of [`Keyspace::set_outside_memory`]. With the directive `memory-like`, it is the memory that a real server would use.
 //! - The keyspace does not read the system clock or system randomness. The same seed, times and calls lead to the same keys.
 
 mod defragmentation;
@@ -33,6 +33,7 @@ mod hash_table;
 mod key_hasher;
 mod lookup;
 mod maxmemory;
+mod modelled_memory;
 mod removed_keys;
 mod settings;
 mod slab;
@@ -45,6 +46,7 @@ use std::collections::VecDeque;
 use self::dict::Dict;
 use self::hash_table::Spot;
 use self::key_hasher::KeyHasher;
+use self::modelled_memory::ModelledMemory;
 use self::snapshot_iterator::Snapshot;
 use eviction::{Evictor, KeyRef, Rng};
 
@@ -109,6 +111,8 @@ pub struct Keyspace {
     /// The time in Unix milliseconds at which memory rose above `maxmemory`, or `None` if memory is below the limit
     /// now.
     exceeded_since_ms: Option<i64>,
+    /// The memory that a real server would use, if the directive `memory-like` names one.
+    modelled: Option<Box<ModelledMemory>>,
 }
 
 /// Methods for the clock, settings and counters.
@@ -140,6 +144,7 @@ impl Keyspace {
             snapshots: Vec::new(),
             snapshots_begun: 0,
             exceeded_since_ms: None,
+            modelled: None,
         }
     }
 
@@ -302,6 +307,7 @@ impl Keyspace {
         self.dict_bytes -= dict.bytes();
         *dict = dict.empty_copy();
         self.dict_bytes += dict.bytes();
+        self.uncount_dicts(number..number + 1);
         len
     }
 
@@ -314,6 +320,7 @@ impl Keyspace {
             .iter_mut()
             .for_each(|dict| *dict = dict.empty_copy());
         self.dict_bytes = self.dicts.iter().map(Dict::bytes).sum();
+        self.uncount_dicts(0..self.dicts.len());
         len
     }
 
@@ -426,6 +433,7 @@ impl Keyspace {
         if let Some(entry) = self.dicts[number].entry(spot) {
             self.evictor.on_remove(entry.access());
         }
+        self.uncount(number, spot);
         self.change(number, |dict| dict.remove(spot));
     }
 

@@ -3,6 +3,7 @@
 
 use super::entry::{Content, EntryRef, Header, ValueRef};
 use super::hash_table::Spot;
+use super::modelled_memory::Change;
 use super::{AccessData, Db, Keyspace, WrongType};
 use crate::types;
 
@@ -128,6 +129,7 @@ impl Keyspace {
             }
             Some(spot) => {
                 self.overwrite(number, spot, new);
+                self.recount(number, hash, Change::Replaced);
                 WriteOutcome::Replaced
             }
         }
@@ -142,6 +144,7 @@ impl Keyspace {
             edited: new.edited,
         };
         self.change(number, |dict| dict.insert(hash, key, header, new.content));
+        self.recount(number, hash, Change::Replaced);
     }
 
     fn overwrite(&mut self, number: usize, spot: Spot, new: New<'_>) {
@@ -177,7 +180,7 @@ impl Keyspace {
         edit: impl FnOnce(&mut [u8]),
     ) -> Result<WriteOutcome, WrongType> {
         let number = self.number(db);
-        let (_, Some(spot)) = self.locate(number, key) else {
+        let (hash, Some(spot)) = self.locate(number, key) else {
             self.create_edited(number, key, len, edit);
             return Ok(WriteOutcome::Created);
         };
@@ -189,6 +192,7 @@ impl Keyspace {
         }
         self.touch(number, spot);
         self.edit_at(number, spot, len, edit);
+        self.recount(number, hash, Change::Edited);
         Ok(WriteOutcome::Replaced)
     }
 
@@ -263,7 +267,7 @@ impl Keyspace {
         edit: impl FnOnce(&mut types::Value) -> R,
     ) -> Result<Option<R>, WrongType> {
         let number = self.number(db);
-        let (_, Some(spot)) = self.locate(number, key) else {
+        let (hash, Some(spot)) = self.locate(number, key) else {
             return Ok(None);
         };
         self.touch(number, spot);
@@ -280,6 +284,8 @@ impl Keyspace {
         let (result, is_emptied) = edited.flatten().ok_or(WrongType)?;
         if is_emptied {
             self.remove_at(number, spot);
+        } else {
+            self.recount(number, hash, Change::Edited);
         }
         Ok(Some(result))
     }
@@ -324,10 +330,12 @@ impl Keyspace {
         let Some(spot) = dict.find(dict.hash(from), from) else {
             return false;
         };
+        self.uncount(from_dict, spot);
         if let Some(removed) = self.change(from_dict, |dict| dict.remove_keeping_value(spot)) {
             self.evictor
                 .on_rename(removed.header.access, Self::key_ref(to_dict, to_hash));
             self.change(to_dict, |dict| dict.insert_removed(to_hash, to, removed));
+            self.recount(to_dict, to_hash, Change::Replaced);
         }
         true
     }
@@ -368,11 +376,12 @@ impl Keyspace {
     /// [`Keyspace::remove`] instead in this case.
     pub fn set_expiry(&mut self, db: Db, key: &[u8], expire_ms: Option<i64>) -> bool {
         let number = self.number(db);
-        let (_, Some(spot)) = self.locate(number, key) else {
+        let (hash, Some(spot)) = self.locate(number, key) else {
             return false;
         };
         if self.dicts[number].expire_ms(spot) != expire_ms {
             self.change(number, |dict| dict.set_expire_ms(spot, expire_ms));
+            self.recount(number, hash, Change::Edited);
         }
         true
     }

@@ -293,6 +293,7 @@ pub(super) fn accept_client(
     };
     let client = Client::new(endpoints, server.users.first_login().clone(), server.now_ms);
     let slot = server.clients.add(client);
+    server.count_clients();
     tokio::task::spawn_local(Connection::new(Rc::clone(shared), stream, slot));
 }
 

@@ -33,6 +33,8 @@ pub struct Reader {
     needed: usize,
     /// The checksum of all bytes of the file that were read.
     checksum: u64,
+    /// The type byte of the last key.
+    kind: u8,
     is_closed: bool,
     is_over: bool,
 }
@@ -41,6 +43,8 @@ pub struct Reader {
 enum Part {
     Header(u16),
     Record(Record),
+    /// A key with the type byte of its value.
+    Key(Record, u8),
     /// A record that this server ignores without losing data.
     Skipped,
     /// Data that this server does not support. Ignoring it would lose data, so loading fails.
@@ -61,6 +65,7 @@ impl Reader {
             before: 0,
             needed: 0,
             checksum: 0,
+            kind: 0,
             is_closed: false,
             is_over: false,
         }
@@ -105,6 +110,12 @@ impl Reader {
     #[must_use]
     pub fn is_over(&self) -> bool {
         self.is_over
+    }
+
+    /// Returns whether the last key was a hash, set or sorted set that had a compact encoding in the server that saved it.
+    #[must_use]
+    pub fn was_compact(&self) -> bool {
+        value::is_compact(self.kind)
     }
 
     /// Reads the next element of the file. Returns `None` if the element has not fully arrived.
@@ -160,6 +171,10 @@ impl Reader {
     fn accept(&mut self, part: Part, before: u64) -> Result<Option<Record>, FileError> {
         match part {
             Part::Record(record) => return Ok(Some(record)),
+            Part::Key(record, kind) => {
+                self.kind = kind;
+                return Ok(Some(record));
+            }
             Part::Skipped => {}
             Part::Unsupported(error) => return Err(error),
             Part::Header(version) if !is_read(version) => {
@@ -294,10 +309,11 @@ fn entry(input: &mut ByteReader<'_>, mut first: u8, version: u16, limits: &Limit
         idle_s,
         frequency,
     });
-    Some(Part::Record(match error {
+    let record = match error {
         None => Record::Entry(entry),
         Some(error) => Record::Unsupported(entry, error),
-    }))
+    };
+    Some(Part::Key(record, first))
 }
 
 #[cfg(test)]

@@ -51,6 +51,21 @@ pub(super) fn is_known(kind: u8, version: u16) -> bool {
     }
 }
 
+/// Returns whether this type byte stands for a hash, set or sorted set in a compact encoding.
+pub(super) fn is_compact(kind: u8) -> bool {
+    matches!(
+        kind,
+        kind::HASH_ZIPMAP
+            | kind::HASH_ZIPLIST
+            | kind::HASH_LISTPACK
+            | kind::HASH_EXPIRING_LISTPACK
+            | kind::SET_INTEGERS
+            | kind::SET_LISTPACK
+            | kind::SORTED_SET_ZIPLIST
+            | kind::SORTED_SET_LISTPACK
+    )
+}
+
 /// Reads the serialized data of a value that this server does not support. The result is `Some(None)` if the end of the value
 /// cannot be found.
 pub(super) fn read_unsupported(input: &mut ByteReader<'_>, kind: u8) -> Option<Option<Vec<u8>>> {

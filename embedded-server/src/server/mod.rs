@@ -27,6 +27,7 @@ pub mod latency_histogram;
 #[doc(hidden)]
 pub mod latency_monitor;
 pub(crate) mod listen;
+mod memory_like;
 pub(crate) mod migrate_connection;
 pub(crate) mod nodes_conf_file;
 #[doc(hidden)]
@@ -252,6 +253,8 @@ pub struct Server {
     pub(crate) failure: Option<String>,
     /// The memory of clients that the keyspace already takes into account for `maxmemory`; see [`Server::put_back`].
     pub(crate) applied_client_memory: ClientMemory,
+    /// The number of commands with a latency histogram, for `memory-like`.
+    histograms: u64,
     /// Push messages to clients that are taken out of the registry, such as the one whose command is running. Each
     /// message has the client's slot in the registry, and is sent after that client's reply.
     pub(crate) pushes_to_self: Vec<(usize, Vec<u8>)>,
@@ -332,6 +335,7 @@ impl Server {
             stop: Arc::new(Notify::new()),
             failure: None,
             applied_client_memory: ClientMemory::default(),
+            histograms: 0,
             pushes_to_self: Vec::new(),
             pushed_bytes: 0,
             running: None,
@@ -387,6 +391,7 @@ impl Server {
     /// Passes a changed configuration on to the parts of the server that depend on it, such as the keyspace and the
     /// cluster node.
     pub fn configured(&mut self) {
+        self.follow_memory_like();
         self.keyspace.configure(self.config.keyspace.clone());
         self.log
             .set_level(&self.config.get("loglevel").unwrap_or_default());
@@ -635,6 +640,7 @@ impl Server {
         self.running.take_if(|running| running.id == client.id);
         self.clients.subtract_memory(client);
         self.clients.release(client.slot);
+        self.count_clients();
     }
 }
 

@@ -13,6 +13,7 @@ pub mod hasher;
 pub mod hyperloglog;
 pub mod intset;
 pub mod list;
+pub(crate) mod listpack_size;
 pub mod packed_list;
 pub mod set;
 pub mod small_bytes;

@@ -17,6 +17,7 @@ mod faults;
 mod keyspace_model;
 mod limits;
 mod listening;
+mod memory_like;
 mod messages;
 mod migrate;
 mod old_paths;

@@ -1,111 +1,124 @@
-//! Estimates the memory that a key of an RDB file needs in the server that saved the file.
-//!
-//! The formulas for hashes, sets and the other types follow the structures of Redis 7.0. Their encodings are chosen with the
-//! default limits, because the file does not contain the configuration.
+//! Adds up the memory that the keys of an RDB file needed in the server that saved it.
 
-use embedded_server::rdb::Value;
+use embedded_server::memory_model::{Key, Model, Rules, SavedBytes};
 use embedded_server::rdb::writer::Entry;
-use embedded_server::types;
 
-use crate::sizing::server_memory::ServerMemory;
+/// Number of different commands that a server is assumed to have executed. It keeps a latency histogram for each of them.
+const COMMANDS: u64 = 4;
+/// By how many bytes a server without keys usually differs from its model.
+const USUAL_DOUBT_BYTES: u64 = 100_000;
+/// By how many bytes a server without keys can be smaller than its model, with a low `maxclients`.
+const DOUBT_BYTES_MAX: u64 = 600_000;
+/// A server that has used this much memory in bytes for other things than keys, and a fifth as much as for the keys, gets a remark.
+const REMARKABLE_BYTES: u64 = 4 << 20;
 
-/// Maximum length in bytes of a field or member in a value that the server stores as a packed list.
-const PACKED_ELEMENT_BYTES_MAX: u64 = 64;
-/// Size of a node of a long list in bytes.
-const LIST_NODE_BYTES: u64 = 8192;
+/// The memory of the keys that were read so far.
+pub(super) struct Memory {
+    rules: Rules,
+    /// The field `used-mem` of the file: all memory of the server in bytes.
+    pub(super) used_bytes: Option<u64>,
+    /// The sums over all keys, without the hash tables.
+    usual_bytes: u64,
+    least_bytes: u64,
+    /// For each database, the number of its keys and of those with a TTL.
+    databases: Vec<[u64; 2]>,
+}
 
-/// Returns the memory of a key with its value in bytes, without the hash tables of the database.
-pub(super) fn key_bytes(server: ServerMemory, entry: &Entry) -> u64 {
-    let (name, has_ttl) = (entry.key.len() as u64, entry.expire_ms.is_some());
-    match &entry.value {
-        Value::String(value) => server.key_bytes(name, value.len() as u64, has_ttl),
-        Value::Object(value) => {
-            server.key_without_value_bytes(name, has_ttl) + value_bytes(server, value)
+/// Converts the estimates for single keys, so that they add up to the memory of all keys.
+pub(super) struct Total {
+    /// The memory of all keys with the hash tables in bytes.
+    pub(super) bytes: u64,
+    /// The memory in bytes that the server has used beyond that, if it is much.
+    pub(super) unexplained_bytes: Option<u64>,
+    /// How far the values are from their usual memory (0) towards their least (1).
+    compactness: f64,
+    /// The share of one key in the table of all keys, and in that of the keys with a TTL, in bytes.
+    table_bytes: [f64; 2],
+    factor: f64,
+}
+
+impl Memory {
+    pub(super) fn new() -> Self {
+        Self {
+            rules: Rules::new(Model::Redis70),
+            used_bytes: None,
+            usual_bytes: 0,
+            least_bytes: 0,
+            databases: vec![[0, 0]],
+        }
+    }
+
+    pub(super) fn set_server(&mut self, name: &str, version: &str) {
+        self.rules.model = Model::closest(name, version);
+    }
+
+    /// Begins the keys of another database, which has its own hash tables.
+    pub(super) fn select(&mut self) {
+        self.databases.retain(|[keys, _]| *keys > 0);
+        self.databases.push([0, 0]);
+    }
+
+    /// Adds a key, and returns its memory without the hash tables. `is_compact` tells its encoding in the file.
+    pub(super) fn add(&mut self, entry: &Entry, is_compact: bool) -> SavedBytes {
+        let key = Key {
+            name_length: entry.key.len() as u64,
+            value: entry.value.view(),
+            has_ttl: entry.expire_ms.is_some(),
+        };
+        // Only a server with an LRU or LFU policy saves these, and only such a server may do without shared integers.
+        self.rules.shares_integers = entry.idle_s.is_none() && entry.frequency.is_none();
+        let bytes = self.rules.saved_bytes(key, is_compact);
+        self.usual_bytes += bytes.usual;
+        self.least_bytes += bytes.least;
+        if let Some([keys, volatile]) = self.databases.last_mut() {
+            *keys += 1;
+            *volatile += u64::from(key.has_ttl);
+        }
+        bytes
+    }
+
+    /// Returns the memory of all keys. `used-mem` in the file can lower it but never raise it, because that also contains clients,
+    /// scripts and the replication backlog.
+    pub(super) fn total(&self) -> Total {
+        let model = self.rules.model;
+        let tables = [0, 1].map(|table| {
+            let counts = self.databases.iter().map(|counts| counts[table]);
+            let bytes: u64 = counts.clone().map(|keys| model.table_bytes(keys)).sum();
+            (bytes, counts.sum::<u64>())
+        });
+        let [usual, least] =
+            [self.usual_bytes, self.least_bytes].map(|bytes| bytes + tables[0].0 + tables[1].0);
+        let empty = model.empty_bytes(1, COMMANDS);
+        // A far lower figure is that of another kind of server, such as the embedded one.
+        let told = self.used_bytes.map(|bytes| bytes.saturating_sub(empty));
+        let told = told.filter(|told| *told > usual / 2).unwrap_or(usual);
+        let modelled = match told + USUAL_DOUBT_BYTES < usual {
+            true => told.max(least).min(usual),
+            false => usual,
+        };
+        // A server with another allocator can need less than the least memory of its model.
+        let bytes = if told + DOUBT_BYTES_MAX < modelled {
+            told
+        } else {
+            modelled
+        };
+        let beyond = told.saturating_sub(bytes);
+        Total {
+            bytes,
+            unexplained_bytes: (beyond > REMARKABLE_BYTES.max(bytes / 5)).then_some(beyond),
+            compactness: (usual - modelled) as f64 / usual.saturating_sub(least).max(1) as f64,
+            table_bytes: tables.map(|(bytes, keys)| bytes as f64 / keys.max(1) as f64),
+            factor: bytes as f64 / modelled.max(1) as f64,
         }
     }
 }
 
-/// The lengths of the fields, members or elements of a value.
-#[derive(Debug, Default)]
-struct Elements {
-    count: u64,
-    longest: u64,
-    /// Memory of all elements in one packed list.
-    packed_bytes: u64,
-    /// Memory of all elements as separate strings.
-    string_bytes: u64,
-}
-
-impl Elements {
-    fn of(server: ServerMemory, lengths: impl Iterator<Item = usize>) -> Self {
-        let mut all = Self::default();
-        for length in lengths.map(|length| length as u64) {
-            all.count += 1;
-            all.longest = all.longest.max(length);
-            // In a packed list, a length stands before and after each element.
-            all.packed_bytes += length + if length < 64 { 2 } else { 4 };
-            all.string_bytes += server.string_bytes(length);
-        }
-        all
-    }
-
-    fn is_packed(&self, count_max: u64) -> bool {
-        self.count <= count_max && self.longest <= PACKED_ELEMENT_BYTES_MAX
-    }
-}
-
-fn value_bytes(server: ServerMemory, value: &types::Value) -> u64 {
-    let packed = |bytes| server.allocated(bytes + 7);
-    // A hash table has an entry for each member, and 8 bytes for each of its buckets.
-    let table = |count: u64| {
-        let buckets = 8 * count.next_power_of_two();
-        server.allocated(24) * count + server.allocated(buckets) + 64
-    };
-    match value {
-        types::Value::List(list) => {
-            let elements = Elements::of(server, list.iter().map(<[u8]>::len));
-            let nodes = elements.packed_bytes.div_ceil(LIST_NODE_BYTES);
-            packed(elements.packed_bytes) + 32 * nodes + 48
-        }
-        types::Value::Hash(hash) => {
-            let lengths = hash
-                .iter()
-                .flat_map(|(field, value)| [field.len(), value.len()]);
-            let elements = Elements::of(server, lengths);
-            match elements.is_packed(2 * 512) {
-                true => packed(elements.packed_bytes),
-                false => elements.string_bytes + table(elements.count / 2),
-            }
-        }
-        types::Value::Set(set) => {
-            let has_only_integers = set
-                .iter()
-                .all(|member| matches!(member, types::Member::Integer(_)));
-            let lengths = set.iter().map(|member| match member {
-                types::Member::Integer(_) => 8,
-                types::Member::Bytes(bytes) => bytes.len(),
-            });
-            let elements = Elements::of(server, lengths);
-            match (has_only_integers, server) {
-                (true, _) => server.allocated(8 + 4 * elements.count),
-                (false, ServerMemory::Redis82 | ServerMemory::Valkey91)
-                    if elements.is_packed(128) =>
-                {
-                    packed(elements.packed_bytes)
-                }
-                _ => elements.string_bytes + table(elements.count),
-            }
-        }
-        types::Value::SortedSet(set) => {
-            let members = set.range(0..set.len());
-            let elements = Elements::of(server, members.map(|(member, _)| member.len()));
-            match elements.is_packed(128) {
-                // A score needs about 4 bytes.
-                true => packed(elements.packed_bytes + 4 * elements.count),
-                // A node of the skip list has 24 bytes, and on average 1.33 levels of 16 bytes.
-                false => elements.string_bytes + table(elements.count) + 48 * elements.count,
-            }
-        }
-        types::Value::Stream(stream) => stream.memory_bytes() as u64,
+impl Total {
+    /// Returns the memory of a key in bytes, with its share of the hash tables.
+    pub(super) fn of_key(&self, bytes: SavedBytes, has_ttl: bool) -> u64 {
+        let (usual, least) = (bytes.usual as f64, bytes.least as f64);
+        let [keys, volatile] = self.table_bytes;
+        let tables = keys + if has_ttl { volatile } else { 0.0 };
+        ((usual - self.compactness * (usual - least) + tables) * self.factor).round() as u64
     }
 }

@@ -7,6 +7,7 @@ mod memory;
 
 use std::io::Read;
 
+use embedded_server::memory_model::SavedBytes;
 use embedded_server::rdb::reader::Reader;
 use embedded_server::rdb::writer::{Entry, FileError, Record};
 use embedded_server::types::Limits;
@@ -14,16 +15,15 @@ use jiff::Timestamp;
 use rand::rngs::Xoshiro256PlusPlus;
 use rand::{RngExt as _, SeedableRng as _};
 
+use self::memory::Memory;
 use super::key_pattern;
 use crate::sizing::key_sample::{KeySample, SCHEMA, SampledKey};
-use crate::sizing::server_memory::ServerMemory;
+use crate::stats::format;
 
 /// Maximum number of sampled keys.
 const KEYS_MAX: usize = 100_000;
 /// Number of bytes that are read from the RDB file at once.
 const PIECE_BYTES: usize = 1 << 20;
-/// The memory of a server without keys in bytes, which is a part of `used-mem` in the file.
-const EMPTY_SERVER_BYTES: u64 = 900_000;
 /// Seed of the sample, so that the same file always gives the same sample.
 const SEED: u64 = 1;
 
@@ -93,8 +93,8 @@ pub fn key_sizes(mut file: impl Read) -> Result<KeySample, RdbError> {
     let mut piece = vec![0; PIECE_BYTES];
     let mut keys = Keys::new();
     while !reader.is_over() {
-        for record in reader.by_ref() {
-            keys.accept(record?);
+        while let Some(record) = reader.next() {
+            keys.accept(record?, reader.was_compact());
         }
         if reader.is_over() {
             break;
@@ -114,17 +114,12 @@ pub fn key_sizes(mut file: impl Read) -> Result<KeySample, RdbError> {
 struct Keys {
     random: Xoshiro256PlusPlus,
     server: String,
-    memory: ServerMemory,
+    memory: Memory,
     /// When the file was written, in Unix seconds.
     saved_at_s: i64,
-    used_memory: Option<u64>,
     count: u64,
-    /// Estimated memory of all keys in bytes, without the hash tables.
-    bytes: u64,
-    /// Number of keys with a TTL.
-    volatile: u64,
-    /// The sampled keys with their names. The patterns are computed from the names at the end.
-    sampled: Vec<(Vec<u8>, SampledKey)>,
+    /// The sampled keys with their names and their estimated memory. Patterns and memory are computed from these at the end.
+    sampled: Vec<(Vec<u8>, SavedBytes, SampledKey)>,
 }
 
 impl Keys {
@@ -132,17 +127,14 @@ impl Keys {
         Self {
             random: Xoshiro256PlusPlus::seed_from_u64(SEED),
             server: String::new(),
-            memory: ServerMemory::Redis70,
+            memory: Memory::new(),
             saved_at_s: 0,
-            used_memory: None,
             count: 0,
-            bytes: 0,
-            volatile: 0,
             sampled: Vec::new(),
         }
     }
 
-    fn accept(&mut self, record: Record) {
+    fn accept(&mut self, record: Record, is_compact: bool) {
         match record {
             Record::Auxiliary { name, value } => {
                 let value = String::from_utf8_lossy(&value);
@@ -150,29 +142,28 @@ impl Keys {
                     b"redis-ver" => self.set_server("redis", &value),
                     b"valkey-ver" => self.set_server("valkey", &value),
                     b"ctime" => self.saved_at_s = value.parse().unwrap_or(0),
-                    b"used-mem" => self.used_memory = value.parse().ok(),
+                    b"used-mem" => self.memory.used_bytes = value.parse().ok(),
                     _ => {}
                 }
             }
-            Record::Entry(entry) | Record::Unsupported(entry, _) => self.add(*entry),
-            Record::Select(_) | Record::Sizes { .. } | Record::Function(_) | Record::Empty(_) => {}
+            Record::Entry(entry) | Record::Unsupported(entry, _) => self.add(*entry, is_compact),
+            Record::Select(_) => self.memory.select(),
+            Record::Sizes { .. } | Record::Function(_) | Record::Empty(_) => {}
         }
     }
 
     fn set_server(&mut self, name: &str, version: &str) {
-        self.memory = ServerMemory::closest(name, version);
+        self.memory.set_server(name, version);
         self.server = format!("{name} {version}");
     }
 
-    fn add(&mut self, entry: Entry) {
+    fn add(&mut self, entry: Entry, is_compact: bool) {
         let ttl_ms = entry.expire_ms.map(|at| at - self.saved_at_s * 1000);
         if ttl_ms.is_some_and(|ttl_ms| ttl_ms <= 0) {
             return;
         }
-        let memory_bytes = memory::key_bytes(self.memory, &entry);
+        let bytes = self.memory.add(&entry, is_compact);
         self.count += 1;
-        self.bytes += memory_bytes;
-        self.volatile += u64::from(ttl_ms.is_some());
         let place = match self.sampled.len() {
             length if length < KEYS_MAX => length,
             _ => self.random.random_range(0..self.count) as usize,
@@ -186,24 +177,41 @@ impl Keys {
             pattern: String::new(),
             idle_s: entry.idle_s.map(|seconds| seconds as f64),
             frequency: entry.frequency,
-            memory_bytes,
+            memory_bytes: 0,
             ttl_s: ttl_ms.map(|ttl_ms| ttl_ms as f64 / 1000.0),
         };
         match self.sampled.get_mut(place) {
-            Some(replaced) => *replaced = (name, key),
-            None => self.sampled.push((name, key)),
+            Some(replaced) => *replaced = (name, bytes, key),
+            None => self.sampled.push((name, bytes, key)),
         }
     }
 
-    fn finish(mut self) -> Result<KeySample, RdbError> {
+    fn finish(self) -> Result<KeySample, RdbError> {
         if self.count == 0 {
             return Err(RdbError::Empty);
         }
-        let dataset_bytes = self.correct_memory();
-        let (names, sampled): (Vec<_>, Vec<_>) = self.sampled.into_iter().unzip();
+        let total = self.memory.total();
+        let sampled = self.sampled.into_iter().map(|(name, bytes, key)| {
+            let memory_bytes = total.of_key(bytes, key.ttl_s.is_some());
+            (
+                name,
+                SampledKey {
+                    memory_bytes,
+                    ..key
+                },
+            )
+        });
+        let (names, sampled): (Vec<_>, Vec<_>) = sampled.unzip();
         let patterns = key_pattern::patterns(&names);
         let sampled = sampled.into_iter().zip(patterns);
         let sampled = sampled.map(|(key, pattern)| SampledKey { pattern, ..key });
+        let remark = total.unexplained_bytes.map(|bytes| {
+            format!(
+                "The server used {} more than its keys explain, for example for clients, the replication backlog, or spare room in \
+                 strings that APPEND has extended. To measure the keys, sample the running server (cachebench capture redis://HOST).",
+                format::bytes(bytes as f64)
+            )
+        });
         let taken_at = Timestamp::from_second(self.saved_at_s).unwrap_or_default();
         Ok(KeySample {
             schema: SCHEMA.to_owned(),
@@ -212,34 +220,11 @@ impl Keys {
             maxmemory_bytes: None,
             maxmemory_policy: String::new(),
             keys: self.count,
-            dataset_bytes,
+            dataset_bytes: total.bytes,
             reads_per_s: None,
             hit_ratio: None,
-            remarks: Vec::new(),
+            remarks: remark.into_iter().collect(),
             sampled: sampled.collect(),
         })
-    }
-
-    /// Adds the hash tables to the memory of the sampled keys, and returns the memory of all keys in bytes. If the file tells how
-    /// much memory the server used, and the computed memory is close to it, the number in the file is used: allocators differ, and
-    /// the memory of values that are not strings is only estimated.
-    fn correct_memory(&mut self) -> u64 {
-        let tables = self.memory.table_bytes(self.count) + self.memory.table_bytes(self.volatile);
-        let computed = self.bytes + tables;
-        let told = self
-            .used_memory
-            .map(|bytes| bytes.saturating_sub(EMPTY_SERVER_BYTES));
-        let is_close = |told: &u64| computed / 2 < *told && *told / 2 < computed;
-        // The number in the file is ignored for a small server, because its clients need a large part of the memory.
-        let told = told
-            .filter(is_close)
-            .filter(|told| *told > 20 * EMPTY_SERVER_BYTES);
-        let dataset_bytes = told.unwrap_or(computed);
-        let factor = dataset_bytes as f64 / computed as f64;
-        let table = tables as f64 / self.count as f64;
-        for (_, key) in &mut self.sampled {
-            key.memory_bytes = ((key.memory_bytes as f64 + table) * factor).round() as u64;
-        }
-        dataset_bytes
     }
 }

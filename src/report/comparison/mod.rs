@@ -9,7 +9,7 @@ mod sections;
 pub mod text;
 mod verdict;
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::io::Write as _;
 use std::path::{Path, PathBuf};
 
@@ -196,7 +196,11 @@ impl ComparisonFigures {
             workload: first.map_or_else(String::new, |one| one.plan.name.clone()),
             question: first.map_or_else(String::new, |one| one.plan.question.clone()),
             recordings: compared.collect(),
-            notes: unmeasured.chain(notes(recordings)).chain(unclear).collect(),
+            notes: unmeasured
+                .chain(notes(recordings))
+                .chain(unclear)
+                .chain(whose_bytes(recordings))
+                .collect(),
             rows,
             files: Vec::new(),
         }
@@ -241,6 +245,20 @@ fn notes(recordings: &[(String, Recording)]) -> Vec<String> {
         }
     }
     notes
+}
+
+/// Returns a note for each way of counting bytes that is not a real server's, with the recordings that use it.
+fn whose_bytes(recordings: &[(String, Recording)]) -> Vec<String> {
+    let mut letters = BTreeMap::<&str, Vec<String>>::new();
+    for (index, (_, one)) in recordings.iter().enumerate() {
+        if let Some(note) = super::whose_bytes::note(one) {
+            letters.entry(note).or_default().push(letter(index));
+        }
+    }
+    let notes = letters.iter();
+    notes
+        .map(|(note, letters)| format!("{}: {note}", letters.join(", ")))
+        .collect()
 }
 
 fn rows(recordings: &[(String, Recording)]) -> Vec<Row> {

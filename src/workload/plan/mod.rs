@@ -48,6 +48,7 @@ pub use operation::{
     Argument, ArgumentPart, CountingKey, Effect, FollowUp, FollowUpCondition, KeyChoice, Operation,
 };
 pub(crate) use survival_csv::SurvivalCsv;
+pub(crate) use target::MEMORY_LIKE;
 pub use target::{
     Address, Authority, ClockKind, Directive, Endpoint, Identity, Protocol, Target, Tls,
     TlsSettings, Verification,

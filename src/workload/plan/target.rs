@@ -324,6 +324,9 @@ pub enum Protocol {
     Resp3,
 }
 
+/// The directive with which the embedded server counts memory as a real server does.
+pub(crate) const MEMORY_LIKE: &str = "memory-like";
+
 /// A server directive, such as `maxmemory-policy allkeys-lru`.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Directive {

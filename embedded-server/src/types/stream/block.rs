@@ -12,11 +12,9 @@
 //! also keeps the size that Redis's encoding would have, so that XTRIM with `~` removes the same entries.
 
 use super::StreamId;
+use crate::types::listpack_size::{LISTPACK_FRAME, listpack_integer, listpack_string};
 use crate::types::varint;
 use eviction::alloc_size::heap_bytes;
-
-/// Size in bytes of the header and the end byte of a Redis listpack.
-const LISTPACK_FRAME: usize = 7;
 
 /// A block of stream entries in the order of their IDs. All IDs are higher than those in the previous block of the
 /// stream.
@@ -79,39 +77,6 @@ fn fold_sign(difference: i64) -> usize {
 
 fn unfold_sign(folded: usize) -> i64 {
     (folded >> 1) as i64 ^ -((folded & 1) as i64)
-}
-
-/// Returns the size in bytes of an integer in a Redis listpack, including the length behind it.
-fn listpack_integer(value: i64) -> usize {
-    match value {
-        0..=127 => 2,
-        -4096..=4095 => 3,
-        -32_768..=32_767 => 4,
-        -8_388_608..=8_388_607 => 5,
-        -2_147_483_648..=2_147_483_647 => 6,
-        _ => 10,
-    }
-}
-
-/// Returns the size in bytes of a string in a Redis listpack, which stores a string of digits as an integer.
-fn listpack_string(string: &[u8]) -> usize {
-    if let Some(value) = crate::types::intset::parse_integer(string) {
-        return listpack_integer(value);
-    }
-    let front = string.len()
-        + match string.len() {
-            0..=63 => 1,
-            64..=4095 => 2,
-            _ => 5,
-        };
-    front
-        + match front {
-            0..=127 => 1,
-            128..=16_382 => 2,
-            16_383..=2_097_150 => 3,
-            2_097_151..=268_435_454 => 4,
-            _ => 5,
-        }
 }
 
 impl<'a> Iterator for Fields<'a> {

@@ -94,6 +94,11 @@ impl Stream {
         self.blocks.len()
     }
 
+    /// Returns the size in bytes that each block has as a listpack in Redis, the oldest block first.
+    pub(crate) fn node_bytes(&self) -> impl DoubleEndedIterator<Item = usize> {
+        self.blocks.values().map(|block| block.listpack_bytes())
+    }
+
     /// Returns the ID of the first entry, or 0-0 if the stream is empty.
     pub fn first_id(&self) -> StreamId {
         self.range(StreamId::MIN..=StreamId::MAX)
