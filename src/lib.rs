@@ -61,6 +61,8 @@ pub mod origin;
 pub mod parts;
 #[doc(hidden)]
 pub mod plot;
+#[doc(hidden)]
+pub mod record;
 pub mod recording;
 pub mod report;
 pub mod runner;

@@ -21,6 +21,7 @@ mod metrics;
 mod open_files_limit;
 mod output_format;
 mod parts;
+mod passed_signals;
 mod password;
 mod plan;
 mod plan_policy;
@@ -28,6 +29,8 @@ mod program_name;
 mod progress;
 mod progress_view;
 mod provenance;
+mod record;
+mod record_report;
 mod redis_cli;
 mod redis_cli_reply;
 mod redis_cli_session;
@@ -84,6 +87,8 @@ enum Command {
     Export(export::Arguments),
     /// Compute the miss ratios of caches with different sizes and eviction policies from a trace, without a server
     Simulate(simulate::Arguments),
+    /// Record the traffic of a test suite or an application as a trace, through a proxy
+    Record(record::Arguments),
     /// Sample the keys of a production server without disturbing it, to plan the size of a cache
     Capture(capture::Arguments),
     /// Say how much cache to order for more traffic, from a trace, a dump.rdb or a sample of a running server
@@ -153,6 +158,7 @@ fn dispatch(command: Command) -> anyhow::Result<Exit> {
         Command::Trend(arguments) => trend::run(&arguments),
         Command::Export(arguments) => export::run(&arguments),
         Command::Simulate(arguments) => simulate::run(&arguments),
+        Command::Record(arguments) => record::run(&arguments),
         Command::Capture(arguments) => capture::run(&arguments),
         Command::Plan(arguments) => plan::run(&arguments),
         Command::Serve(arguments) => serve::run(&arguments),

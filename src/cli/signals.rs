@@ -116,7 +116,7 @@ impl StopRequests {
         Ok(Self {
             interrupt: signal(SignalKind::interrupt())?,
             terminate: signal(SignalKind::terminate())?,
-            hangup: match ignores_hangup() {
+            hangup: match is_ignored(libc::SIGHUP) {
                 true => None,
                 false => Some(signal(SignalKind::hangup())?),
             },
@@ -149,11 +149,11 @@ impl StopRequests {
     }
 }
 
-/// Whether the parent process had SIGHUP ignored, as `nohup` does so that a program outlives its terminal.
-fn ignores_hangup() -> bool {
+/// Whether the parent process had a signal ignored, as `nohup` does with SIGHUP so that a program outlives its terminal.
+pub(super) fn is_ignored(signal: libc::c_int) -> bool {
     // SAFETY: `sigaction` is a plain structure of numbers, so it may consist of zero bytes.
     let mut before: libc::sigaction = unsafe { std::mem::zeroed() };
     // SAFETY: without a new action, sigaction() only writes the present one to `before`, and keeps no pointer to it.
-    let result = unsafe { libc::sigaction(libc::SIGHUP, std::ptr::null(), &raw mut before) };
+    let result = unsafe { libc::sigaction(signal, std::ptr::null(), &raw mut before) };
     result == 0 && before.sa_sigaction == libc::SIG_IGN
 }

@@ -119,6 +119,7 @@ fn read(recorded: &RecordedTrace, load: &Load) -> Result<Vec<String>, String> {
     });
     let remarks = trace.remark().map(str::to_owned).into_iter();
     Ok(remarks
+        .chain(trace.gaps())
         .chain(unrepeated)
         .chain(wait(recorded, longest_wait))
         .collect())

@@ -17,6 +17,7 @@ mod monitor;
 mod operation;
 mod oracle_general;
 mod recognize;
+pub(crate) mod recorded;
 #[allow(dead_code, unused_imports)]
 pub(crate) mod replayed;
 mod text;
@@ -25,14 +26,14 @@ mod time_unit;
 pub mod timestamps;
 
 use std::fmt;
-use std::io::Read;
+use std::io::{BufRead as _, Read};
 use std::ops::{ControlFlow, Range};
 
 use thiserror::Error;
 
 pub use crate::workload::plan::{TraceColumns as Columns, TraceFormat as Format};
 pub use decompress::{decompressed, is_compressed};
-pub(crate) use exchange::Exchange;
+pub(crate) use exchange::{ErrorCode, Exchange, Outcome, Reply};
 pub(crate) use monitor::LOGS_MAX;
 pub use monitor::ttl_option;
 pub use operation::Kind;
@@ -190,6 +191,7 @@ enum Records {
     Columns(Box<csv::Records>),
     Ids(key_list::Ids),
     Monitor(monitor::Records),
+    Recorded(Box<recorded::Records>),
 }
 
 /// Reads the requests of a trace.
@@ -226,8 +228,14 @@ impl Trace {
         file: &str,
         logs: Vec<(impl Read + Send + 'static, Range<u64>)>,
     ) -> Result<Self, TraceError> {
-        let open =
-            |(bytes, part)| monitor::Log::new(text::text(decompress::unpacked(bytes)?)?, &part);
+        let open = |(bytes, part)| {
+            let mut bytes = decompress::unpacked(bytes)?;
+            if recorded::is_trace(bytes.fill_buf()?) {
+                let what = "traces of cachebench record cannot be merged; give one file at a time";
+                return Err(Fault::malformed(0, what.to_owned()));
+            }
+            monitor::Log::new(text::text(bytes)?, &part)
+        };
         let logs: Result<_, Fault> = logs.into_iter().map(open).collect();
         let logs = logs.map_err(|fault| located(file, 0, fault))?;
         Ok(Self {
@@ -242,9 +250,33 @@ impl Trace {
     pub(crate) fn description(&self) -> Option<String> {
         match &self.records {
             Records::Columns(records) => Some(records.description()),
+            Records::Recorded(records) => Some(records.description()),
             Records::Monitor(records) if records.logs() > 1 => {
                 Some(format!("{} logs, merged by time", records.logs()))
             }
+            _ => None,
+        }
+    }
+
+    /// Whether `cachebench record` has written the trace.
+    #[allow(dead_code)]
+    pub(crate) fn is_recorded(&self) -> bool {
+        matches!(self.records, Records::Recorded(_))
+    }
+
+    /// After the last request, returns a warning if `cachebench record` could not store all commands, or was killed.
+    pub(crate) fn gaps(&self) -> Option<String> {
+        match &self.records {
+            Records::Recorded(records) => Some(format!("{}: {}", self.file, records.gaps()?)),
+            _ => None,
+        }
+    }
+
+    /// After the last request, returns the exit code of the command that `cachebench record` has run.
+    #[allow(dead_code)]
+    pub(crate) fn exit_code(&self) -> Option<i32> {
+        match &self.records {
+            Records::Recorded(records) => records.exit_code(),
             _ => None,
         }
     }
@@ -287,15 +319,18 @@ impl Trace {
             Records::Columns(records) => records.next(),
             Records::Ids(records) => records.next(),
             Records::Monitor(records) => records.next(),
+            Records::Recorded(records) => records.next(),
         };
         next.map_err(|fault| located(&self.file, self.read, fault))
     }
 
     /// Like [`next`](Self::next), with what a log of commands knows about the request.
     #[allow(dead_code)]
-    pub(crate) fn next_exchange(&mut self) -> Result<Option<(Request<'_>, Exchange)>, TraceError> {
+    pub(crate) fn next_exchange(
+        &mut self,
+    ) -> Result<Option<(Request<'_>, Exchange<'_>)>, TraceError> {
         self.read += 1;
-        fn alone(request: Option<Request<'_>>) -> Option<(Request<'_>, Exchange)> {
+        fn alone(request: Option<Request<'_>>) -> Option<(Request<'_>, Exchange<'_>)> {
             request.map(|request| (request, Exchange::default()))
         }
         let next = match &mut self.records {
@@ -304,6 +339,7 @@ impl Trace {
             Records::Columns(records) => records.next().map(alone),
             Records::Ids(records) => records.next().map(alone),
             Records::Monitor(records) => records.next_exchange(),
+            Records::Recorded(records) => records.next_exchange(),
         };
         next.map_err(|fault| located(&self.file, self.read, fault))
     }
@@ -325,6 +361,7 @@ impl Trace {
             Records::Columns(records) => for_each(records.as_mut(), read, consumer),
             Records::Ids(records) => for_each(records, read, consumer),
             Records::Monitor(records) => for_each(records, read, consumer),
+            Records::Recorded(records) => for_each(records.as_mut(), read, consumer),
         };
         result.map_err(|fault| located(&self.file, self.read, fault))
     }
@@ -335,10 +372,13 @@ pub(crate) fn monitor_logs(
     file: &str,
     bytes: impl Read + Send + 'static,
 ) -> Result<Vec<Range<u64>>, TraceError> {
-    let text = decompress::unpacked(bytes).and_then(text::text);
-    Ok(monitor::logs_in(
-        text.map_err(|fault| located(file, 0, fault))?,
-    ))
+    let logs = decompress::unpacked(bytes).and_then(|mut bytes| {
+        Ok(match recorded::is_trace(bytes.fill_buf()?) {
+            true => std::iter::once(0..u64::MAX).collect(),
+            false => monitor::logs_in(text::text(bytes)?),
+        })
+    });
+    logs.map_err(|fault| located(file, 0, fault))
 }
 
 fn for_each(
@@ -358,7 +398,15 @@ fn for_each(
 }
 
 /// Opens a trace in `format`. Also returns a note for the user if the trace may be read differently than intended.
-fn records(bytes: decompress::Bytes, format: &Format) -> Result<(Records, Option<String>), Fault> {
+fn records(
+    mut bytes: decompress::Bytes,
+    format: &Format,
+) -> Result<(Records, Option<String>), Fault> {
+    // No other format begins like such a trace, so the format need not be named.
+    if recorded::is_trace(bytes.fill_buf()?) {
+        let records = recorded::Records::new(bytes)?;
+        return Ok((Records::Recorded(Box::new(records)), None));
+    }
     let records = match format {
         Format::OracleGeneral => Records::OracleGeneral(oracle_general::Records::new(bytes)?),
         Format::Lcs => Records::Lcs(lcs::Records::new(bytes)?),

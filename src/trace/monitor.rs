@@ -69,7 +69,7 @@ impl Reader for Records {
 }
 
 impl Records {
-    pub(super) fn next_exchange(&mut self) -> Result<Option<(Request<'_>, Exchange)>, Fault> {
+    pub(super) fn next_exchange(&mut self) -> Result<Option<(Request<'_>, Exchange<'_>)>, Fault> {
         let mut earliest: Option<(u64, Head, &mut Log)> = None;
         for log in &mut self.logs {
             if let Some((offset, head)) = log.peek()?
@@ -277,7 +277,7 @@ fn head(line: &[u8]) -> Option<(Head, &[u8])> {
 
 /// Replaces an absolute expire time in a recorded command by a relative one, because the absolute time would have
 /// passed when the trace is replayed.
-fn expire_after(words: &mut Vec<Vec<u8>>, time_ns: u128) {
+pub(super) fn expire_after(words: &mut Vec<Vec<u8>>, time_ns: u128) {
     let is = |word: &[u8], name: &str| word.eq_ignore_ascii_case(name.as_bytes());
     let Some(name) = words.first() else { return };
     let by_name = Command::named(name).and_then(|command| command.date);

@@ -5,7 +5,7 @@ use std::io::{Cursor, Read};
 
 use super::text::{SAMPLE, Text, lines, text};
 use super::{
-    Fault, Format, TraceError, columns, decompress, lcs, located, monitor, oracle_general,
+    Fault, Format, TraceError, columns, decompress, lcs, located, monitor, oracle_general, recorded,
 };
 use crate::input::is_utf16;
 
@@ -35,6 +35,9 @@ pub fn recognize(
 fn of(mut bytes: decompress::Bytes) -> Result<Option<Format>, Fault> {
     let mut begin = Vec::new();
     bytes.by_ref().take(SAMPLE).read_to_end(&mut begin)?;
+    if recorded::is_trace(&begin) {
+        return Ok(Some(Format::Monitor));
+    }
     if begin.starts_with(&lcs::MAGIC) {
         return Ok(Some(Format::Lcs));
     }

@@ -72,7 +72,7 @@ pub(crate) struct Replayed<'a> {
     pub(crate) command: &'static Command,
     /// The indices of the keys in `words`. There are none for FLUSHDB, FLUSHALL, SWAPDB, KEYS, SCAN, DBSIZE and RANDOMKEY.
     pub(crate) keys: &'a [usize],
-    pub(crate) exchange: Exchange,
+    pub(crate) exchange: Exchange<'a>,
 }
 
 impl<'a> Replayed<'a> {
@@ -126,7 +126,7 @@ pub(crate) fn number<T: std::str::FromStr>(word: &[u8]) -> Option<T> {
 struct Held {
     database: u32,
     words: Vec<Vec<u8>>,
-    exchange: Exchange,
+    exchange: Exchange<'static>,
 }
 
 /// Turns the records of a log into the commands to execute.
@@ -202,7 +202,7 @@ impl Commands {
         let held = Held {
             database,
             words,
-            exchange: *exchange,
+            exchange: exchange.without_sizes(),
         };
         // A log with replies has a blocking command where it has ended.
         let may_wait = !exchange.is_in_script && exchange.reply.is_none();

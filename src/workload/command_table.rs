@@ -11,6 +11,7 @@ mod lookup;
 
 use std::sync::LazyLock;
 
+use super::argument_roles::ArgumentRoles;
 use super::command_keys::{self, KnownArgument, UnknownKeys};
 use super::plan::Effect;
 use super::words::counted;
@@ -47,6 +48,8 @@ pub(crate) struct Command {
     pub(crate) ttl_option: Option<usize>,
     pub(crate) has_subcommands: bool,
     lookup: Lookup,
+    /// `args=`: which arguments are values, members or passwords.
+    pub(crate) arguments: ArgumentRoles,
 }
 
 /// A property of a command. Those up to `Blocking` are flags or ACL categories that servers report.
@@ -185,19 +188,32 @@ impl Command {
     /// Replaces `indices` by those of the keys in a recorded request. Returns false if keys are missing or cannot be found.
     pub(crate) fn find_keys(&self, words: &[Vec<u8>], indices: &mut Vec<usize>) -> bool {
         indices.clear();
+        self.for_each_key(words.len(), |place| &words[place], |key| indices.push(key));
+        self.keys.is_empty() || !indices.is_empty()
+    }
+
+    /// Calls `found` with the index of each key among the `count` words of a recorded request. `word` returns one of them.
+    #[inline]
+    pub(super) fn for_each_key<'a>(
+        &self,
+        count: usize,
+        word: impl Fn(usize) -> &'a [u8],
+        found: impl FnMut(usize),
+    ) {
         match self.keys {
-            "" => return true,
-            // Nearly all requests have one of these two forms, which need no allocation.
-            "1" => indices.extend(1..words.len().min(2)),
-            "1:-1:1:0" => indices.extend(1..words.len()),
+            "" => {}
+            // Nearly all requests have one of these forms, which need no allocation.
+            "1" => (1..count.min(2)).for_each(found),
+            "1:-1:1:0" => (1..count).for_each(found),
+            "1:-1:2:0" => (1..count).step_by(2).for_each(found),
             _ => {
-                let known =
-                    |word| str::from_utf8(word).map_or(KnownArgument::Other, KnownArgument::Text);
-                let arguments: Vec<_> = words.iter().map(|word| known(word)).collect();
-                indices.extend(self.keys(&arguments).unwrap_or_default());
+                let known = |place| {
+                    str::from_utf8(word(place)).map_or(KnownArgument::Other, KnownArgument::Text)
+                };
+                let keys = self.keys(&(0..count).map(known).collect::<Vec<_>>());
+                keys.into_iter().flatten().for_each(found);
             }
         }
-        !indices.is_empty()
     }
 
     /// Whether a server can accept the command with this number of `words`, which include its name.
@@ -257,6 +273,7 @@ impl Command {
                 true => Lookup::of_readonly(),
                 false => Lookup::default(),
             },
+            arguments: ArgumentRoles::default(),
         };
         for word in flags.split(',').chain(added.split_whitespace()) {
             match word.split_once('=') {
@@ -265,6 +282,7 @@ impl Command {
                 Some(("effect", name)) => {
                     command.effect = Some(serde_json::from_value(name.into()).ok()?)
                 }
+                Some(("args", text)) => command.arguments = ArgumentRoles::parse(text)?,
                 Some(("split", "list")) => command.split = Some(Merge::List),
                 Some(("split", "sum")) => command.split = Some(Merge::Sum),
                 Some(("split", "status")) => command.split = Some(Merge::Status),

@@ -8,6 +8,7 @@
 //! Nothing in this module opens files or sockets, reads the environment, or asks for the time. Its callers pass
 //! functions that read files.
 
+pub(crate) mod argument_roles;
 mod check;
 mod client_libraries;
 mod command_keys;

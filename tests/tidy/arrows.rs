@@ -185,6 +185,18 @@ const ROOT: &[Arrows] = &[
         ],
     ),
     (
+        "record",
+        &[
+            "capture::key_pattern",
+            "loadgen",
+            "targets",
+            "trace",
+            "workload::argument_roles",
+            "workload::command_table",
+            "workload::plan",
+        ],
+    ),
+    (
         "plot",
         &[
             "gate",
@@ -217,6 +229,7 @@ const ROOT: &[Arrows] = &[
             "origin",
             "parts",
             "plot",
+            "record",
             "recording",
             "report",
             "runner",
@@ -396,7 +409,13 @@ const PRIVILEGES: &[Privilege] = &[
     ),
     (
         &["embedded_server"],
-        &["targets", "cli", "capture::rdb", "sizing::server_memory"],
+        &[
+            "targets",
+            "cli",
+            "capture::rdb",
+            "record",
+            "sizing::server_memory",
+        ],
         "name the server crate, which is known through a socket",
     ),
     (&["sysinfo"], &["system"], "describe the machine"),

@@ -16,6 +16,7 @@ use crate::server::Server;
 use crate::server::busy_script::ClientBefore;
 use crate::server::client::Client;
 use crate::server::context::Context;
+use crate::server::script_observer::ScriptEvent;
 
 /// How many bytes of a very long reply are added to the reply buffer at a time.
 const SLICE_BYTES: usize = 64 * 1024;
@@ -96,6 +97,12 @@ fn run(
     dispatch::call(context, arguments, command);
     context.server.replication.receivers = Receivers::default();
     finish_reply(context);
+    let event = ScriptEvent::Command {
+        database: context.client.db.index() as u32,
+        arguments: *arguments,
+        reply: context.reply.bytes(),
+    };
+    context.server.report_script(context.client, event);
     None
 }
 
@@ -227,6 +234,9 @@ pub(super) fn count(context: &mut Context<'_>, is_counted: bool) {
 
 /// Restores the state that the client had before a script.
 pub(super) fn end(context: &mut Context<'_>, before: &ClientBefore) {
+    let has_failed = context.reply.has_error();
+    let event = ScriptEvent::End { has_failed };
+    context.server.report_script(context.client, event);
     if !before.deny_blocking {
         context.server.end_transaction();
         context.server.keyspace.set_ignore_maxmemory(false);

@@ -45,6 +45,8 @@ pub mod pubsub;
 #[doc(hidden)]
 pub mod replication_state;
 #[doc(hidden)]
+pub mod script_observer;
+#[doc(hidden)]
 pub mod shutdown_state;
 #[doc(hidden)]
 pub mod slot_migration_state;
@@ -210,6 +212,7 @@ pub struct Server {
     pub field_expiries: FieldExpiries,
     /// The number of clients that use MONITOR.
     pub monitors: usize,
+    script_observer: Option<script_observer::ScriptObserver>,
     /// The counters that INFO shows.
     pub stats: Stats,
     /// The slow commands that SLOWLOG shows.
@@ -313,6 +316,7 @@ impl Server {
             busy_script: None,
             field_expiries: FieldExpiries::default(),
             monitors: 0,
+            script_observer: None,
             stats: Stats::default(),
             slowlog: SlowLog::default(),
             latency: LatencyMonitor::default(),

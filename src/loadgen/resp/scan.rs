@@ -69,11 +69,11 @@ pub struct Scanner {
 }
 
 /// The first line of a RESP value, such as `$5` or `:17`, split into its parts.
-pub(super) struct Head<'a> {
-    pub(super) kind: u8,
-    pub(super) text: &'a [u8],
+pub(crate) struct Head<'a> {
+    pub(crate) kind: u8,
+    pub(crate) text: &'a [u8],
     /// Length of the line in bytes, including the type and the line break.
-    pub(super) length: usize,
+    pub(crate) length: usize,
 }
 
 #[derive(Debug, Clone, Copy)]
@@ -343,7 +343,8 @@ fn short_number(bytes: &[u8]) -> Option<(u64, usize)> {
 }
 
 /// Returns the RESP line at the start of `bytes`, or `None` if it is incomplete.
-pub(super) fn head(bytes: &[u8]) -> Result<Option<Head<'_>>, Malformed> {
+#[inline]
+pub(crate) fn head(bytes: &[u8]) -> Result<Option<Head<'_>>, Malformed> {
     let Some((&kind, line)) = bytes.split_first() else {
         return Ok(None);
     };
@@ -369,7 +370,8 @@ pub(super) fn head(bytes: &[u8]) -> Result<Option<Head<'_>>, Malformed> {
 }
 
 /// Returns the number of elements that follow the line `head`, if it starts an aggregate.
-fn elements(head: &Head<'_>) -> Result<u64, Malformed> {
+#[inline]
+pub(crate) fn elements(head: &Head<'_>) -> Result<u64, Malformed> {
     match head.kind {
         b'*' | b'~' | b'>' if head.text != b"-1" => number(head.text),
         b'%' | b'|' => Ok(2 * number(head.text)?),
@@ -378,7 +380,8 @@ fn elements(head: &Head<'_>) -> Result<u64, Malformed> {
 }
 
 /// Returns the meaning of a reply, such as nil or an error, whose first line is `head`.
-fn says(head: &Head<'_>) -> Reply {
+#[inline]
+pub(crate) fn says(head: &Head<'_>) -> Reply {
     match (head.kind, head.text) {
         (b'-' | b'!', _) => Reply::Error,
         (b'_', _) | (b'$' | b'*', b"-1") => Reply::Nil,
@@ -388,7 +391,8 @@ fn says(head: &Head<'_>) -> Reply {
 }
 
 /// Parses the length of a bulk string or the element count of an aggregate.
-pub(super) fn number(text: &[u8]) -> Result<u64, Malformed> {
+#[inline]
+pub(crate) fn number(text: &[u8]) -> Result<u64, Malformed> {
     if text.is_empty() || text.len() > DIGITS_LIMIT || !text.iter().all(u8::is_ascii_digit) {
         return Err(Malformed);
     }

@@ -61,7 +61,7 @@ impl Transactions {
         open.commands.push(Held {
             database,
             words: words.to_vec(),
-            exchange: *exchange,
+            exchange: exchange.without_sizes(),
         });
         if open.bytes > BYTES_MAX {
             self.commit(exchange.connection);

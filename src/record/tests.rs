@@ -1,0 +1,1 @@
+//! Tests what a trace stores of a conversation.
