@@ -49,6 +49,7 @@ pub mod application;
 pub mod capture;
 #[doc(hidden)]
 pub mod cli;
+mod execution;
 #[doc(hidden)]
 pub mod gate;
 mod input;

@@ -115,7 +115,7 @@ impl<'a> PhaseTraffic<'a> {
     }
 
     /// Returns the random generator for the scheduled times of requests, which is the same for all workers.
-    pub(super) fn arrivals(&self) -> Stream {
+    pub(crate) fn arrivals(&self) -> Stream {
         Stream::of_arrivals(self.seed, self.repetition, self.phase)
     }
 

@@ -59,6 +59,11 @@ impl RegeneratedRequests {
         usize::from(self.operation)
     }
 
+    /// Whether the next key is the first one of its request.
+    pub(crate) fn begins_request(&self) -> bool {
+        self.further == 0
+    }
+
     /// Ends the current request, and moves to the next worker whose requests have not all been generated.
     fn pass(&mut self) {
         if let Some((_, left)) = self.workers.get_mut(self.turn) {

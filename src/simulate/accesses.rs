@@ -1,9 +1,13 @@
 //! The reads, writes and removals of keys in a plan, for computations that need no cache.
 
 use super::SimulateError;
+use super::executor::{Executor, Unlimited};
 use super::key_sampling::KeySampling;
 use super::plan_requests::PlanRequests;
+use super::plan_steps::PlanSteps;
+use super::reading::has_log;
 use super::request::{Kind, Request};
+use super::value_sizes::ValueSizes;
 use crate::sizing::server_memory::ServerMemory;
 use crate::workload::plan::Plan;
 
@@ -47,12 +51,41 @@ pub fn for_each_event(
     classes: Option<Classify<'_>>,
     accept: &mut impl FnMut(KeyEvent),
 ) -> Result<(), SimulateError> {
-    let mut requests = PlanRequests::new(plan, Some(server), true);
-    requests.sizes.keeps_unknown = true;
+    let mut sizes = ValueSizes::new(plan, Some(server), true);
+    sizes.keeps_unknown = true;
+    let mut accept = |chunk: &[Request]| chunk.iter().filter_map(event).for_each(&mut *accept);
+    if has_log(plan) {
+        return execute_all(plan, sizes, classes, &mut accept);
+    }
+    let mut requests = PlanRequests::new(plan, sizes);
     requests.classify(classes);
-    read_all(&mut requests, plan, &mut |chunk| {
-        chunk.iter().filter_map(event).for_each(&mut *accept);
-    })
+    read_all(&mut requests, plan, &mut accept)
+}
+
+/// Executes `plan` without a memory limit, and calls `accept` with chunks of what that does to whole keys.
+fn execute_all(
+    plan: &Plan,
+    sizes: ValueSizes,
+    classes: Option<Classify<'_>>,
+    accept: &mut dyn FnMut(&[Request]),
+) -> Result<(), SimulateError> {
+    let mut executor = Executor::new(sizes.server, &plan.directives);
+    let mut steps = PlanSteps::chunk(plan, KeySampling::new(1.0))?;
+    let (mut reader, mut cache) = (PlanSteps::new(plan, sizes), Unlimited::default());
+    for index in 0..plan.phases.len() {
+        reader.begin(index)?;
+        while reader.read(&mut steps)? {
+            executor.run(&mut cache, &steps);
+            if let Some(classes) = classes {
+                for request in &mut cache.requests {
+                    request.class = classes(steps.keys.name(request.key));
+                }
+            }
+            accept(&cache.requests);
+            cache.requests.clear();
+        }
+    }
+    Ok(())
 }
 
 /// Calls `accept` for all requests of `plan`, in chunks.
@@ -75,7 +108,7 @@ fn read_all(
 
 fn event(request: &Request) -> Option<KeyEvent> {
     match request.kind {
-        Kind::Read | Kind::ReadAndFill | Kind::Write | Kind::Add => {
+        Kind::Read | Kind::Peek | Kind::ReadAndFill | Kind::Write | Kind::Add => {
             Some(KeyEvent::Access(KeyAccess {
                 at_ms: request.at_ms,
                 key: request.key,
@@ -92,7 +125,7 @@ fn event(request: &Request) -> Option<KeyEvent> {
 /// Returns the number of different keys in the sample that `plan` requests. This reads its traces once. All keys that the plan can
 /// generate count, even if they are not in the sample.
 pub(super) fn count_sampled_keys(plan: &Plan, sampling: KeySampling) -> Result<u64, SimulateError> {
-    let mut requests = PlanRequests::new(plan, None, false);
+    let mut requests = PlanRequests::new(plan, ValueSizes::new(plan, None, false));
     requests.sampling = sampling;
     read_all(&mut requests, plan, &mut |_| ())?;
     Ok(requests.keys())

@@ -6,8 +6,10 @@ use eviction::{
     EvictionPolicy, PolicyName, PolicyParameters, SimulatedEviction, SimulatedPolicy, UsePolicy,
 };
 
+use super::executor::{Change, Holder};
 use super::request::{BLOCK, KEEP, Kind, NEVER, Request};
 use super::server_policy::ServerPolicy;
+use super::steps::Writes;
 use super::{CacheSize, Counts};
 use crate::loadgen::last_access::AccessTimes;
 use crate::recording::model::Reads;
@@ -34,6 +36,10 @@ struct Cache {
     /// The reads of each key space in the phases that have ended.
     reads_by_space: Vec<Vec<Reads>>,
     now_ms: u64,
+    /// The keys that were evicted and still have their values; `None` if the cache executes no commands.
+    evicted: Option<Vec<u32>>,
+    /// Whether the last attempt to make room has failed.
+    may_be_over: bool,
 }
 
 /// An eviction policy that processes many requests in one call, so that the compiler can inline its functions into the loop.
@@ -41,6 +47,11 @@ trait Run: Send {
     fn run(&mut self, cache: &mut Cache, requests: &[Request]);
 
     fn has(&self, key: u32) -> bool;
+
+    fn apply(&mut self, cache: &mut Cache, request: &Request, change: Change);
+
+    /// Evicts keys until the cache is within its size. Returns whether that is possible.
+    fn shrink(&mut self, cache: &mut Cache) -> bool;
 }
 
 impl<P: SimulatedEviction> Run for P {
@@ -59,6 +70,14 @@ impl<P: SimulatedEviction> Run for P {
 
     fn has(&self, key: u32) -> bool {
         self.contains(key)
+    }
+
+    fn apply(&mut self, cache: &mut Cache, request: &Request, change: Change) {
+        cache.apply(self, request, change);
+    }
+
+    fn shrink(&mut self, cache: &mut Cache) -> bool {
+        cache.make_room(self, 0)
     }
 }
 
@@ -94,6 +113,8 @@ impl SimulatedCache {
                 spaces: Vec::new(),
                 reads_by_space: Vec::new(),
                 now_ms: 0,
+                evicted: None,
+                may_be_over: false,
             },
         }
     }
@@ -108,6 +129,12 @@ impl SimulatedCache {
     pub(super) fn with_spaces(mut self, spaces: &[Space]) -> Self {
         let ends = spaces.iter().map(|space| space.keys.end);
         self.cache.spaces = ends.map(|end| (end, Reads::default())).collect();
+        self
+    }
+
+    /// Prepares the cache to be the [`Holder`] of an executor.
+    pub(super) fn executing(mut self) -> Self {
+        self.cache.evicted = Some(Vec::new());
         self
     }
 
@@ -140,7 +167,55 @@ impl SimulatedCache {
     }
 }
 
+impl Holder for SimulatedCache {
+    #[inline]
+    fn has(&self, key: u32) -> bool {
+        self.policy.has(key)
+    }
+
+    #[inline]
+    fn apply(&mut self, request: &Request, change: Change) {
+        self.policy.apply(&mut self.cache, request, change);
+    }
+
+    #[inline]
+    fn rejects_write(&mut self) -> bool {
+        let cache = &mut self.cache;
+        let is_over = std::mem::take(&mut cache.may_be_over) && !self.policy.shrink(cache);
+        cache.counts.rejected += u64::from(is_over);
+        is_over
+    }
+
+    #[inline]
+    fn take_evicted(&mut self) -> Option<u32> {
+        self.cache.evicted.as_mut()?.pop()
+    }
+}
+
 impl Cache {
+    /// Applies one part of what an executed command does.
+    fn apply(&mut self, policy: &mut impl SimulatedEviction, request: &Request, change: Change) {
+        if request.at_ms != self.now_ms {
+            self.now_ms = request.at_ms;
+            policy.set_now_ms(request.at_ms);
+        }
+        match change {
+            Change::Count { is_hit, requested } => self.count_read(requested, is_hit),
+            Change::Access if policy.contains(request.key) => self.access(policy, request),
+            Change::Access => {}
+            Change::Remove => self.process(policy, request),
+            Change::Write(writes) => {
+                self.counts.writes += u64::from(writes == Writes::Counted);
+                if policy.contains(request.key) {
+                    policy.on_modify(request.key);
+                    self.resize(policy, request);
+                } else {
+                    self.insert(policy, request);
+                }
+            }
+        }
+    }
+
     #[inline(always)]
     fn process<P: SimulatedEviction>(&mut self, policy: &mut P, request: &Request) {
         if request.at_ms != self.now_ms {
@@ -151,7 +226,9 @@ impl Cache {
         if request.kind.is_read() {
             self.count_read(key, is_present);
             if is_present {
-                self.access(policy, request);
+                if request.kind != Kind::Peek {
+                    self.access(policy, request);
+                }
             } else if request.kind == Kind::ReadAndFill {
                 self.insert(policy, request);
             }
@@ -173,6 +250,7 @@ impl Cache {
                 self.insert(policy, request);
             }
             (Kind::SetTtl, true) => {
+                self.access(policy, request);
                 set_ttl(policy, request);
                 policy.on_modify(key);
             }
@@ -187,7 +265,7 @@ impl Cache {
                 self.remove(policy, key);
             }
             (Kind::SetTtl | Kind::Delete | Kind::Expire, false)
-            | (Kind::Read | Kind::ReadAndFill, _) => {}
+            | (Kind::Read | Kind::Peek | Kind::ReadAndFill, _) => {}
         }
     }
 
@@ -219,7 +297,11 @@ impl Cache {
     fn insert(&mut self, policy: &mut impl SimulatedEviction, request: &Request) {
         let needed = self.size.of(request.bytes);
         policy.on_miss(request.key, needed);
-        let has_room = self.make_room(policy, needed);
+        // A server executes the write that takes it above `maxmemory`, and refuses those that follow.
+        let has_room = self.make_room(policy, needed)
+            || self.evicted.is_some()
+                && matches!(self.size, CacheSize::Bytes { .. })
+                && !self.size.is_below(needed);
         if let Some(accesses) = &mut self.accesses {
             match has_room {
                 true => accesses.record_access(u64::from(request.key), 0, true),
@@ -268,10 +350,14 @@ impl Cache {
         }
         while self.is_full(policy, needed) {
             let Some(evicted) = policy.evict() else {
+                self.may_be_over = true;
                 return false;
             };
             self.counts.evicted += 1;
             self.forget(evicted);
+            if let Some(keys) = &mut self.evicted {
+                keys.push(evicted);
+            }
         }
         true
     }

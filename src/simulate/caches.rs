@@ -6,11 +6,13 @@ use std::thread::{self, available_parallelism};
 use eviction::SimulatedPolicy;
 
 use super::cache::SimulatedCache;
+use super::key_sampling::KeySampling;
 use super::lru_curve::LruCurve;
 use super::optimal::OptimalCaches;
 use super::plan_requests::{self, PlanRequests};
 use super::request::Request;
-use super::{CacheSetting, CacheSize, Counts, Policy};
+use super::value_sizes::ValueSizes;
+use super::{CacheSetting, CacheSize, Counts, Policy, Processed, SimulateError};
 use crate::trace::TraceError;
 use crate::workload::plan::{Plan, Space};
 
@@ -26,7 +28,7 @@ pub(super) enum Simulated {
 }
 
 impl Simulated {
-    fn run(&mut self, requests: &[Request]) {
+    pub(super) fn run(&mut self, requests: &[Request]) {
         match self {
             Self::One(_, cache) => cache.run(requests),
             Self::Lru(_, curve) => curve.run(requests),
@@ -36,8 +38,13 @@ impl Simulated {
 }
 
 /// Creates the caches of a simulation. Caches that share computations are combined. The reads of each of the key `spaces` are
-/// counted separately.
-pub(super) fn caches(plan: &Plan, settings: &[CacheSetting], spaces: &[Space]) -> Vec<Simulated> {
+/// counted separately. `executes` tells whether the caches execute commands.
+pub(super) fn caches(
+    plan: &Plan,
+    settings: &[CacheSetting],
+    spaces: &[Space],
+    executes: bool,
+) -> Vec<Simulated> {
     let (mut all, mut lru, mut optimal) = (Vec::new(), Vec::new(), Vec::new());
     for (index, setting) in settings.iter().enumerate() {
         match (setting.policy, setting.size) {
@@ -53,7 +60,7 @@ pub(super) fn caches(plan: &Plan, settings: &[CacheSetting], spaces: &[Space]) -
         .loads()
         .all(|load| load.recorded.is_some() && plan_requests::fills(load));
     let mut caches = Vec::new();
-    if lru.len() >= CURVE_MIN && reads_fill {
+    if lru.len() >= CURVE_MIN && reads_fill && !executes {
         caches.push(Simulated::Lru(lru, Box::default()));
     } else {
         all.extend(
@@ -75,6 +82,7 @@ pub(super) fn caches(plan: &Plan, settings: &[CacheSetting], spaces: &[Space]) -
             .unwrap_or_default();
         let cache = SimulatedCache::new(policy, size, &parameters, plan.seed);
         let cache = cache.with_spaces(spaces);
+        let cache = if executes { cache.executing() } else { cache };
         let cache = if plan.survival.probe {
             cache.with_accesses(plan.keys.count)
         } else {
@@ -85,11 +93,32 @@ pub(super) fn caches(plan: &Plan, settings: &[CacheSetting], spaces: &[Space]) -
     caches
 }
 
+/// Runs all phases of `plan` as requests for whole keys. There are `settings` settings of caches.
+pub(super) fn run(
+    plan: &Plan,
+    (caches, settings): (&mut [Simulated], usize),
+    sizes: ValueSizes,
+    sampling: KeySampling,
+) -> Result<Processed, SimulateError> {
+    let mut requests = PlanRequests::new(plan, sizes);
+    requests.sampling = sampling;
+    let mut phases = Vec::new();
+    for index in 0..plan.phases.len() {
+        requests.begin(index).map_err(SimulateError::Trace)?;
+        run_phase(&mut requests, caches)?;
+        phases.push((counts(caches, settings), requests.sampling));
+    }
+    Ok(Processed {
+        phases,
+        keys: requests.keys(),
+        sizes: requests.sizes,
+        coverage: Vec::new(),
+        warnings: Vec::new(),
+    })
+}
+
 /// Runs all requests of a phase. Each thread takes the next cache that has not processed the current requests yet.
-pub(super) fn run_phase(
-    requests: &mut PlanRequests<'_>,
-    caches: &mut [Simulated],
-) -> Result<(), TraceError> {
+fn run_phase(requests: &mut PlanRequests<'_>, caches: &mut [Simulated]) -> Result<(), TraceError> {
     let workers = available_parallelism()
         .map_or(1, |cores| cores.get() - 1)
         .clamp(1, caches.len().max(1));

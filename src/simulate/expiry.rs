@@ -4,19 +4,13 @@
 //! The TTL of a write that follows a miss depends on when the cache has the miss. Here it counts from the first read for which no
 //! earlier copy of the key would have been valid, so a cache that fetches the key again later has slightly too many misses.
 
-use std::cmp::Reverse;
-use std::collections::BinaryHeap;
-
 use super::request::{KEEP, Kind, NEVER, Request};
+use crate::execution::Deadlines;
 
 /// When the keys of a simulation expire.
 #[derive(Debug, Default)]
 pub(super) struct Expiry {
-    /// When each key expires, in milliseconds since the start of the simulation, or 0 for a key that does not expire.
-    deadlines: Vec<u64>,
-    /// The earliest time at which `queue` contains each key, or 0 if it does not contain the key.
-    queued: Vec<u64>,
-    queue: BinaryHeap<Reverse<(u64, u32)>>,
+    deadlines: Deadlines,
 }
 
 impl Expiry {
@@ -24,30 +18,8 @@ impl Expiry {
     pub(super) fn insert_into(&mut self, requests: &mut Vec<Request>) {
         let mut with_expirations = Vec::with_capacity(requests.len() * 2);
         for request in requests.drain(..) {
-            self.expire_until(request.at_ms, &mut with_expirations);
-            self.note(&request);
-            with_expirations.push(request);
-        }
-        *requests = with_expirations;
-    }
-
-    fn expire_until(&mut self, now_ms: u64, requests: &mut Vec<Request>) {
-        while let Some(Reverse((at_ms, key))) = self.queue.peek().copied()
-            && at_ms <= now_ms
-        {
-            self.queue.pop();
-            let (Some(deadline), Some(queued)) = (
-                self.deadlines.get_mut(key as usize),
-                self.queued.get_mut(key as usize),
-            ) else {
-                continue;
-            };
-            if *queued == at_ms {
-                *queued = 0;
-            }
-            if *deadline == at_ms {
-                *deadline = 0;
-                requests.push(Request {
+            while let Some((key, at_ms)) = self.deadlines.take_expired(request.at_ms) {
+                with_expirations.push(Request {
                     at_ms,
                     key,
                     bytes: 0,
@@ -55,36 +27,23 @@ impl Expiry {
                     kind: Kind::Expire,
                     class: 0,
                 });
-            } else if *deadline > at_ms && *queued == 0 {
-                *queued = *deadline;
-                self.queue.push(Reverse((*deadline, key)));
             }
+            self.note(&request);
+            with_expirations.push(request);
         }
+        *requests = with_expirations;
     }
 
     /// Updates when the key of `request` expires.
     fn note(&mut self, request: &Request) {
-        let number = request.key as usize;
-        if number >= self.deadlines.len() {
-            self.deadlines.resize(number + 1, 0);
-            self.queued.resize(number + 1, 0);
-        }
-        let (Some(deadline), Some(queued)) =
-            (self.deadlines.get_mut(number), self.queued.get_mut(number))
-        else {
-            return;
-        };
-        *deadline = match (request.kind, request.ttl_ms) {
+        let deadline_ms = match (request.kind, request.ttl_ms) {
             (Kind::Delete, _) => 0,
-            (_, KEEP) | (Kind::Read | Kind::Expire, _) => return,
-            (Kind::ReadAndFill | Kind::Add, _) if *deadline > 0 => return,
+            (_, KEEP) | (Kind::Read | Kind::Peek | Kind::Expire, _) => return,
+            (Kind::ReadAndFill | Kind::Add, _) if self.deadlines.of(request.key) > 0 => return,
             (_, NEVER) => 0,
             (_, ttl_ms) => request.at_ms.saturating_add(u64::from(ttl_ms)),
         };
-        if *deadline > 0 && (*queued == 0 || *deadline < *queued) {
-            *queued = *deadline;
-            self.queue.push(Reverse((*deadline, request.key)));
-        }
+        self.deadlines.set(request.key, deadline_ms);
     }
 }
 

@@ -2,22 +2,32 @@
 //!
 //! All caches process the same requests in one pass: one thread reads or generates the next requests, and the others run the
 //! caches. A cache stores no values, so that millions of requests take less than a second. Latencies are unknown.
+//!
+//! For a log of commands, and for workloads whose commands depend on values, each cache executes the commands in a store of its own:
+//! see `reading.rs` and `steps.rs`.
 
 mod accesses;
 mod cache;
 mod caches;
+mod executing_caches;
+mod executor;
 mod expiry;
-mod key_numbers;
+mod generated_steps;
 mod key_sampling;
 mod key_table;
 mod lru_curve;
 mod operations;
 mod optimal;
 mod plan_requests;
+mod plan_steps;
 mod read_ahead;
+mod reading;
+mod recorded_steps;
 mod request;
 mod server_policy;
 mod setting;
+mod steps;
+mod timing;
 mod to_recording;
 mod value_sizes;
 pub mod variants;
@@ -29,11 +39,12 @@ use crate::recording::model::Recording;
 use crate::runner;
 use crate::sizing::server_memory::ServerMemory;
 use crate::trace::TraceError;
+use crate::trace::replayed::Coverage;
 use crate::workload::plan::Plan;
-use caches::{add_optimal, caches, counts, run_phase};
+use caches::{add_optimal, caches};
 use key_sampling::KeySampling;
 use operations::KeyForms;
-use plan_requests::PlanRequests;
+use value_sizes::ValueSizes;
 
 #[doc(hidden)]
 pub use crate::old_paths::in_simulate::*;
@@ -58,6 +69,18 @@ struct Counts {
     /// Number of keys in the cache.
     keys: u64,
     used_bytes: u64,
+}
+
+/// What is known after the caches have processed all phases.
+struct Processed {
+    /// For each phase, the counts of all caches and the requests for all keys at its end.
+    phases: Vec<(Vec<Counts>, KeySampling)>,
+    /// The number of different keys in the sample.
+    keys: u64,
+    sizes: ValueSizes,
+    /// What was done with the records of logs, by the index of their phase.
+    coverage: Vec<(usize, Coverage)>,
+    warnings: Vec<String>,
 }
 
 /// Why a plan cannot be simulated.
@@ -118,20 +141,7 @@ pub fn simulate(
     share: f64,
     command: Vec<String>,
 ) -> Result<Recording, SimulateError> {
-    let is_in_bytes = |one: &CacheSetting| matches!(one.size, CacheSize::Bytes { .. });
-    if settings
-        .iter()
-        .any(|one| one.policy == Policy::Belady && is_in_bytes(one))
-    {
-        return Err(SimulateError::BeladyInBytes);
-    }
-    if plan.application.is_some() {
-        return Err(SimulateError::Application);
-    }
-    let keys = KeyForms::of(plan).keys;
-    if keys > KEYS_MAX {
-        return Err(SimulateError::TooManyKeys(keys));
-    }
+    check(plan, settings)?;
     let look = runner::look(plan).map_err(SimulateError::Trace)?;
     let sampling = KeySampling::new(share);
     let miniature = |setting: &CacheSetting| sampling.miniature(room_for_keys(plan, *setting));
@@ -143,38 +153,65 @@ pub fn simulate(
     } else {
         &[]
     };
-    let mut caches = caches(plan, &miniatures, spaces);
     let (server, needs_bytes) = bytes_of(settings);
-    let mut requests = PlanRequests::new(plan, server, needs_bytes);
-    requests.sampling = sampling;
-    let (mut phases, mut samplings) = (Vec::new(), Vec::new());
-    for index in 0..plan.phases.len() {
-        requests.begin(index).map_err(SimulateError::Trace)?;
-        run_phase(&mut requests, &mut caches)?;
-        phases.push(counts(&mut caches, settings.len()));
-        samplings.push(requests.sampling);
-    }
+    let executes = reading::executes(plan, needs_bytes);
+    let mut caches = caches(plan, &miniatures, spaces, executes);
+    let run = match executes {
+        true => executing_caches::run,
+        false => caches::run,
+    };
+    let sizes = ValueSizes::new(plan, server, needs_bytes);
+    let processed = run(plan, (&mut caches, settings.len()), sizes, sampling)?;
+    let (mut phases, samplings): (Vec<_>, Vec<_>) = processed.phases.into_iter().unzip();
     add_optimal(&caches, &mut phases);
     for (counts, sampling) in phases.iter_mut().zip(&samplings) {
         for one in counts {
             *one = sampling.estimate(*one);
         }
     }
-    if requests.has_no_sizes() {
+    if processed.sizes.are_missing() {
         return Err(SimulateError::NoSizes);
     }
     let mut recording =
         to_recording::recording(plan, settings, share, &phases, &caches, look, command);
-    recording.warnings.extend(requests.size_warning());
-    let (sampling, keys) = (requests.sampling, requests.keys());
+    recording.warnings.extend(processed.sizes.warning());
+    recording.warnings.extend(processed.warnings);
+    let left_out = processed
+        .coverage
+        .iter()
+        .filter(|(_, one)| one.left_out_share() > 0.0);
+    recording
+        .warnings
+        .extend(left_out.filter_map(|(_, one)| one.sentence()));
+    let keys = processed.keys;
     let variants = plan.variants.iter().zip(settings);
     let doubts = variants.filter_map(|(variant, one)| sampling.doubt(variant, *one, keys));
     recording.warnings.extend(doubts);
-    let recording = without_small_samples(recording, settings, &phases, requests.sampling);
+    let recording = without_small_samples(recording, settings, &phases, sampling);
     match recording.variants.is_empty() {
         true => Err(SimulateError::SampleTooSmall),
         false => Ok(recording),
     }
+}
+
+/// Returns an error if `plan` cannot be simulated in caches with these settings.
+fn check(plan: &Plan, settings: &[CacheSetting]) -> Result<(), SimulateError> {
+    let is_in_bytes = |one: &CacheSetting| matches!(one.size, CacheSize::Bytes { .. });
+    if settings
+        .iter()
+        .any(|one| one.policy == Policy::Belady && is_in_bytes(one))
+    {
+        return Err(SimulateError::BeladyInBytes);
+    }
+    if plan.application.is_some() {
+        return Err(SimulateError::Application);
+    }
+    reading::check_settings(plan)?;
+    let keys = KeyForms::of(plan).keys;
+    if keys > KEYS_MAX {
+        return Err(SimulateError::TooManyKeys(keys));
+    }
+    Ok(())
 }
 
 /// Returns `setting` with the memory that a server has for keys: its `maxmemory` minus the memory that it uses without any key.

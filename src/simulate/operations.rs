@@ -122,7 +122,10 @@ impl KeyForms {
                 continue;
             };
             let written = fill_ttl(&after_miss, form);
-            let kind = Kind::of(one.used, one.adds, written.is_some());
+            let kind = match Kind::of(one.used, one.adds, written.is_some()) {
+                Kind::Read if operation.command().eq_ignore_ascii_case("exists") => Kind::Peek,
+                kind => kind,
+            };
             let step = Step {
                 first: form.first,
                 is_constant: form.is_constant(),

@@ -39,7 +39,7 @@ impl OptimalCaches {
             };
             self.keys = self.keys.max(request.key as usize + 1);
             self.existing.grow(self.keys);
-            if request.kind == Kind::Read && !self.existing.has(request.key) {
+            if matches!(request.kind, Kind::Read | Kind::Peek) && !self.existing.has(request.key) {
                 self.most.misses += 1;
                 continue;
             }

@@ -1,28 +1,23 @@
-//! Generates or reads the requests of a plan, phase by phase.
+//! Generates or reads the requests of a plan whose commands need not be executed, phase by phase.
 
 use std::ops::ControlFlow;
-use std::time::Duration;
 
 use super::Classify;
 use super::expiry::Expiry;
-use super::key_numbers::KeyNumbers;
 use super::key_sampling::KeySampling;
 use super::operations::{KeyForms, NewTtl, Step, steps_of_traffic};
 use super::read_ahead;
 use super::request::{BLOCK, KEEP, Kind, NEVER, Request, ttl};
+use super::timing::{GeneratedClock, ReplayClock, closed_loop_rate, wait_ms};
 use super::value_sizes::ValueSizes;
-use crate::loadgen::replay::{self, KeyUse, key_uses};
+use crate::execution::KeyNumbers;
+use crate::loadgen::replay::{self, KeyUse};
 use crate::loadgen::{PhaseTraffic, RegeneratedRequests};
-use crate::runner::traces;
-use crate::sizing::server_memory::ServerMemory;
 use crate::trace::{self, Action as Recorded, Key, Trace, TraceError};
-use crate::traffic::belady::Use;
 use crate::traffic::rng::mix;
 use crate::traffic::{KeyNames, Stream, TtlDistribution, ValueGenerator};
-use crate::workload::nominal_rate;
 use crate::workload::plan::{
-    Action, Choice, Effect, FollowUpCondition, KeyTraffic, Load, PhaseEnd, Plan, Rate,
-    RecordedTrace, Speed, Ttl, Values,
+    Action, Choice, Effect, FollowUpCondition, KeyTraffic, Load, Plan, RecordedTrace, Ttl,
 };
 
 /// Number of requests that are read at once. With fewer requests, starting the threads for each chunk would take longer.
@@ -31,8 +26,6 @@ const CHUNK: usize = 1 << 16;
 /// The requests of a plan in virtual time. Phases that run in parallel follow each other here.
 pub(super) struct PlanRequests<'a> {
     plan: &'a Plan,
-    /// The server whose memory per key counts. If it is `None`, the size of a key is the length of its name and value.
-    server: Option<ServerMemory>,
     /// The numbers of the keys in traces.
     numbers: KeyNumbers,
     /// Whether the plan both generates keys and replays traces, which can contain the same keys.
@@ -66,17 +59,8 @@ struct TraceSource {
 
 /// How the requests of a trace are replayed, and how many were.
 struct Replay {
-    /// Number of requests that the phase still needs from the trace.
-    left: u64,
+    clock: ReplayClock,
     fills: bool,
-    /// The TTL of the phase in milliseconds, for writes whose TTL is not recorded; 0 for none.
-    ttl_ms: u64,
-    began_ms: u64,
-    /// How many times faster than recorded the trace is replayed.
-    speed: f64,
-    /// Time between two requests in milliseconds, if the trace has no times.
-    interval_ms: Option<f64>,
-    read: u64,
     /// The hashes of the keys in the last requests, whose numbers are not known yet.
     hashes: Vec<u64>,
 }
@@ -88,24 +72,21 @@ struct GeneratedSource<'a> {
     load: &'a Load,
     ttl: TtlDistribution,
     stream: Stream,
-    began_ms: u64,
-    interval_ms: f64,
-    read: u64,
+    clock: GeneratedClock,
 }
 
 impl<'a> PlanRequests<'a> {
-    pub(super) fn new(plan: &'a Plan, server: Option<ServerMemory>, needs_bytes: bool) -> Self {
+    pub(super) fn new(plan: &'a Plan, sizes: ValueSizes) -> Self {
         let mut replays = plan.loads().map(|load| load.recorded.is_some());
         let first = replays.next();
         let mut requests = Self {
             plan,
-            server,
             numbers: KeyNumbers::new(),
             is_mixed: replays.any(|replays| Some(replays) != first),
             sampling: KeySampling::new(1.0),
             expiry: Expiry::default(),
             has_ttl: false,
-            sizes: ValueSizes::new(needs_bytes),
+            sizes,
             names: KeyNames::new(&plan.keys),
             forms: KeyForms::of(plan),
             key_traffic: plan.key_traffic(),
@@ -151,16 +132,6 @@ impl<'a> PlanRequests<'a> {
         self.classes = classes;
     }
 
-    /// Returns a warning if the sizes of many values are unknown.
-    pub(super) fn size_warning(&self) -> Option<String> {
-        self.sizes.warning()
-    }
-
-    /// Whether the sizes of caches are in bytes, but the traces contain no sizes.
-    pub(super) fn has_no_sizes(&self) -> bool {
-        self.sizes.are_missing()
-    }
-
     /// Starts the phase with this `index`.
     ///
     /// # Errors
@@ -170,68 +141,37 @@ impl<'a> PlanRequests<'a> {
         let Some(phase) = self.plan.phases.get(index) else {
             return Ok(());
         };
-        self.now_ms = self.now_ms.saturating_add(milliseconds(self.plan.settle));
-        let rate = closed_loop_rate(self.plan);
+        self.now_ms = self.now_ms.saturating_add(wait_ms(self.plan, phase));
         self.source = match &phase.action {
-            Action::Pause(length) => {
-                self.now_ms = self.now_ms.saturating_add(milliseconds(*length));
-                Source::None
-            }
+            Action::Pause(_) => Source::None,
             Action::Load(load) => match &load.recorded {
-                Some(recorded) => self.trace(load, recorded, rate)?,
-                None => self.generated(load, index, rate),
+                Some(recorded) => self.trace(load, recorded)?,
+                None => self.generated(load, index),
             },
         };
         Ok(())
     }
 
-    fn trace(
-        &self,
-        load: &Load,
-        recorded: &RecordedTrace,
-        rate: f64,
-    ) -> Result<Source<'a>, String> {
+    fn trace(&self, load: &Load, recorded: &RecordedTrace) -> Result<Source<'a>, String> {
         Ok(Source::Trace(Box::new(TraceSource {
             trace: read_ahead::open(recorded)?,
             replay: Replay {
-                left: load.until.count().unwrap_or(u64::MAX),
+                clock: ReplayClock::new(self.plan, load, recorded, self.now_ms),
                 fills: fills(load),
-                ttl_ms: match load.ttl {
-                    Ttl::After(time) => milliseconds(time).max(1),
-                    _ => 0,
-                },
-                began_ms: self.now_ms,
-                speed: match recorded.speed {
-                    Speed::Times(speed) => speed,
-                    Speed::Unpaced => 1.0,
-                },
-                interval_ms: (!traces::has_times(recorded)).then_some(1e3 / rate),
-                read: 0,
                 hashes: Vec::with_capacity(BLOCK),
             },
         })))
     }
 
-    fn generated(&self, load: &'a Load, index: usize, nominal_rate: f64) -> Source<'a> {
+    fn generated(&self, load: &'a Load, index: usize) -> Source<'a> {
         let of_keys = self.key_traffic.as_ref();
         let of_keys = of_keys.filter(|traffic| traffic.requests_before(index).is_some());
-        let rate = match &load.pace {
-            Rate::Closed if self.plan.has(Choice::NominalRate) => nominal_rate,
-            Rate::Closed => of_keys.map_or(nominal_rate, KeyTraffic::rate),
-            Rate::Constant(rate) | Rate::Poisson(rate) => *rate,
-            Rate::Profile(steps) => {
-                mean_rate(steps.iter().map(|step| (step.from, step.to, step.length)))
-            }
-        };
-        let timed = |length: Duration| (length.as_secs_f64() * rate) as u64;
-        let count = match load.until {
-            PhaseEnd::Count(count) => count,
-            PhaseEnd::Elapsed(length) => timed(length),
-            PhaseEnd::Either { count, elapsed } => count.min(timed(elapsed)),
-        };
+        let rate = of_keys.filter(|_| !self.plan.has(Choice::NominalRate));
+        let rate = rate.map_or_else(|| closed_loop_rate(self.plan), KeyTraffic::rate);
         let traffic = PhaseTraffic::of(self.plan, load, index, 0, 1);
+        let clock = GeneratedClock::new(load, rate, traffic.arrivals(), self.now_ms);
         Source::Generated(Box::new(GeneratedSource {
-            requests: RegeneratedRequests::with_key_traffic(&traffic, of_keys, &[count]),
+            requests: RegeneratedRequests::with_key_traffic(&traffic, of_keys, &[clock.count]),
             steps: match of_keys {
                 Some(of_keys) => steps_of_traffic(of_keys, load.operations.len()),
                 None => self.forms.steps(load),
@@ -239,9 +179,7 @@ impl<'a> PlanRequests<'a> {
             load,
             ttl: TtlDistribution::new(load.ttl),
             stream: Stream::of_numbers(self.plan.seed, 0, index as u64, 0),
-            began_ms: self.now_ms,
-            interval_ms: 1e3 / rate,
-            read: 0,
+            clock,
         }))
     }
 
@@ -256,14 +194,15 @@ impl<'a> PlanRequests<'a> {
             Source::None => {}
             Source::Trace(mut source) => {
                 self.read_trace(&mut source, chunk)?;
+                self.now_ms = source.replay.clock.now_ms;
                 self.source = Source::Trace(source);
             }
             Source::Generated(mut source) => {
                 self.generate(&mut source, chunk);
+                self.now_ms = source.clock.now_ms;
                 self.source = Source::Generated(source);
             }
         }
-        self.now_ms = chunk.last().map_or(self.now_ms, |last| last.at_ms);
         if self.has_ttl {
             self.expiry.insert_into(chunk);
         }
@@ -276,7 +215,7 @@ impl<'a> PlanRequests<'a> {
         chunk: &mut Vec<Request>,
     ) -> Result<(), TraceError> {
         let TraceSource { trace, replay } = source;
-        if replay.left > 0 {
+        if replay.clock.left > 0 {
             let mut conversion = Conversion {
                 requests: self,
                 replay,
@@ -285,7 +224,7 @@ impl<'a> PlanRequests<'a> {
             let is_end = trace.for_each(&mut conversion)?.is_continue();
             conversion.number_keys();
             if is_end {
-                replay.left = 0;
+                replay.clock.left = 0;
             }
         }
         self.sizes.complete(chunk);
@@ -293,20 +232,24 @@ impl<'a> PlanRequests<'a> {
     }
 
     /// Returns the memory of a recorded key with its value, or 0 if the size of the value is unknown.
-    fn bytes(&self, one: &KeyUse<'_>) -> u32 {
-        let value_bytes = one.value_bytes.map(u64::from).or(match self.plan.values {
-            Values::Sized(_) => Some(self.values.length(one.id) as u64),
-            // The workload gives no sizes, so those of other requests in the trace are the best estimate.
-            Values::Template(_) => None,
-        });
+    fn bytes(&mut self, one: &KeyUse<'_>) -> u32 {
+        let value_bytes = match (one.value_bytes, one.key) {
+            (Some(bytes), _) => u64::from(bytes),
+            (None, _) if !self.sizes.has_default => return 0,
+            // As in a run, the size follows from the name of the key.
+            (None, Key::Name(_)) => self.values.length(one.id) as u64,
+            (None, Key::Id(id)) => {
+                self.name.clear();
+                self.names.append(id, &mut self.name);
+                self.values.length(replay::number(&self.name)) as u64
+            }
+        };
         let name_bytes = match one.key {
             Key::Name(name) => name.len() as u64,
-            Key::Id(id) => self.server.map_or(0, |_| self.names.length(id) as u64),
+            Key::Id(id) => (self.sizes.server).map_or(0, |_| self.names.length(id) as u64),
         };
         let has_ttl = one.ttl_ms.is_some_and(|ttl_ms| ttl_ms > 0);
-        value_bytes.map_or(0, |value| {
-            key_bytes(self.server, name_bytes, value, has_ttl)
-        })
+        self.sizes.key_bytes(name_bytes, value_bytes, has_ttl)
     }
 
     /// Returns the class of a key, or 0 if keys have no classes.
@@ -327,11 +270,10 @@ impl<'a> PlanRequests<'a> {
 
     fn generate(&mut self, source: &mut GeneratedSource<'a>, chunk: &mut Vec<Request>) {
         while chunk.len() < CHUNK
+            && (!source.requests.begins_request() || source.clock.next().is_some())
             && let Some((requested, _)) = source.requests.next()
         {
-            source.read += 1;
-            let since_ms = (source.read as f64 * source.interval_ms) as u64;
-            let at_ms = source.began_ms.saturating_add(since_ms);
+            let at_ms = source.clock.now_ms;
             let steps = source.steps.get(source.requests.operation());
             for step in steps.into_iter().flatten() {
                 self.sampling.count(step.kind.used());
@@ -376,9 +318,9 @@ impl<'a> PlanRequests<'a> {
             .and_then(|traffic| traffic.space_of(key))
         {
             let bytes = space.data_bytes(value_bytes);
-            return key_bytes(self.server, name_bytes, bytes, has_ttl);
+            return self.sizes.key_bytes(name_bytes, bytes, has_ttl);
         }
-        key_bytes(self.server, name_bytes, value_bytes, has_ttl)
+        self.sizes.key_bytes(name_bytes, value_bytes, has_ttl)
     }
 }
 
@@ -392,36 +334,16 @@ struct Conversion<'r, 'a> {
 impl trace::Accept for Conversion<'_, '_> {
     #[inline(always)]
     fn accept(&mut self, request: &trace::Request<'_>) -> ControlFlow<()> {
-        let replay = &self.replay;
-        let since_ms = match replay.interval_ms {
-            Some(interval_ms) => (replay.read as f64 * interval_ms) as u64,
-            None if replay.speed == 1.0 => request.at_ns / 1_000_000,
-            None => (request.at_ns as f64 / 1e6 / replay.speed) as u64,
-        };
-        let at_ms = replay.began_ms.saturating_add(since_ms);
-        let mut sent = 0;
-        match request.action {
-            Recorded::Access(access) => {
-                sent = 1;
-                let mut one = KeyUse::of(access);
-                if access.ttl_s.is_none() {
-                    one.ttl_ms = one.ttl_ms.and(Some(self.replay.ttl_ms));
-                }
-                self.push(at_ms, one);
+        if let Recorded::Access(access) = request.action
+            && let Some(at_ms) = self.replay.clock.next(request.at_ns)
+        {
+            let mut one = KeyUse::of(access);
+            if access.ttl_s.is_none() {
+                one.ttl_ms = one.ttl_ms.and(Some(self.replay.clock.ttl_ms));
             }
-            Recorded::Command(_) => key_uses(request, &mut |mut one| {
-                sent = 1;
-                // Recorded writes are sent as they are, so only the write after a miss gets the TTL of the phase.
-                if one.used == Some(Use::Read) && self.replay.fills && self.replay.ttl_ms > 0 {
-                    one.ttl_ms = Some(self.replay.ttl_ms);
-                }
-                self.push(at_ms, one);
-            }),
+            self.push(at_ms, one);
         }
-        // Commands of the trace that are not replayed, such as PING, do not count as requests of the phase.
-        self.replay.left -= sent;
-        self.replay.read += sent;
-        match self.chunk.len() < CHUNK && self.replay.left > 0 {
+        match self.chunk.len() < CHUNK && self.replay.clock.left > 0 {
             true => ControlFlow::Continue(()),
             false => ControlFlow::Break(()),
         }
@@ -444,10 +366,7 @@ impl Conversion<'_, '_> {
             true => requests.bytes(&one),
             false => 0,
         };
-        let ttl_ms = match one.ttl_ms {
-            None | Some(0) => ttl(one.ttl_ms),
-            Some(ttl_ms) => ttl(Some((ttl_ms as f64 / self.replay.speed).ceil() as u64)),
-        };
+        let ttl_ms = ttl(one.ttl_ms.map(|ttl_ms| self.replay.clock.shortened(ttl_ms)));
         requests.has_ttl |= !matches!(ttl_ms, NEVER | KEEP);
         self.replay.hashes.push(hash);
         self.chunk.push(Request {
@@ -476,20 +395,6 @@ impl Conversion<'_, '_> {
     }
 }
 
-/// Number of requests per virtual second if the plan gives none, because its server has a real clock.
-const NOMINAL_RATE: f64 = 10_000.0;
-
-/// Returns the number of requests per virtual second in phases that have no times of their own.
-pub(super) fn closed_loop_rate(plan: &Plan) -> f64 {
-    // In a phase that ends after a time, a higher rate would also mean more requests.
-    let is_counted = |load: &Load| matches!(load.until, PhaseEnd::Count(_));
-    match plan.nominal_rate {
-        Some(rate) => rate,
-        None if plan.loads().all(is_counted) => nominal_rate::assumed(plan).max(NOMINAL_RATE),
-        None => NOMINAL_RATE,
-    }
-}
-
 /// Whether the client writes a key after a read that has not found it.
 pub(super) fn fills(load: &Load) -> bool {
     let follows = load.operations.iter().filter_map(|one| one.follow);
@@ -498,25 +403,4 @@ pub(super) fn fills(load: &Load) -> bool {
         let next = load.operations.get(follow.operation);
         next.is_some_and(|next| next.effect == Effect::Write)
     })
-}
-
-fn key_bytes(server: Option<ServerMemory>, name: u64, value: u64, has_ttl: bool) -> u32 {
-    let bytes = server.map_or(name + value, |server| {
-        server.key_bytes(name, value, has_ttl)
-    });
-    u32::try_from(bytes).unwrap_or(u32::MAX)
-}
-
-fn milliseconds(length: Duration) -> u64 {
-    u64::try_from(length.as_millis()).unwrap_or(u64::MAX)
-}
-
-/// Returns the mean of the request rates of a profile, given the rates at the start and end of each step and its length.
-fn mean_rate(steps: impl Iterator<Item = (f64, f64, Duration)>) -> f64 {
-    let (mut requests, mut seconds) = (0.0, 0.0);
-    for (from, to, length) in steps {
-        requests += (from + to) / 2.0 * length.as_secs_f64();
-        seconds += length.as_secs_f64();
-    }
-    requests / f64::max(seconds, 1e-9)
 }

@@ -42,6 +42,8 @@ pub(super) fn ttl(ttl_ms: Option<u64>) -> u32 {
 pub(super) enum Kind {
     /// The request reads the key.
     Read,
+    /// The request asks whether the key exists, which is no access for the eviction policy.
+    Peek,
     /// The request reads the key, and the client writes the key after a miss (cache-aside).
     ReadAndFill,
     /// The request writes the key.
@@ -72,13 +74,13 @@ impl Kind {
     }
 
     pub(super) fn is_read(self) -> bool {
-        matches!(self, Self::Read | Self::ReadAndFill)
+        matches!(self, Self::Read | Self::Peek | Self::ReadAndFill)
     }
 
     /// Returns how the request uses its key, for computing the optimal hit ratio.
     pub(super) fn used(self) -> Option<Use> {
         match self {
-            Self::Read | Self::ReadAndFill => Some(Use::Read),
+            Self::Read | Self::Peek | Self::ReadAndFill => Some(Use::Read),
             Self::Write | Self::Add => Some(Use::Write),
             Self::Delete | Self::Expire => Some(Use::Delete),
             Self::SetTtl => None,

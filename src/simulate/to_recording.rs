@@ -3,8 +3,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::caches::Simulated;
-use super::operations::KeyForms;
-use super::plan_requests::closed_loop_rate;
+use super::generated_steps::is_executed;
+use super::timing::closed_loop_rate;
 use super::{CacheSetting, CacheSize, Counts, bytes_of};
 use crate::gate::exact::{SAMPLE, SIMULATED};
 use crate::gate::expectations;
@@ -15,7 +15,7 @@ use crate::recording::model::{
 use crate::runner::{Look, assumed_rate, host, reads_by_space};
 use crate::survival::score;
 use crate::workload::directive;
-use crate::workload::plan::{Directive, Expectation, Operand, Operation, Plan};
+use crate::workload::plan::{Directive, Expectation, Operand, Plan};
 
 /// Creates the recording of a simulation. `phases` holds for each phase the counts of all caches at its end.
 pub(super) fn recording(
@@ -29,7 +29,7 @@ pub(super) fn recording(
 ) -> Recording {
     let mut warnings = look.remarks.clone();
     let mut plan = look.within(plan.clone());
-    warnings.extend(left_out(&plan, bytes_of(settings).1));
+    warnings.extend(left_out(&plan));
     warnings.extend(rejected(&plan, phases));
     plan.expect.retain(|one| !is_about_speed(one));
     let variants = plan.variants.iter().zip(settings).enumerate();
@@ -122,33 +122,19 @@ fn rejected(plan: &Plan, phases: &[Vec<Counts>]) -> Option<String> {
     is_unnamed.then(|| text.to_owned())
 }
 
-/// Returns a warning for each part of a plan that a simulation does not reproduce. `is_in_bytes` tells whether the size of any cache
-/// is in bytes.
-fn left_out(plan: &Plan, is_in_bytes: bool) -> impl Iterator<Item = String> {
+/// Returns a warning for each part of a plan that a simulation does not reproduce.
+fn left_out(plan: &Plan) -> impl Iterator<Item = String> {
+    let generated = plan.loads().filter(|load| load.recorded.is_none());
+    let mut operations = generated.flat_map(|load| &load.operations);
     [
         (
             plan.phases.iter().any(|phase| phase.beside),
             "phases that run in parallel were simulated one after another; their hit ratios may differ from those of a server",
         ),
         (
-            KeyForms::of(plan).are_random(),
-            "keys with a random number in their name, such as `list:{number:1..10}`, were simulated as the same key; use \
-             `cachebench run` to tell them apart",
-        ),
-        (
-            plan.operations().any(Operation::uses_elements),
-            "a simulated cache keeps whole keys, so that reads of a missing field or element were hits if the key was \
-             present; use `cachebench run` if the workload has many of them",
-        ),
-        (
-            is_in_bytes && plan.key_traffic().is_none() && plan.operations().any(Operation::writes_elements),
-            "hashes, lists and other collections counted as if they were a single value; give cache sizes in keys, as in \
-             --capacity 14000",
-        ),
-        (
-            plan.operations().any(Operation::expires_at_a_date),
-            "expiration dates in commands, such as `SET {key} {value} EXAT 1893456000`, were not simulated; write a TTL instead, \
-             as in `EX 60`",
+            operations.any(|one| !is_executed(one)),
+            "commands that the embedded server cannot execute, such as those of modules, EVALSHA and FCALL, were simulated as reads, \
+             writes or deletions of a whole value, as their `effect` says; use `cachebench run` if they do more",
         ),
         (
             !plan.events.is_empty(),
@@ -296,21 +282,6 @@ phases: [ read: { name: mix, on_miss: set, count: 40k } ]
         let some = recording(ServerMemory::Embedded, 0.5);
         assert_eq!(some.server.configuration["server"], "embedded");
         assert_eq!(some.server.configuration["sample"], "50%");
-    }
-
-    #[test]
-    fn the_memory_of_collections_is_doubtful() {
-        let warns = |capacity: &str| {
-            let yaml = format!(
-                "keys: {{ count: 10 }}\ncapacity: {{ {capacity} }}\nphases: [ save: {{ operations: hset }} ]"
-            );
-            let plan = workload::parse(&yaml).unwrap();
-            let settings = variants::of_workload(&plan, Some(ServerMemory::Redis82)).unwrap();
-            let recording = simulate(&plan, &settings, 1.0, Vec::new()).unwrap();
-            let mut warnings = recording.warnings.iter();
-            warnings.any(|warning| warning.starts_with("hashes, lists"))
-        };
-        assert!(warns("bytes: 2mb") && !warns("keys: 5"));
     }
 
     #[test]

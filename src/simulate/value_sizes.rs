@@ -1,6 +1,8 @@
 //! The sizes of values for requests that do not contain them, such as the reads in the output of MONITOR.
 
 use super::request::Request;
+use crate::sizing::server_memory::ServerMemory;
+use crate::workload::plan::{Plan, Values};
 
 /// Maximum share of requests whose value size is unknown. Above it, there is a warning.
 const GUESSED_MAX: f64 = 0.02;
@@ -8,6 +10,11 @@ const GUESSED_MAX: f64 = 0.02;
 /// The last known size of each key, for requests that do not contain it.
 #[derive(Debug, Default)]
 pub(super) struct ValueSizes {
+    /// The server whose memory per key counts. If it is `None`, the size of a key is the length of its name and value.
+    pub(super) server: Option<ServerMemory>,
+    /// Whether the workload gives the values that a trace does not describe. Otherwise the sizes of the trace's other values are the
+    /// best estimate.
+    pub(super) has_default: bool,
     /// Whether the sizes of caches are in bytes. Otherwise no request needs a size.
     pub(super) is_needed: bool,
     /// Whether requests that do not contain a size keep the size 0.
@@ -19,11 +26,21 @@ pub(super) struct ValueSizes {
 }
 
 impl ValueSizes {
-    pub(super) fn new(is_needed: bool) -> Self {
+    pub(super) fn new(plan: &Plan, server: Option<ServerMemory>, is_needed: bool) -> Self {
         Self {
+            server,
+            // The plan for a trace without a workload has the template `{i}`.
+            has_default: !matches!(&plan.values, Values::Template(text) if text.before.is_empty() && text.after.is_empty()),
             is_needed,
             ..Self::default()
         }
+    }
+
+    /// Returns the memory of a key whose name and string have these lengths.
+    #[inline]
+    pub(super) fn key_bytes(&self, name: u64, value: u64, has_ttl: bool) -> u32 {
+        let of_server = |server: ServerMemory| server.key_bytes(name, value, has_ttl);
+        u32::try_from(self.server.map_or(name + value, of_server)).unwrap_or(u32::MAX)
     }
 
     /// Gives every request without a size that of the last request for the same key, or the mean size of all keys so far.

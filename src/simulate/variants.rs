@@ -7,6 +7,8 @@ use eviction::{PolicyParameters, SimulatedPolicy};
 use super::accesses::count_sampled_keys;
 use super::key_sampling::KeySampling;
 use super::operations::KeyForms;
+use super::plan_steps::PlanSteps;
+use super::reading::has_log;
 use super::to_recording::directives;
 use super::{CacheSetting, CacheSize, Policy, SimulateError};
 use crate::sizing::server_memory::ServerMemory;
@@ -194,6 +196,10 @@ fn capacity(size: CacheSize) -> Capacity {
 /// Returns the number of different keys that `plan` requests, estimated from a `share` of the keys in its traces. This reads the
 /// traces once.
 fn count_keys(plan: &Plan, share: f64) -> Result<u64, SimulateError> {
+    if has_log(plan) || KeyForms::of(plan).are_random() {
+        let sampled = PlanSteps::after_all(plan, KeySampling::new(share))?.sampled_keys();
+        return Ok((sampled as f64 / share).round() as u64);
+    }
     let generated = match plan.loads().all(|load| load.recorded.is_some()) {
         true => 0,
         false => KeyForms::of(plan).keys,

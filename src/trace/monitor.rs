@@ -18,6 +18,9 @@ const STEP_BACK_MAX_NS: u128 = 100_000_000;
 /// Maximum number of logs that are merged. Each is an open file with a buffer.
 pub(crate) const LOGS_MAX: usize = 256;
 
+/// The buffer of a larger word is freed, and not reused.
+const REUSED_BYTES_MAX: usize = 16 << 10;
+
 /// Merges the logs of one or more servers by time.
 pub(super) struct Records {
     logs: Vec<Log>,
@@ -34,7 +37,14 @@ pub(super) struct Log {
     /// The connection of the last command that no script executed.
     connection: u64,
     state: State,
-    arguments: Vec<Vec<u8>>,
+    arguments: Arguments,
+}
+
+/// The words of a command. Their buffers are reused for the next command.
+#[derive(Default)]
+struct Arguments {
+    words: Vec<Vec<u8>>,
+    spare: Vec<Vec<u8>>,
 }
 
 #[derive(Clone, Copy)]
@@ -87,7 +97,7 @@ impl Records {
         let request = Request {
             at_ns: at_ns.map_err(|what| Fault::malformed(offset, what))?,
             database: head.database,
-            action: Action::Command(&log.arguments),
+            action: Action::Command(&log.arguments.words),
         };
         let exchange = Exchange {
             connection: log.connection,
@@ -108,7 +118,7 @@ impl Log {
             skipped: 0,
             connection: 0,
             state: State::Unread,
-            arguments: Vec::new(),
+            arguments: Arguments::default(),
         })
     }
 
@@ -152,7 +162,7 @@ impl Log {
 }
 
 /// Parses a line with a command into `arguments`.
-fn command(line: &[u8], arguments: &mut Vec<Vec<u8>>) -> Result<Head, String> {
+fn command(line: &[u8], arguments: &mut Arguments) -> Result<Head, String> {
     let (head, rest) = head(line).ok_or_else(|| {
         format!(
             "{} does not start with a time and [database client], like the output of redis-cli MONITOR; check that the trace format is right, or \
@@ -160,9 +170,8 @@ fn command(line: &[u8], arguments: &mut Vec<Vec<u8>>) -> Result<Head, String> {
             shown(line)
         )
     })?;
-    arguments.clear();
     unquote(rest, arguments)?;
-    expire_after(arguments, head.time_ns);
+    expire_after(&mut arguments.words, head.time_ns);
     Ok(head)
 }
 
@@ -261,18 +270,47 @@ struct Head {
 
 /// Splits a line from MONITOR into the time with the brackets, and the command. The address in the brackets may be the
 /// path of a Unix socket with any characters, so the brackets end before the first quote.
+#[inline]
 fn head(line: &[u8]) -> Option<(Head, &[u8])> {
-    let text_end = line.iter().position(|byte| *byte == b'"')?;
-    let (head, rest) = line.split_at_checked(text_end)?;
+    let (head, rest) = line.split_at_checked(memchr::memchr(b'"', line)?)?;
+    Some((usual_head(head).or_else(|| any_head(head))?, rest))
+}
+
+/// Parses a start such as `1339518083.107412 [0 127.0.0.1:60866] `, several times faster than [`any_head`].
+#[inline]
+fn usual_head(head: &[u8]) -> Option<Head> {
+    let number = |digits: &[u8]| {
+        let add = |sum: u64, digit: &u8| {
+            let digit = char::from(*digit).to_digit(10)?;
+            Some(sum * 10 + u64::from(digit))
+        };
+        digits.iter().try_fold(0, add)
+    };
+    let (seconds, rest) = head.split_first_chunk::<10>()?;
+    let (micros, rest) = rest.strip_prefix(b".")?.split_first_chunk::<6>()?;
+    let [b' ', b'[', database, b' ', client @ .., b']', b' '] = rest else {
+        return None;
+    };
+    Some(Head {
+        time_ns: u128::from(number(seconds)? * 1_000_000 + number(micros)?) * 1000,
+        database: char::from(*database).to_digit(10)?,
+        client: client_number(client),
+    })
+}
+
+fn client_number(address: &[u8]) -> Option<u64> {
+    (address != b"lua").then(|| xxhash_rust::xxh3::xxh3_64(address))
+}
+
+fn any_head(head: &[u8]) -> Option<Head> {
     let head = std::str::from_utf8(head).ok()?;
     let (time, place) = head.trim_start_matches('+').split_once(" [")?;
     let (database, client) = place.trim_end().strip_suffix(']')?.split_once(' ')?;
-    let head = Head {
+    Some(Head {
         time_ns: seconds_to_ns(time)?,
         database: database.parse().ok()?,
-        client: (client != "lua").then(|| xxhash_rust::xxh3::xxh3_64(client.as_bytes())),
-    };
-    Some((head, rest))
+        client: client_number(client.as_bytes()),
+    })
 }
 
 /// Replaces an absolute expire time in a recorded command by a relative one, because the absolute time would have
@@ -280,14 +318,19 @@ fn head(line: &[u8]) -> Option<(Head, &[u8])> {
 pub(super) fn expire_after(words: &mut Vec<Vec<u8>>, time_ns: u128) {
     let is = |word: &[u8], name: &str| word.eq_ignore_ascii_case(name.as_bytes());
     let Some(name) = words.first() else { return };
-    let by_name = Command::named(name).and_then(|command| command.date);
-    let absolute = words.iter().skip(4).position(|word| is(word, "absttl"));
-    let (unit, unit_ms, after) = match (by_name, absolute) {
-        (_, Some(place)) if is(name, "restore") => {
+    // Every command with a date has it after its key.
+    let Some(command) = words.get(2).and_then(|_| Command::named(name)) else {
+        return;
+    };
+    let absolute = || words.iter().skip(4).position(|word| is(word, "absttl"));
+    let absolute = (command.name == "restore").then(absolute).flatten();
+    let (unit, unit_ms, after) = match (command.date, absolute) {
+        (_, Some(place)) => {
             words.remove(4 + place);
             (0, 1, "RESTORE")
         }
         (Some((unit_ms, after)), _) => (0, unit_ms, after),
+        (None, _) if command.ttl_option.is_none() => return,
         (None, _) => {
             let Some(place) = ttl_option(words, ["exat", "pxat"]) else {
                 return;
@@ -335,11 +378,16 @@ pub fn ttl_option(words: &[Vec<u8>], names: [&str; 2]) -> Option<usize> {
 
 /// Parses the arguments of a recorded command, which are in quotes. Special characters in them are escaped as `\n`,
 /// `\r`, `\t`, `\a`, `\b`, `\\`, `\"` or `\xHH`.
-fn unquote(mut rest: &[u8], arguments: &mut Vec<Vec<u8>>) -> Result<(), String> {
+fn unquote(mut rest: &[u8], arguments: &mut Arguments) -> Result<(), String> {
+    let Arguments { words, spare } = arguments;
+    // Otherwise each of many buffers could keep the size of the largest value in the log.
+    let reused = words.drain(..).rev();
+    spare.extend(reused.filter(|word| word.capacity() <= REUSED_BYTES_MAX));
     while let [b'"', body @ ..] = rest {
-        let (argument, after) = quoted(body)?;
-        arguments.push(argument);
-        rest = after.trim_ascii_start();
+        let mut word = spare.pop().unwrap_or_default();
+        word.clear();
+        rest = quoted(body, &mut word)?.trim_ascii_start();
+        words.push(word);
     }
     match rest {
         [] => Ok(()),
@@ -350,12 +398,18 @@ fn unquote(mut rest: &[u8], arguments: &mut Vec<Vec<u8>>) -> Result<(), String> 
     }
 }
 
-/// Parses one argument of a recorded command up to its closing quote. Returns the argument and the rest of the line.
-fn quoted(mut body: &[u8]) -> Result<(Vec<u8>, &[u8]), String> {
-    let mut argument = Vec::new();
+/// Parses one argument of a recorded command up to its closing quote, and appends it to `argument`. Returns the rest of the line.
+fn quoted<'a>(mut body: &'a [u8], argument: &mut Vec<u8>) -> Result<&'a [u8], String> {
     loop {
+        // Binary values have an escape every few bytes, where a search would take longer than it saves.
+        if body.first() != Some(&b'\\') {
+            let plain = memchr::memchr2(b'"', b'\\', body).unwrap_or(body.len());
+            let (plain, rest) = body.split_at(plain);
+            argument.extend_from_slice(plain);
+            body = rest;
+        }
         body = match body {
-            [b'"', after @ ..] => return Ok((argument, after)),
+            [b'"', after @ ..] => return Ok(after),
             [b'\\', b'x', high, low, after @ ..] => {
                 argument.push(hex(*high)? << 4 | hex(*low)?);
                 after
@@ -364,11 +418,7 @@ fn quoted(mut body: &[u8]) -> Result<(Vec<u8>, &[u8]), String> {
                 argument.push(unescaped(*escaped));
                 after
             }
-            [byte, after @ ..] => {
-                argument.push(*byte);
-                after
-            }
-            [] => {
+            _ => {
                 return Err(
                     "a quoted argument has no closing quote; the line may be truncated, so remove it".to_owned(),
                 );

@@ -30,6 +30,15 @@ const ROOT: &[Arrows] = &[
             "workload::plan",
         ],
     ),
+    (
+        "execution",
+        &[
+            "sizing::server_memory",
+            "trace",
+            "traffic",
+            "workload::plan",
+        ],
+    ),
     ("stats", &["recording::model", "workload::plan"]),
     (
         "recording",
@@ -150,6 +159,7 @@ const ROOT: &[Arrows] = &[
     (
         "simulate",
         &[
+            "execution",
             "gate",
             "loadgen",
             "recording",
@@ -369,11 +379,13 @@ const SERVER: &[Arrows] = &[
             "clock",
             "cluster",
             "command",
+            "command_info",
             "config",
             "keyspace",
             "log",
             "net",
             "persistence",
+            "resp",
             "server",
             "system",
             "types",
@@ -414,6 +426,7 @@ const PRIVILEGES: &[Privilege] = &[
             "cli",
             "capture::rdb",
             "record",
+            "execution",
             "sizing::server_memory",
         ],
         "name the server crate, which is known through a socket",

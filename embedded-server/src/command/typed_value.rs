@@ -91,6 +91,12 @@ pub(super) fn look<'k, T: Kind>(
     T::of(entry.object()?).map(Some).ok_or(WrongType)
 }
 
+/// Counts a hit or a miss for a write command for which Redis does so.
+pub(super) fn count_lookup(context: &mut Context<'_>, key: &[u8]) {
+    let db = context.db();
+    context.server.keyspace.lookup(db, key, Access::Peek);
+}
+
 /// The first of `keys` that exists. If its value does not have the data type `T`, the result is an error.
 pub(super) fn first_holding<'a, T: Kind>(
     context: &mut Context<'_>,

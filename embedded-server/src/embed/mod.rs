@@ -4,3 +4,5 @@ pub mod cluster;
 pub(crate) mod handle;
 pub mod inspect;
 mod pid_file;
+#[doc(hidden)]
+pub mod socketless;

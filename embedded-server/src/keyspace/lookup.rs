@@ -1,6 +1,6 @@
 //! Methods that read keys: lookups, random keys, SCAN and iteration.
 
-use super::{Db, Entry, Keyspace, is_due};
+use super::{Db, Entry, KeyNote, Keyspace, is_due};
 
 /// How a lookup affects the statistics and the eviction policy.
 ///
@@ -72,14 +72,19 @@ impl Keyspace {
     #[inline]
     pub fn lookup(&mut self, db: Db, key: &[u8], access: Access) -> Option<Entry<'_>> {
         let number = self.number(db);
-        let spot = self.locate_for_read(number, key);
-        if matches!(access, Access::Read | Access::Peek) {
-            self.counters.hits += u64::from(spot.is_some());
-            self.counters.misses += u64::from(spot.is_none());
-        }
-        let spot = spot?;
-        if matches!(access, Access::Read | Access::Write) {
-            self.touch(number, spot);
+        let Some(spot) = self.locate_for_read(number, key) else {
+            if matches!(access, Access::Read | Access::Peek) {
+                self.counters.misses += 1;
+                self.note(KeyNote::Missed, db, key);
+            }
+            return None;
+        };
+        self.counters.hits += u64::from(matches!(access, Access::Read | Access::Peek));
+        match access {
+            Access::Read => self.touch_as(KeyNote::Read, number, spot),
+            Access::Peek => self.note(KeyNote::Peeked, db, key),
+            Access::Write => self.touch(number, spot),
+            Access::Silent => {}
         }
         self.dicts[number].entry(spot).map(Entry)
     }

@@ -47,7 +47,7 @@ impl Keyspace {
     /// fit into a given `maxmemory`, so a new field changes the results of seeded runs.
     #[inline]
     fn fixed_memory(&self) -> u64 {
-        let own = size_of::<Self>() - size_of_val(&self.modelled);
+        let own = size_of::<Self>() - size_of_val(&self.modelled) - size_of_val(&self.journal);
         (own + self.dicts.len() * Dict::FIXED_BYTES) as u64
     }
 

@@ -30,6 +30,7 @@ mod entry_ref;
 pub mod event_classes;
 mod expire;
 mod hash_table;
+mod journal;
 mod key_hasher;
 mod lookup;
 mod maxmemory;
@@ -45,12 +46,14 @@ use std::collections::VecDeque;
 
 use self::dict::Dict;
 use self::hash_table::Spot;
+use self::journal::Journal;
 use self::key_hasher::KeyHasher;
 use self::modelled_memory::ModelledMemory;
 use self::snapshot_iterator::Snapshot;
 use eviction::{Evictor, KeyRef, Rng};
 
 pub use entry_ref::{Entry, Value, WrongType};
+pub use journal::KeyNote;
 pub use lookup::{Access, AccessData, ObjectInfo};
 pub use maxmemory::OutOfMemory;
 pub use removed_keys::{RemovalReason, RemovedKey};
@@ -87,6 +90,10 @@ pub struct Keyspace {
     counters: Counters,
     /// Records of the keys that expired or were evicted, or `None` while the keyspace does not record them.
     events: Option<VecDeque<RemovedKey>>,
+    /// What commands did with keys, or `None` if nobody asks for that.
+    journal: Option<Box<Journal>>,
+    /// Whether the eviction policy or the journal must learn of each changed key.
+    notes_modifications: bool,
     now_ms: i64,
     /// The time before which an expiration time counts as past. It is the current time in Unix milliseconds, or
     /// `i64::MIN` while no key may expire.
@@ -129,6 +136,8 @@ impl Keyspace {
             order: (0..databases.max(1)).collect(),
             dicts,
             evictor: Evictor::new(settings.policy, settings.policy_parameters(), random),
+            journal: None,
+            notes_modifications: settings.policy.needs_modifications(),
             settings,
             counters: Counters::default(),
             events: None,
@@ -182,6 +191,7 @@ impl Keyspace {
         {
             self.convert_access_metadata(&*old);
         }
+        self.notes_modifications = settings.policy.needs_modifications() || self.journal.is_some();
         self.settings = settings;
         // This ignores the error for the case that no key can be evicted. The next command that needs memory returns
         // it.
@@ -294,12 +304,16 @@ impl Keyspace {
 
     /// Swaps the contents of two databases, as SWAPDB does.
     pub fn swap(&mut self, a: Db, b: Db) {
+        for (db, names_of) in [(a, a), (a, b), (b, a), (b, b)] {
+            self.note_all_changed(db, names_of);
+        }
         self.order.swap(a.index(), b.index());
     }
 
     /// Removes every key of `db`. Returns the number of removed keys.
     pub fn flush(&mut self, db: Db) -> usize {
         let number = self.number(db);
+        self.note_all_changed(db, db);
         self.save_old_values_of_dict(number);
         let dict = &mut self.dicts[number];
         let len = dict.len();
@@ -314,6 +328,8 @@ impl Keyspace {
     /// Removes every key of every database. Returns the number of removed keys.
     pub fn flush_all(&mut self) -> usize {
         let len = self.dicts.iter().map(Dict::len).sum();
+        self.databases()
+            .for_each(|db| self.note_all_changed(db, db));
         (0..self.dicts.len()).for_each(|number| self.save_old_values_of_dict(number));
         self.evictor.clear();
         self.dicts
@@ -398,8 +414,14 @@ impl Keyspace {
     /// access metadata of the key.
     #[inline]
     fn touch(&mut self, number: usize, spot: Spot) {
+        self.touch_as(KeyNote::Accessed, number, spot);
+    }
+
+    /// Like `touch`, with the note for the journal.
+    #[inline]
+    fn touch_as(&mut self, note: KeyNote, number: usize, spot: Spot) {
         if self.no_touch {
-            return;
+            return self.note_at(note, number, spot);
         }
         let Some(mut entry) = self.dicts[number].entry_mut(spot) else {
             return;
@@ -411,13 +433,16 @@ impl Keyspace {
     /// Tells the eviction policy that a command has changed the value or the expiration time of a key, if the policy needs to know.
     #[inline]
     pub fn note_modification(&mut self, db: Db, key: &[u8]) {
-        if self.settings.policy.needs_modifications() {
+        if self.notes_modifications {
             self.modified(db, key);
         }
     }
 
     #[cold]
     fn modified(&mut self, db: Db, key: &[u8]) {
+        if self.journal.is_some() {
+            return self.note(KeyNote::Changed, db, key);
+        }
         let number = self.number(db);
         let dict = &mut self.dicts[number];
         let spot = dict.find(dict.hash(key), key);

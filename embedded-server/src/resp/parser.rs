@@ -74,6 +74,10 @@ pub struct Span {
 }
 
 impl Span {
+    pub(crate) fn new(start: usize, end: usize) -> Self {
+        Self { start, end }
+    }
+
     fn shifted(self, from: usize, to: usize) -> Self {
         Self {
             start: self.start - from + to,

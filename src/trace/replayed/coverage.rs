@@ -19,6 +19,9 @@ pub(crate) enum Reason {
     Script,
     /// It reads all keys of a server that has keys of others.
     OtherKeys,
+    /// A simulation cannot execute it.
+    NotEmbedded,
+    Database,
 }
 
 impl Reason {
@@ -29,6 +32,8 @@ impl Reason {
             Self::Server => "they could change the server",
             Self::Script => "the log lacks the commands that scripts have executed",
             Self::OtherKeys => "they would read the keys of others on this server",
+            Self::NotEmbedded => "the embedded server does not have them",
+            Self::Database => "their database has a number above 255",
         }
     }
 }

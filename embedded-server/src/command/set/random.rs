@@ -3,7 +3,7 @@
 use crate::command::error::Outcome;
 use crate::command::random_elements::Draw;
 use crate::command::refusal;
-use crate::command::typed_value::{count_in, edit, look, read_with};
+use crate::command::typed_value::{count_in, count_lookup, edit, look, read_with};
 use crate::keyspace::Access;
 use crate::keyspace::event_classes::Events;
 use crate::resp::Arguments;
@@ -48,8 +48,12 @@ pub(super) fn spop(context: &mut Context<'_>, arguments: &Arguments<'_>) -> Outc
         _ => return Err(refusal::SYNTAX.into()),
     };
     let (db, keyspace) = (context.db(), &mut context.server.keyspace);
-    let exists = look::<Set>(keyspace, db, key, Access::Silent)?.is_some();
-    match (exists, count) {
+    let members = look::<Set>(keyspace, db, key, Access::Silent)?.map(Set::len);
+    // Redis replies with a whole set by running SUNION, which counts as a hit.
+    if members.zip(count).is_some_and(|(all, count)| count >= all) {
+        count_lookup(context, key);
+    }
+    match (members.is_some(), count) {
         (false, None) => context.reply.null(),
         (false, Some(_)) | (true, Some(0)) => context.reply.set(0),
         (true, count) => pop(context, key, count)?,

@@ -3,7 +3,7 @@
 use super::id_argument::{answer_id, end_in, id_in, start_in};
 use crate::command::error::{Outcome, Refusal, integer_in};
 use crate::command::refusal;
-use crate::command::typed_value::{edit, read_with};
+use crate::command::typed_value::{count_lookup, edit, read_with};
 use crate::resp::{Arguments, Reply};
 use crate::server::context::Context;
 use crate::text::is;
@@ -23,6 +23,7 @@ pub(super) fn no_such_group(key: &[u8], group: &[u8]) -> Refusal {
 
 pub(super) fn xack(context: &mut Context<'_>, arguments: &Arguments<'_>) -> Outcome {
     let ids = || arguments.from(3).iter().map(id_in);
+    count_lookup(context, &arguments[1]);
     let acknowledged = edit(context, &arguments[1], |stream: &mut Stream, _| {
         let Some(group) = stream.group_mut(&arguments[2]) else {
             return Ok(0);

@@ -8,7 +8,7 @@ use crate::command::error::{Outcome, Refusal, integer_in};
 use crate::command::expire_time::timeout_in;
 use crate::command::list::blocking::{holds, owned};
 use crate::command::refusal;
-use crate::command::typed_value::{Tools, edit, peek, read};
+use crate::command::typed_value::{Tools, count_lookup, edit, peek, read};
 use crate::resp::{Arguments, Reply};
 use crate::server::blocking::Waiting;
 use crate::server::context::Context;
@@ -277,6 +277,7 @@ impl Reader {
         member: &Membership,
         from: From,
     ) -> Result<bool, Refusal> {
+        count_lookup(context, key);
         let changed = edit(context, key, |stream: &mut Stream, tools| {
             let mut group = stream.detach_group(&member.group)?;
             let given = self.give(stream, &mut group, (key, &member.consumer, from), tools);

@@ -10,7 +10,7 @@ const VACANT: u32 = u32::MAX;
 /// This is a hash table with linear probing and 8 bytes for each place. It is faster than the standard one because most of its
 /// lookups need only one access to memory, and the processor overlaps the accesses of successive lookups.
 #[derive(Debug)]
-pub(super) struct KeyNumbers {
+pub(crate) struct KeyNumbers {
     /// For each place, the upper half of the key's hash and the number of the key.
     places: Vec<(u32, u32)>,
     /// The hash of each key, in the order of the numbers.
@@ -18,7 +18,7 @@ pub(super) struct KeyNumbers {
 }
 
 impl KeyNumbers {
-    pub(super) fn new() -> Self {
+    pub(crate) fn new() -> Self {
         Self {
             places: vec![(0, VACANT); 1 << 16],
             hashes: Vec::new(),
@@ -26,14 +26,14 @@ impl KeyNumbers {
     }
 
     /// Gives the next number to a new key with this hash.
-    pub(super) fn add(&mut self, hash: u64) {
+    pub(crate) fn add(&mut self, hash: u64) {
         let mask = self.places.len() - 1;
         self.insert(hash, self.vacant(hash as usize & mask));
     }
 
     /// Returns the number of the key with this hash. A new key gets the next number.
     #[inline]
-    pub(super) fn of(&mut self, hash: u64) -> u32 {
+    pub(crate) fn of(&mut self, hash: u64) -> u32 {
         let mask = self.places.len() - 1;
         let mut place = hash as usize & mask;
         while let Some((upper, number)) = self.places.get(place).copied() {
@@ -48,10 +48,26 @@ impl KeyNumbers {
         self.insert(hash, place)
     }
 
+    /// Returns the number of the key with this hash, if it has one.
+    #[inline]
+    pub(crate) fn find(&self, hash: u64) -> Option<u32> {
+        let mask = self.places.len() - 1;
+        let mut place = hash as usize & mask;
+        while let Some((upper, number)) = self.places.get(place).copied()
+            && number != VACANT
+        {
+            if upper == (hash >> 32) as u32 {
+                return Some(number);
+            }
+            place = (place + 1) & mask;
+        }
+        None
+    }
+
     /// Loads the memory for these hashes into the processor's cache. This is faster than one access after another by
     /// [`of`](Self::of).
     #[inline]
-    pub(super) fn load(&self, hashes: &[u64]) {
+    pub(crate) fn load(&self, hashes: &[u64]) {
         let mask = self.places.len() - 1;
         let places = hashes
             .iter()
@@ -59,7 +75,7 @@ impl KeyNumbers {
         black_box(places.fold(0, |sum, (_, number)| sum ^ number));
     }
 
-    pub(super) fn len(&self) -> u32 {
+    pub(crate) fn len(&self) -> u32 {
         self.hashes.len() as u32
     }
 
