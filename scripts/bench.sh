@@ -3,7 +3,7 @@
 #
 #   cpu        CPU time per operation of the embedded server, redis-server and valkey-server
 #   flood      the part of cpu in which each write evicts a key or expires
-#   memory     their memory per key
+#   memory     their memory per key for every type, and that of Redis 8.8
 #   client     CPU time, system calls and memory of the load generators
 #   lateness   how late the load generator sends requests in an open loop
 #   cluster    how fast clusters start, fail over and move hash slots

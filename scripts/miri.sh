@@ -5,7 +5,7 @@ set -euo pipefail
 cd "$(dirname "$0")/.."
 
 if ! cargo +nightly miri --version >/dev/null 2>&1; then
-    echo "SKIPPED: Miri (raw pointers in the server's keyspace): rustup toolchain install nightly --component miri,rust-src"
+    echo "SKIPPED: Miri (raw pointers in the server's keyspace and collections): rustup toolchain install nightly --component miri,rust-src"
     exit 0
 fi
 
@@ -13,4 +13,4 @@ fi
 # the current folder, which Miri hides unless isolation is disabled.
 export MIRIFLAGS="-Zmiri-permissive-provenance -Zmiri-disable-isolation ${MIRIFLAGS:-}"
 exec cargo +nightly miri test --locked --package embedded-server --lib -- \
-    keyspace::slab keyspace::entry keyspace::defragmentation
+    keyspace::slab keyspace::entry keyspace::defragmentation keyspace::stored_value types::thin system::byte_block

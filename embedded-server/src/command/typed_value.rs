@@ -37,6 +37,7 @@ macro_rules! kinds {
             fn into_value(self) -> Value {
                 Value::$kind(self)
             }
+            #[inline]
             fn is_gone(&self) -> bool {
                 self.is_empty() && !matches!(Value::$kind(Self::default()), Value::Stream(_))
             }

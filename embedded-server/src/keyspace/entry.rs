@@ -7,7 +7,7 @@
 //! len      varint   length of the value, only if it is inline
 //! expire   i64      expiration time in Unix milliseconds, only if the key has a TTL
 //! key      bytes
-//! value    inline: the bytes; otherwise a pointer to a string longer than 4,000 bytes, or to a value of another type
+//! value    inline: the bytes; a string longer than 4,000 bytes: a pointer; another type: a `StoredValue` at the next multiple of 8
 //! ```
 //!
 //! The key `key-123456` with the value `value-123456` needs 29 bytes, in a block of 32. The size of a block is computed from its
@@ -18,10 +18,13 @@
 //!   it in exactly one slot of its table, and every borrow of the block also borrows the `Dict`.
 //! - The lengths in the header are those of the key and the value. After `create` only the access metadata, the edited
 //!   flag, the expiration time, and the value with its length are changed in place.
+//! - A [`StoredValue`] is boxed, or its block is in a chunk of the slab, where the bytes that follow it can be read. They belong to
+//!   the same `Dict`, so that nothing writes to them while the value is borrowed.
 
 use std::{marker::PhantomData, ptr::NonNull};
 
-use super::slab::{Slab, block_bytes, is_direct};
+use super::slab::{READABLE_AFTER_BYTES, Slab, block_bytes, is_direct};
+use super::stored_value::{PADDING_BYTES, StoredValue};
 use crate::types;
 use eviction::alloc_size::heap_bytes;
 
@@ -32,6 +35,9 @@ const ACCESS_BYTES: usize = 4;
 const LENGTHS_AT: usize = 5;
 const DEADLINE_BYTES: usize = 8;
 const POINTER_BYTES: usize = 8;
+
+const _: () =
+    assert!(PADDING_BYTES <= READABLE_AFTER_BYTES && size_of::<StoredValue>() == POINTER_BYTES);
 
 const KIND_MASK: u8 = 0b0011;
 const KIND_INLINE: u8 = 0;
@@ -51,7 +57,7 @@ pub(super) enum Content<'a> {
     #[expect(clippy::box_collection)]
     Long(Box<Vec<u8>>),
     /// A value that is not a string, for example a list.
-    Object(Box<types::Value>),
+    Object(StoredValue),
 }
 
 impl<'a> Content<'a> {
@@ -83,11 +89,6 @@ fn long_bytes(capacity: usize) -> usize {
     heap_bytes(size_of::<Vec<u8>>()) + heap_bytes(capacity)
 }
 
-/// Returns the memory in bytes that a value which is not a string uses outside its entry.
-fn object_bytes(value: &types::Value) -> usize {
-    heap_bytes(size_of::<types::Value>()) + value.memory_bytes()
-}
-
 /// Returns the new capacity of a long string that grows to `len` bytes. The capacity grows by at least an eighth, so
 /// that repeated APPENDs take linear time.
 fn grown_capacity(capacity: usize, len: usize) -> usize {
@@ -116,11 +117,11 @@ pub(super) fn create(slab: &mut Slab, key: &[u8], header: Header, content: Conte
         Content::Long(_) => (KIND_LONG, None),
         Content::Object(_) => (KIND_OBJECT, None),
     };
-    let block = slab.allocate(size_of_entry(
-        key.len(),
-        inline_len,
-        header.expire_ms.is_some(),
-    ));
+    let mut size = size_of_entry(key.len(), inline_len, header.expire_ms.is_some());
+    if kind == KIND_OBJECT {
+        size = size.next_multiple_of(POINTER_BYTES);
+    }
+    let block = slab.allocate(size);
     let deadline = if header.expire_ms.is_some() {
         HAS_DEADLINE
     } else {
@@ -144,12 +145,23 @@ pub(super) fn create(slab: &mut Slab, key: &[u8], header: Header, content: Conte
             Content::Long(long) => {
                 writer.bytes(&Box::into_raw(long).expose_provenance().to_ne_bytes())
             }
-            Content::Object(object) => {
-                writer.bytes(&Box::into_raw(object).expose_provenance().to_ne_bytes())
+            Content::Object(object) if is_direct(size) => {
+                object_in(block, size).write(object.boxed())
             }
+            Content::Object(object) => object_in(block, size).write(object),
         }
     }
     block
+}
+
+/// Returns the place of the value in an entry of `size` bytes that does not contain a string: its last 8 bytes, after
+/// `size` is rounded up to a multiple of 8.
+#[inline]
+fn object_in(block: Block, size: usize) -> *mut StoredValue {
+    block
+        .as_ptr()
+        .wrapping_add((size - 1) & !(POINTER_BYTES - 1))
+        .cast()
 }
 
 /// Frees an entry and the value that it owns.
@@ -166,17 +178,17 @@ pub(super) unsafe fn destroy(slab: &mut Slab, block: Block) {
 /// # Safety
 /// `block` is live, belongs to this slab, and is not borrowed.
 pub(super) unsafe fn free_keeping_value(slab: &mut Slab, block: Block) -> Option<Content<'static>> {
-    // SAFETY: the block is live. Its flags name the type of the value, and the pointer came from `Box::into_raw` of this type.
-    // The pointer is freed with the block, so it is not used again.
+    // SAFETY: the block is live. Its flags name the type of the value, and the pointer of a long string came from `Box::into_raw`.
+    // The value or its pointer is freed with the block, so it is not used again.
     unsafe {
         let view = EntryRef::new(block);
         let layout = view.layout();
         let owned = match layout.kind {
             KIND_LONG => Some(Content::Long(Box::from_raw(view.pointer(&layout)))),
-            KIND_OBJECT => Some(Content::Object(Box::from_raw(view.pointer(&layout)))),
+            KIND_OBJECT => Some(Content::Object(object_in(block, layout.size).read())),
             _ => None,
         };
-        slab.release(block, layout.size);
+        slab.release(block, layout.allocated());
         owned
     }
 }
@@ -188,7 +200,7 @@ pub(super) unsafe fn free_keeping_value(slab: &mut Slab, block: Block) -> Option
 pub(super) unsafe fn relocate(slab: &mut Slab, block: Block) -> Block {
     // SAFETY: the block is live. The new block has the same size and does not overlap the old one.
     unsafe {
-        let size = EntryRef::new(block).layout().size;
+        let size = EntryRef::new(block).layout().allocated();
         let new = slab.allocate(size);
         new.copy_from_nonoverlapping(block, size);
         slab.release(block, size);
@@ -236,13 +248,22 @@ struct Layout {
     key_len: usize,
     /// The length in bytes of a value that is stored in the entry, or of the pointer that the entry stores instead.
     value_len: usize,
-    /// The size of the whole entry in bytes.
+    /// The size of all parts of the entry in bytes.
     size: usize,
 }
 
 impl Layout {
     fn value_at(&self) -> usize {
         self.key_at + self.key_len
+    }
+
+    /// Returns the size with which the block was allocated. It includes the bytes that align a [`StoredValue`].
+    #[inline]
+    fn allocated(&self) -> usize {
+        match self.kind {
+            KIND_OBJECT => self.size.next_multiple_of(POINTER_BYTES),
+            _ => self.size,
+        }
     }
 }
 
@@ -309,7 +330,7 @@ impl<'a> EntryRef<'a> {
     pub(super) fn value_ref(self) -> ValueRef<'a> {
         let layout = self.layout();
         // SAFETY: the header contains the storage, the offset and the length of the value. A value outside the entry lives as
-        // long as the entry.
+        // long as the entry. The invariants of this file cover the padding of a `StoredValue`.
         unsafe {
             match layout.kind {
                 KIND_INLINE => ValueRef::String(std::slice::from_raw_parts(
@@ -317,26 +338,48 @@ impl<'a> EntryRef<'a> {
                     layout.value_len,
                 )),
                 KIND_LONG => ValueRef::String(&*self.pointer::<Vec<u8>>(&layout)),
-                _ => ValueRef::Object(&*self.pointer::<types::Value>(&layout)),
+                _ => ValueRef::Object(StoredValue::view(object_in(self.block, layout.size))),
             }
         }
+    }
+
+    /// Returns the value unless it is a string.
+    #[inline(always)]
+    pub(super) fn object(self) -> Option<&'a types::Value> {
+        // SAFETY: the value lives as long as the entry. The invariants of this file cover its padding.
+        self.stored()
+            .map(|stored| unsafe { StoredValue::view(stored) })
+    }
+
+    /// Returns the address of the value unless it is a string.
+    #[inline(always)]
+    fn stored(self) -> Option<*mut StoredValue> {
+        let flags = self.flags();
+        // SAFETY: `create` has written the length of the key directly after the flags of the entry.
+        let (key_len, at) =
+            (flags & KIND_MASK == KIND_OBJECT).then(|| unsafe { self.varint(LENGTHS_AT) })?;
+        let deadline = usize::from(flags & HAS_DEADLINE != 0) * DEADLINE_BYTES;
+        Some(object_in(
+            self.block,
+            at + deadline + key_len + POINTER_BYTES,
+        ))
     }
 
     /// Returns the memory in bytes that the entry and its value use, including the rounding of the allocators.
     pub(super) fn bytes(self) -> usize {
         let layout = self.layout();
-        block_bytes(layout.size) + self.outside_bytes()
+        block_bytes(layout.allocated()) + self.outside_bytes()
     }
 
     /// Returns the memory in bytes that the value uses outside the entry, which is 0 for a short string.
+    #[inline]
     pub(super) fn outside_bytes(self) -> usize {
-        let layout = self.layout();
-        // SAFETY: the flags of the entry name the type of the value outside, which lives as long as the entry.
+        // SAFETY: the flags of the entry name the type of its value, which lives as long as the entry.
         unsafe {
-            match layout.kind {
-                KIND_LONG => long_bytes((*self.pointer::<Vec<u8>>(&layout)).capacity()),
-                KIND_OBJECT => object_bytes(&*self.pointer::<types::Value>(&layout)),
-                _ => 0,
+            match self.stored() {
+                Some(stored) => (*stored).memory_bytes(),
+                None if self.flags() & KIND_MASK == KIND_INLINE => 0,
+                None => long_bytes((*self.pointer::<Vec<u8>>(&self.layout())).capacity()),
             }
         }
     }
@@ -413,7 +456,7 @@ impl<'a> EntryRef<'a> {
         }
     }
 
-    /// Returns the pointer that the entry stores if its value is not inline.
+    /// Returns the pointer that the entry stores if its value is a long string.
     ///
     /// # Safety
     /// The flags of the entry say that its value is a `T` on the heap.
@@ -558,12 +601,10 @@ impl<'a> EntryMut<'a> {
     }
 
     /// Returns a mutable reference to the value, for example a list, or `None` if the value is a string.
-    pub(super) fn edit_object(&mut self) -> Option<&mut types::Value> {
-        let layout = self.0.layout();
-        // SAFETY: the flags of the entry say that it owns a `types::Value`, and this is the only reference to the
-        // entry.
-        (layout.kind == KIND_OBJECT)
-            .then(|| unsafe { &mut *self.0.pointer::<types::Value>(&layout) })
+    #[inline]
+    pub(super) fn edit_object(&mut self) -> Option<&mut StoredValue> {
+        // SAFETY: the value lives as long as the entry, and this is the only reference to the entry.
+        self.0.stored().map(|stored| unsafe { &mut *stored })
     }
 }
 
@@ -678,7 +719,7 @@ mod tests {
             &mut slab,
             b"key",
             Header::default(),
-            Content::Object(Box::new(value)),
+            Content::Object(value.into()),
         );
         // SAFETY: `create` has just returned the block, so it is live, and nothing borrows it.
         let owned = unsafe { free_keeping_value(&mut slab, block) };

@@ -54,11 +54,9 @@ impl<'a> Entry<'a> {
     ///
     /// # Errors
     /// [`WrongType`] if the value is a string.
+    #[inline]
     pub fn object(&self) -> Result<&'a types::Value, WrongType> {
-        match self.0.value_ref() {
-            ValueRef::String(_) => Err(WrongType),
-            ValueRef::Object(value) => Ok(value),
-        }
+        self.0.object().ok_or(WrongType)
     }
 
     /// Returns the name of the value's type, as TYPE replies it.

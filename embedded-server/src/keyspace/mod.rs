@@ -40,6 +40,7 @@ mod settings;
 mod slab;
 mod slot_index;
 mod snapshot_iterator;
+mod stored_value;
 mod write;
 
 use std::collections::VecDeque;

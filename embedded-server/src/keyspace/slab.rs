@@ -47,6 +47,9 @@ const CLASSES: usize = FINE_CLASSES + COARSE_CLASSES;
 /// Size in bytes of the largest block that is allocated from a chunk. Larger blocks come from the global allocator.
 const CLASS_BYTES_MAX: usize = FINE_MAX + COARSE_CLASSES * COARSE_STEP;
 
+/// Every block in a chunk is followed by at least this many bytes of the same chunk.
+pub(super) const READABLE_AFTER_BYTES: usize = 128;
+
 /// Maximum number of blocks in a chunk.
 const BLOCKS_MAX: usize = CHUNK_BYTES / FINE_STEP;
 
@@ -673,7 +676,7 @@ fn chunk_of(block: NonNull<u8>) -> *mut Chunk {
 /// Returns how many blocks of `size` bytes fit into the chunk at `base`.
 fn capacity(base: *mut u8, size: usize) -> usize {
     let offset = header_of(base).addr() % CHUNK_BYTES;
-    offset / size + (CHUNK_BYTES - HEADER_BYTES - offset) / size
+    offset / size + (CHUNK_BYTES - READABLE_AFTER_BYTES - HEADER_BYTES - offset) / size
 }
 
 fn span_layout() -> Layout {

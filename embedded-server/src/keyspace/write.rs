@@ -73,7 +73,7 @@ impl Keyspace {
             self.number(db),
             key,
             New {
-                content: Content::Object(Box::new(value)),
+                content: Content::Object(value.into()),
                 expiry,
                 edited: false,
             },
@@ -273,12 +273,13 @@ impl Keyspace {
         self.touch(number, spot);
         let edited = self.change(number, |dict| {
             dict.edit(spot, |entry| {
-                let value = entry.edit_object()?;
-                let result = edit(value);
-                Some((
-                    result,
-                    value.is_empty() && !matches!(value, types::Value::Stream(_)),
-                ))
+                Some(entry.edit_object()?.edit(|value| {
+                    let result = edit(value);
+                    (
+                        result,
+                        value.is_empty() && !matches!(value, types::Value::Stream(_)),
+                    )
+                }))
             })
         });
         let (result, is_emptied) = edited.flatten().ok_or(WrongType)?;
@@ -358,7 +359,7 @@ impl Keyspace {
                 text = bytes.to_vec();
                 Content::string(&text)
             }
-            ValueRef::Object(value) => Content::Object(Box::new(value.clone())),
+            ValueRef::Object(value) => Content::Object(value.clone().into()),
         };
         let new = New {
             content,

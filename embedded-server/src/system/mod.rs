@@ -1,5 +1,6 @@
 //! Functions of the operating system and the processor.
 
+pub(crate) mod byte_block;
 pub(crate) mod dns;
 pub mod host;
 pub(crate) mod open_files;

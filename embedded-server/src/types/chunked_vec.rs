@@ -1,14 +1,15 @@
-//! A vector that stores its elements in chunks. Growing it never copies the existing elements, so no insertion is slow.
+//! A vector that stores its elements in chunks. Growing it copies at most one chunk, so no insertion is slow.
 
-use eviction::alloc_size::heap_bytes;
+use super::size_class::{grow_to, vec_bytes};
 
 /// A vector of `T` in chunks of `CHUNK` elements.
 ///
-/// The first chunk grows like an ordinary `Vec`, so that short vectors stay small. All other chunks are allocated at full size.
-#[derive(Debug, Clone)]
+/// The last chunk grows by a sixteenth of the whole vector at a time, rounded up to a size class, so that little memory is unused.
+#[derive(Debug)]
 pub struct ChunkedVec<T, const CHUNK: usize = 512> {
     chunks: Vec<Vec<T>>,
     len: usize,
+    bytes: usize,
 }
 
 impl<T, const CHUNK: usize> Default for ChunkedVec<T, CHUNK> {
@@ -16,6 +17,19 @@ impl<T, const CHUNK: usize> Default for ChunkedVec<T, CHUNK> {
         ChunkedVec {
             chunks: Vec::new(),
             len: 0,
+            bytes: 0,
+        }
+    }
+}
+
+impl<T: Clone, const CHUNK: usize> Clone for ChunkedVec<T, CHUNK> {
+    /// A copy of a chunk has no unused capacity, so the memory is counted again.
+    fn clone(&self) -> Self {
+        let chunks = self.chunks.clone();
+        ChunkedVec {
+            bytes: vec_bytes(&chunks) + chunks.iter().map(vec_bytes).sum::<usize>(),
+            len: self.len,
+            chunks,
         }
     }
 }
@@ -48,10 +62,14 @@ impl<T, const CHUNK: usize> ChunkedVec<T, CHUNK> {
     #[inline]
     pub fn push(&mut self, element: T) {
         if self.len.is_multiple_of(CHUNK) {
-            let capacity = if self.len == 0 { 0 } else { CHUNK };
-            self.chunks.push(Vec::with_capacity(capacity));
+            let chunks = self.chunks.len();
+            self.bytes += grow_to(&mut self.chunks, chunks + 1);
+            self.chunks.push(Vec::new());
         }
         if let Some(last) = self.chunks.last_mut() {
+            if last.len() == last.capacity() {
+                self.bytes += grow_to(last, CHUNK.min(last.len() + 1 + self.len / 16));
+            }
             last.push(element);
             self.len += 1;
         }
@@ -62,6 +80,7 @@ impl<T, const CHUNK: usize> ChunkedVec<T, CHUNK> {
         let last = self.chunks.last_mut()?;
         let element = last.pop()?;
         if last.is_empty() {
+            self.bytes -= vec_bytes(last);
             self.chunks.pop();
         }
         self.len -= 1;
@@ -86,12 +105,9 @@ impl<T, const CHUNK: usize> ChunkedVec<T, CHUNK> {
     }
 
     /// Returns the heap memory of the elements in bytes, without memory that the elements point to.
+    #[inline]
     pub fn memory_bytes(&self) -> usize {
-        let first = self.chunks.first().map_or(0, Vec::capacity);
-        let others = self.chunks.len().saturating_sub(1);
-        heap_bytes(self.chunks.capacity() * size_of::<Vec<T>>())
-            + heap_bytes(first * size_of::<T>())
-            + others * heap_bytes(CHUNK * size_of::<T>())
+        self.bytes
     }
 }
 
@@ -113,9 +129,11 @@ mod tests {
         }
         assert!(chunked.iter().eq(model.iter()));
         assert_eq!(chunked.get(model.len()), None);
+        assert!(chunked.memory_bytes() < 5 * model.len());
         while let Some(last) = model.pop() {
             assert_eq!(chunked.pop(), Some(last));
         }
         assert_eq!((chunked.pop(), chunked.len()), (None, 0));
+        assert_eq!(chunked.memory_bytes(), super::vec_bytes(&chunked.chunks));
     }
 }

@@ -1,63 +1,81 @@
 //! Sets of integers, like Redis's intset: a sorted array that is searched by binary search.
 
-use eviction::alloc_size::heap_bytes;
+use super::buffer::Buffer;
 
 /// A sorted array of distinct integers of 16, 32 or 64 bits each. The array uses the smallest width that fits all its members,
 /// and never returns to a smaller one.
-#[derive(Debug, Clone)]
-pub struct IntSet(Repr);
+// The buffer contains the width in one byte and then the integers, or nothing before the first insertion.
+#[derive(Debug, Clone, Default)]
+pub struct IntSet(Buffer);
 
-#[derive(Debug, Clone)]
-enum Repr {
-    Narrow(Vec<i16>),
-    Medium(Vec<i32>),
-    Wide(Vec<i64>),
+/// Decodes an integer of `N` bytes.
+#[inline]
+fn decode<const N: usize>(bytes: &[u8; N]) -> i64 {
+    let mut wide = [0; 8];
+    wide[8 - N..].copy_from_slice(bytes);
+    i64::from_le_bytes(wide) >> (64 - 8 * N)
 }
 
-/// Runs `$code` with the vector of integers, whichever of the three widths the integers have.
+/// Runs `$code` with the array of encoded integers, whichever of the three widths they have.
 macro_rules! each_width {
-    ($repr:expr, $values:ident => $code:expr) => {
-        match $repr {
-            Repr::Narrow($values) => $code,
-            Repr::Medium($values) => $code,
-            Repr::Wide($values) => $code,
+    ($content:expr, $values:ident => $code:expr) => {
+        match $content {
+            (2, bytes) => {
+                let $values = bytes.as_chunks::<2>().0;
+                $code
+            }
+            (4, bytes) => {
+                let $values = bytes.as_chunks::<4>().0;
+                $code
+            }
+            (_, bytes) => {
+                let $values = bytes.as_chunks::<8>().0;
+                $code
+            }
         }
     };
 }
 
-impl Default for IntSet {
-    fn default() -> Self {
-        IntSet(Repr::Narrow(Vec::new()))
+/// Returns how many bytes `value` needs: 2, 4 or 8.
+#[inline]
+fn width_of(value: i64) -> usize {
+    match value {
+        _ if i16::try_from(value).is_ok() => 2,
+        _ if i32::try_from(value).is_ok() => 4,
+        _ => 8,
     }
 }
 
-/// Inserts a value into a sorted vector. Returns whether the value is new.
-fn insert_sorted<T: Ord>(values: &mut Vec<T>, value: T) -> bool {
-    match values.binary_search(&value) {
-        Ok(_) => false,
-        Err(at) => {
-            values.insert(at, value);
-            true
-        }
+/// Encodes `value` in all bytes of `place`, which has one of the three widths.
+#[inline(always)]
+fn encode(place: &mut [u8], value: i64) {
+    match place.len() {
+        2 => place.copy_from_slice(&(value as i16).to_le_bytes()),
+        4 => place.copy_from_slice(&(value as i32).to_le_bytes()),
+        _ => place.copy_from_slice(&value.to_le_bytes()),
     }
 }
 
-/// Removes a value from a sorted vector. Returns whether it existed.
-fn remove_sorted<T: Ord>(values: &mut Vec<T>, value: &T) -> bool {
-    match values.binary_search(value) {
-        Ok(at) => {
-            values.remove(at);
-            true
-        }
-        Err(_) => false,
+/// Searches sorted integers of `N` bytes, and compares them in their own width.
+#[inline(always)]
+fn search_in<const N: usize, T: Ord + Copy>(
+    bytes: &[u8],
+    value: T,
+    decode: impl Fn([u8; N]) -> T,
+) -> Result<usize, usize> {
+    let values = bytes.as_chunks().0;
+    // Ids often grow with time, and set operations add their results in ascending order.
+    if values.last().is_none_or(|&last| decode(last) < value) {
+        return Err(values.len());
     }
+    values.binary_search_by_key(&value, |&bytes| decode(bytes))
 }
 
 impl IntSet {
     /// Returns the number of integers in the set.
     #[inline]
     pub fn len(&self) -> usize {
-        each_width!(&self.0, values => values.len())
+        self.0.count()
     }
 
     /// Returns whether the set is empty.
@@ -66,86 +84,98 @@ impl IntSet {
     }
 
     /// Returns the heap memory of the set in bytes.
+    #[inline]
     pub fn memory_bytes(&self) -> usize {
-        heap_bytes(self.width() * each_width!(&self.0, values => values.capacity()))
+        self.0.memory_bytes()
     }
 
     /// Returns whether the set contains `value`.
     #[inline]
     pub fn contains(&self, value: i64) -> bool {
-        match &self.0 {
-            Repr::Narrow(values) => {
-                i16::try_from(value).is_ok_and(|value| values.binary_search(&value).is_ok())
-            }
-            Repr::Medium(values) => {
-                i32::try_from(value).is_ok_and(|value| values.binary_search(&value).is_ok())
-            }
-            Repr::Wide(values) => values.binary_search(&value).is_ok(),
-        }
+        self.search(self.content(), value).is_ok()
     }
 
     /// Returns the integer at `index` of the set. The integers are in ascending order.
     #[inline]
     pub fn get(&self, index: usize) -> Option<i64> {
-        match &self.0 {
-            Repr::Narrow(values) => values.get(index).copied().map(i64::from),
-            Repr::Medium(values) => values.get(index).copied().map(i64::from),
-            Repr::Wide(values) => values.get(index).copied(),
-        }
+        each_width!(self.content(), values => values.get(index).map(decode))
     }
 
     /// Returns the integers in ascending order.
     pub fn iter(&self) -> impl Iterator<Item = i64> {
-        (0..self.len()).filter_map(|index| self.get(index))
+        let content = self.content();
+        (0..self.len())
+            .map_while(move |index| each_width!(content, values => values.get(index).map(decode)))
     }
 
     /// Adds `value`. Returns whether it is new.
     pub fn insert(&mut self, value: i64) -> bool {
-        self.widen_for(value);
-        match &mut self.0 {
-            Repr::Narrow(values) => insert_sorted(values, value as i16),
-            Repr::Medium(values) => insert_sorted(values, value as i32),
-            Repr::Wide(values) => insert_sorted(values, value),
+        let content @ (mut width, integers) = self.content();
+        let Err(index) = self.search(content, value) else {
+            return false;
+        };
+        if integers.is_empty() || width_of(value) > width {
+            width = width.max(width_of(value));
+            self.widen_to(width);
         }
+        encode(self.0.insert(1 + index * width, width), value);
+        true
     }
 
     /// Removes `value`. Returns whether it existed.
     pub fn remove(&mut self, value: i64) -> bool {
-        match &mut self.0 {
-            Repr::Narrow(values) => {
-                i16::try_from(value).is_ok_and(|value| remove_sorted(values, &value))
-            }
-            Repr::Medium(values) => {
-                i32::try_from(value).is_ok_and(|value| remove_sorted(values, &value))
-            }
-            Repr::Wide(values) => remove_sorted(values, &value),
-        }
+        let content @ (width, _) = self.content();
+        let found = self.search(content, value);
+        found
+            .map(|index| self.0.remove(1 + index * width, width, 1))
+            .is_ok()
+    }
+
+    /// Removes the integer at `index`, which must exist.
+    #[inline]
+    pub(super) fn remove_at(&mut self, index: usize) {
+        let width = self.width();
+        self.0.remove(1 + index * width, width, 1);
     }
 
     /// Returns how many bytes each integer of the set occupies: 2, 4 or 8.
+    #[inline]
     pub fn width(&self) -> usize {
-        match self.0 {
-            Repr::Narrow(_) => 2,
-            Repr::Medium(_) => 4,
-            Repr::Wide(_) => 8,
+        self.content().0
+    }
+
+    /// Returns the width and the encoded integers.
+    #[inline(always)]
+    fn content(&self) -> (usize, &[u8]) {
+        match self.0.bytes() {
+            [width, integers @ ..] => (usize::from(*width), integers),
+            [] => (2, &[]),
         }
     }
 
-    /// Stores all integers of the set with more bytes each if `value` does not fit the current width.
-    fn widen_for(&mut self, value: i64) {
-        let needed = match value {
-            _ if i16::try_from(value).is_ok() => 2,
-            _ if i32::try_from(value).is_ok() => 4,
-            _ => 8,
-        };
-        if needed <= self.width() {
-            return;
+    /// Returns the index of `value` in the `content` of this set, or as an error the index at which it belongs.
+    #[inline(always)]
+    fn search(&self, content: (usize, &[u8]), value: i64) -> Result<usize, usize> {
+        let beyond = |_| Err(if value < 0 { 0 } else { self.len() });
+        match content {
+            (2, bytes) => i16::try_from(value)
+                .map_or_else(beyond, |value| search_in(bytes, value, i16::from_le_bytes)),
+            (4, bytes) => i32::try_from(value)
+                .map_or_else(beyond, |value| search_in(bytes, value, i32::from_le_bytes)),
+            (_, bytes) => search_in(bytes, value, i64::from_le_bytes),
         }
-        self.0 = if needed == 4 {
-            Repr::Medium(self.iter().map(|value| value as i32).collect())
-        } else {
-            Repr::Wide(self.iter().collect())
-        };
+    }
+
+    /// Stores all integers of the set with `width` bytes each.
+    #[inline(never)]
+    fn widen_to(&mut self, width: usize) {
+        let mut wider = Buffer::default();
+        let bytes = wider.splice(0, 0, 1 + self.len() * width, self.len());
+        bytes[0] = width as u8;
+        for (place, value) in bytes[1..].chunks_exact_mut(width).zip(self.iter()) {
+            encode(place, value);
+        }
+        self.0 = wider;
     }
 }
 
@@ -162,14 +192,18 @@ pub fn parse_integer(bytes: &[u8]) -> Option<i64> {
         [b'1'..=b'9', ..] if digits.len() <= 19 => {}
         _ => return None,
     }
-    let mut value = 0i128;
+    // 19 digits fit into 64 bits without a sign.
+    let mut value = 0u64;
     for digit in digits {
         if !digit.is_ascii_digit() {
             return None;
         }
-        value = value * 10 + i128::from(digit - b'0');
+        value = value * 10 + u64::from(digit - b'0');
     }
-    i64::try_from(if negative { -value } else { value }).ok()
+    match negative {
+        true => 0i64.checked_sub_unsigned(value),
+        false => i64::try_from(value).ok(),
+    }
 }
 
 #[cfg(test)]

@@ -4,7 +4,11 @@
 //! lookups when it exceeds a limit in [`Limits`]. These changes happen exactly when Redis 7.0 makes them, so that `OBJECT
 //! ENCODING` replies the same names. A value never returns to the compact encoding. Every structure updates its memory size with
 //! each change, so [`Value::memory_bytes`] is fast.
+//!
+//! The name of an encoding does not say how much memory it takes. A list of one node, a `hashtable` of up to 128 members and a
+//! `skiplist` of up to 8 members are a single allocation too.
 
+mod buffer;
 pub mod chunked_vec;
 pub mod geo;
 pub mod hash;
@@ -16,9 +20,11 @@ pub mod list;
 pub(crate) mod listpack_size;
 pub mod packed_list;
 pub mod set;
+mod size_class;
 pub mod small_bytes;
 pub mod sorted_set;
 pub mod stream;
+pub(crate) mod thin;
 mod varint;
 
 pub use hash::Hash;
@@ -30,8 +36,13 @@ pub use stream::{Stream, StreamId};
 #[doc(hidden)]
 pub use crate::old_paths::in_types::*;
 
-/// A value that is not a string. Strings are stored with their key, and all other values in an allocation of their own.
+/// A hash table with fewer entries is likely to be in the processor's cache, so that prefetching would gain nothing.
+const PREFETCHED_LEN_MIN: usize = 4096;
+
+/// A value that is not a string.
+// `keyspace/stored_value.rs` relies on the representation and on the order of the variants.
 #[derive(Debug, Clone)]
+#[repr(u8)]
 pub enum Value {
     /// A list of byte strings.
     List(List),
@@ -75,9 +86,13 @@ impl Value {
     /// Returns whether a lookup in the value causes cache misses that [`Value::prefetch`] can avoid.
     #[inline]
     pub fn needs_prefetch(&self) -> bool {
-        const LEN_MIN: usize = 4096;
-        matches!(self, Value::Hash(_) | Value::Set(_) | Value::SortedSet(_))
-            && self.len() >= LEN_MIN
+        let len = match self {
+            Value::Hash(hash) => hash.indexed_len(),
+            Value::Set(set) => set.indexed_len(),
+            Value::SortedSet(zset) => zset.indexed_len(),
+            Value::List(_) | Value::Stream(_) => 0,
+        };
+        len >= PREFETCHED_LEN_MIN
     }
 
     /// Prefetches memory for the next lookup of `member`, a field of a hash or a member of a set or sorted set. The
@@ -128,6 +143,7 @@ impl Value {
     /// Returns the number of elements of a list, fields of a hash, members of a set, or entries of a stream.
     ///
     /// A key whose value becomes empty is deleted. Only streams may be empty.
+    #[inline]
     pub fn len(&self) -> usize {
         match self {
             Value::List(list) => list.len(),
@@ -141,6 +157,32 @@ impl Value {
     /// Returns whether the value has no elements, fields, members or entries.
     pub fn is_empty(&self) -> bool {
         self.len() == 0
+    }
+}
+
+/// One of two things, for a collection with two encodings. If both are iterators, so is this.
+enum Either<A, B> {
+    Left(A),
+    Right(B),
+}
+
+impl<A: Iterator, B: Iterator<Item = A::Item>> Iterator for Either<A, B> {
+    type Item = A::Item;
+
+    #[inline]
+    fn next(&mut self) -> Option<A::Item> {
+        match self {
+            Either::Left(items) => items.next(),
+            Either::Right(items) => items.next(),
+        }
+    }
+
+    #[inline]
+    fn fold<T, F: FnMut(T, A::Item) -> T>(self, first: T, combine: F) -> T {
+        match self {
+            Either::Left(items) => items.fold(first, combine),
+            Either::Right(items) => items.fold(first, combine),
+        }
     }
 }
 

@@ -6,11 +6,10 @@
 //! length (varint) | content | length of both (varint, read from right to left)
 //! ```
 //!
-//! Unused memory may be at both ends of the allocation, so that insertions at the front are as fast as those at the back. An
-//! insertion in the middle moves the shorter side. Positions are byte offsets from the start of the first element.
+//! Insertions at the front are as fast as those at the back. Positions are byte offsets from the start of the first element.
 
+use super::buffer::{Buffer, len_of_parts, write_parts};
 use super::varint;
-use eviction::alloc_size::heap_bytes;
 use std::ops::Range;
 
 /// The byte offset of an element in its packed list. A change in front of the element makes the position invalid.
@@ -18,19 +17,53 @@ pub type Position = usize;
 
 /// A list of byte strings in one allocation.
 #[derive(Debug, Clone, Default)]
-pub struct PackedList {
-    buf: Box<[u8]>,
-    start: usize,
-    end: usize,
-    count: usize,
-}
+pub struct PackedList(Buffer);
 
 /// Returns how many bytes an element of `len` bytes occupies in a packed list, including the lengths that are stored in
 /// front of it and behind it.
 #[inline]
 pub fn framed_len(len: usize) -> usize {
+    if len <= SHORT_LEN_MAX {
+        return len + 2;
+    }
     let front = varint::len(len) + len;
     front + varint::len(front)
+}
+
+/// Up to this length of an element, the lengths in front of it and behind it have one byte each.
+const SHORT_LEN_MAX: usize = 0x7e;
+
+/// Fills `hole` with the element that consists of `parts`, which have `len` bytes together.
+#[inline(always)]
+fn write_element(hole: &mut [u8], len: usize, parts: &[&[u8]]) {
+    if len <= SHORT_LEN_MAX
+        && let [front, content @ .., back] = hole
+    {
+        (*front, *back) = (len as u8, len as u8 + 1);
+        return write_parts(content, parts);
+    }
+    let header = varint::len(len);
+    varint::write(hole, len);
+    write_parts(&mut hole[header..], parts);
+    varint::write_back(&mut hole[header + len..], header + len);
+}
+
+/// Returns the first element of `bytes` and the bytes after it, whatever its length is.
+#[inline(never)]
+fn split_first(bytes: &[u8]) -> Option<(&[u8], &[u8])> {
+    let (len, header) = varint::read(bytes);
+    Some((
+        bytes.get(header..header + len)?,
+        bytes.get(framed_len(len)..)?,
+    ))
+}
+
+/// Returns the last element of `bytes` and the bytes before it, whatever its length is.
+#[inline(never)]
+fn split_last(bytes: &[u8]) -> Option<(&[u8], &[u8])> {
+    let (front, back) = varint::read_back(bytes);
+    let (before, last) = bytes.split_at_checked(bytes.len().checked_sub(front + back)?)?;
+    Some((last.get(varint::read(last).1..front)?, before))
 }
 
 impl PackedList {
@@ -42,37 +75,31 @@ impl PackedList {
     /// Returns the number of elements.
     #[inline]
     pub fn len(&self) -> usize {
-        self.count
+        self.0.count()
     }
 
     /// Returns whether the list is empty.
     #[inline]
     pub fn is_empty(&self) -> bool {
-        self.count == 0
+        self.len() == 0
     }
 
     /// Returns the size in bytes of all encoded elements, including the lengths that are stored with each element.
     #[inline]
     pub fn byte_len(&self) -> usize {
-        self.end - self.start
+        self.0.byte_len()
     }
 
     /// Returns the heap memory of the list in bytes.
     #[inline]
     pub fn memory_bytes(&self) -> usize {
-        heap_bytes(self.buf.len())
-    }
-
-    /// Returns the part of the allocation that contains the encoded elements.
-    #[inline]
-    fn bytes(&self) -> &[u8] {
-        self.buf.get(self.start..self.end).unwrap_or_default()
+        self.0.memory_bytes()
     }
 
     /// Returns the position of the first element.
     #[inline]
     pub fn first(&self) -> Option<Position> {
-        (self.count > 0).then_some(0)
+        (!self.is_empty()).then_some(0)
     }
 
     /// Returns the position of the last element.
@@ -84,21 +111,15 @@ impl PackedList {
     /// Returns the element at position `at` and the position of the next one, or `None` at the end of the list.
     #[inline]
     pub fn read(&self, at: Position) -> Option<(&[u8], Position)> {
-        let rest = self.bytes().get(at..)?;
-        let &first = rest.first()?;
-        let (len, header) = if first < 0x80 {
-            (usize::from(first), 1)
-        } else {
-            varint::read(rest)
-        };
-        let content = rest.get(header..header + len)?;
-        Some((content, at + header + len + varint::len(header + len)))
+        let mut rest = self.iter_from(at);
+        let content = rest.next()?;
+        Some((content, self.byte_len() - rest.byte_len()))
     }
 
     /// Returns the element at position `at`, or an empty slice at the end of the list.
     #[inline]
     pub fn get(&self, at: Position) -> &[u8] {
-        self.read(at).map_or(&[], |(element, _)| element)
+        self.iter_from(at).next().unwrap_or_default()
     }
 
     /// Returns the position of the element after the one at `at`, or `None` if that one is the last.
@@ -111,7 +132,7 @@ impl PackedList {
     /// Returns the position of the element before position `at`, which may be the end of the list.
     #[inline]
     pub fn prev(&self, at: Position) -> Option<Position> {
-        let before = self.bytes().get(..at)?;
+        let before = self.0.bytes().get(..at)?;
         if before.is_empty() {
             return None;
         }
@@ -121,13 +142,17 @@ impl PackedList {
 
     /// Returns the position of the element at `index`. The search starts at the nearer end.
     pub fn seek(&self, index: usize) -> Option<Position> {
-        if index >= self.count {
+        let (bytes, count) = self.0.read();
+        let mut rest = Iter(bytes);
+        if index >= count {
             return None;
         }
-        if index <= self.count / 2 {
-            return (0..index).try_fold(0, |at, _| self.next(at));
+        if index <= count / 2 {
+            (0..index).try_for_each(|_| rest.next().map(drop))?;
+            return Some(bytes.len() - rest.byte_len());
         }
-        (index..self.count).try_fold(self.byte_len(), |at, _| self.prev(at))
+        (index..count).try_for_each(|_| rest.next_back().map(drop))?;
+        Some(rest.byte_len())
     }
 
     /// Adds an element at the end of the list.
@@ -144,31 +169,55 @@ impl PackedList {
 
     /// Inserts an element before the one at position `at`, or at the end of the list if `at` is
     /// [`PackedList::byte_len`].
-    #[inline]
+    #[inline(always)]
     pub fn insert(&mut self, at: Position, element: &[u8]) {
-        self.count += 1;
-        self.write_at(at, 0, element);
+        self.insert_parts(at, &[element]);
+    }
+
+    /// Inserts the concatenated `parts` as one element, like [`PackedList::insert`].
+    #[inline(always)]
+    pub(super) fn insert_parts(&mut self, at: Position, parts: &[&[u8]]) {
+        let len = len_of_parts(parts);
+        write_element(self.0.insert(at, framed_len(len)), len, parts);
     }
 
     /// Replaces the element at position `at`.
     pub fn replace(&mut self, at: Position, element: &[u8]) {
-        if let Some((_, next)) = self.read(at) {
-            self.write_at(at, next - at, element);
-        }
+        let Some(old) = self.iter_from(at).next().map(<[u8]>::len) else {
+            return;
+        };
+        let (len, framed) = (element.len(), framed_len(element.len()));
+        let hole = match old == len {
+            true => &mut self.0.bytes_mut()[at..at + framed],
+            false => self.0.splice(at, framed_len(old), framed, self.len()),
+        };
+        write_element(hole, len, &[element]);
     }
 
     /// Removes up to `n` elements, starting with the one at position `at`.
     pub fn remove(&mut self, at: Position, n: usize) {
-        let mut end = at;
-        for _ in 0..n {
-            let Some((_, next)) = self.read(end) else {
-                break;
-            };
-            end = next;
-            self.count -= 1;
+        let mut rest = self.iter_from(at);
+        let before = rest.byte_len();
+        let removed = rest.by_ref().take(n).count();
+        if removed > 0 {
+            self.0.remove(at, before - rest.byte_len(), removed);
         }
-        self.splice(at, end - at, 0);
-        self.shrink_if_sparse();
+    }
+
+    /// Removes the first element, or the last one if `is_last` is set. Returns false if the list is empty.
+    #[inline]
+    pub(super) fn pop(&mut self, is_last: bool) -> bool {
+        let bytes = self.0.bytes();
+        let mut rest = Iter(bytes);
+        let (popped, at) = match is_last {
+            true => (rest.next_back(), rest.byte_len()),
+            false => (rest.next(), 0),
+        };
+        let (exists, old) = (popped.is_some(), bytes.len() - rest.byte_len());
+        if exists {
+            self.0.remove(at, old, 1);
+        }
+        exists
     }
 
     /// Removes all elements and frees the memory of the list.
@@ -178,40 +227,30 @@ impl PackedList {
 
     /// Moves the elements from position `at` on into a new list. `index` is the index of the element at `at`.
     pub fn split_off(&mut self, at: Position, index: usize) -> PackedList {
-        let tail: Box<[u8]> = self.bytes().get(at..).unwrap_or_default().into();
-        let split = PackedList {
-            start: 0,
-            end: tail.len(),
-            buf: tail,
-            count: self.count - index,
-        };
-        self.end = self.start + at.min(self.byte_len());
-        self.count = index;
+        let (mut split, tail) = (PackedList::new(), self.iter_from(at).0);
+        let (moved, count) = (tail.len(), self.len() - index);
+        split.0.splice(0, 0, moved, count).copy_from_slice(tail);
+        self.0.splice(self.byte_len() - moved, moved, 0, index);
         self.shrink();
         split
     }
 
     /// Returns an iterator over the elements, in order.
+    #[inline]
     pub fn iter(&self) -> Iter<'_> {
-        self.iter_from(0)
+        Iter(self.0.bytes())
     }
 
     /// Returns an iterator over the elements from position `at` on.
+    #[inline]
     pub fn iter_from(&self, at: Position) -> Iter<'_> {
-        Iter {
-            list: self,
-            front: at,
-            back: self.byte_len(),
-        }
+        Iter(self.0.bytes().get(at..).unwrap_or_default())
     }
 
     /// Returns an iterator over the elements before position `at`.
     pub fn iter_until(&self, at: Position) -> Iter<'_> {
-        Iter {
-            list: self,
-            front: 0,
-            back: at,
-        }
+        let bytes = self.0.bytes();
+        Iter(bytes.get(..at).unwrap_or(bytes))
     }
 
     /// Returns an iterator over the elements up to and including the one at position `at`.
@@ -226,12 +265,18 @@ impl PackedList {
 
     /// Returns the pairs whose indexes are in `numbers`. Pair 0 consists of the first two elements.
     pub fn pairs_between(&self, numbers: Range<usize>) -> Pairs<'_> {
-        let position = |number| self.seek(2 * number).unwrap_or(self.byte_len());
-        Pairs(Iter {
-            list: self,
-            front: position(numbers.start),
-            back: position(numbers.end),
-        })
+        Pairs(self.iter_between(2 * numbers.start..2 * numbers.end))
+    }
+
+    /// Returns the elements with these indexes.
+    pub(super) fn iter_between(&self, indexes: Range<usize>) -> Iter<'_> {
+        let bytes = self.0.bytes();
+        let position = |index| self.seek(index).unwrap_or(bytes.len());
+        Iter(
+            bytes
+                .get(position(indexes.start)..position(indexes.end))
+                .unwrap_or_default(),
+        )
     }
 
     /// Returns the position of the pair whose first element equals `key`.
@@ -261,127 +306,50 @@ impl PackedList {
         }
     }
 
-    /// Replaces `old` bytes from position `at` on by the encoding of `element`.
-    #[inline]
-    fn write_at(&mut self, at: Position, old: usize, element: &[u8]) {
-        let header = varint::len(element.len());
-        let front = header + element.len();
-        let hole = self.splice(at, old, front + varint::len(front));
-        varint::write(hole, element.len());
-        hole[header..front].copy_from_slice(element);
-        varint::write_back(&mut hole[front..], front);
-    }
-
-    /// Replaces `old` bytes from position `at` on by `new` bytes. Returns the new bytes, which the caller must fill.
-    #[inline]
-    fn splice(&mut self, at: usize, old: usize, new: usize) -> &mut [u8] {
-        let tail = self.byte_len() - at - old;
-        if new <= old {
-            self.close_gap(at, old, old - new, tail);
-        } else {
-            self.open_gap(at, old, new - old, tail);
-        }
-        let begin = self.start + at;
-        &mut self.buf[begin..begin + new]
-    }
-
-    /// Shortens the `old` bytes from position `at` on by `gap` bytes. To close the gap, the elements before or behind
-    /// them move, whichever have fewer bytes.
-    fn close_gap(&mut self, at: usize, old: usize, gap: usize, tail: usize) {
-        if gap == 0 {
-            return;
-        }
-        if at < tail {
-            self.buf
-                .copy_within(self.start..self.start + at, self.start + gap);
-            self.start += gap;
-        } else {
-            let from = self.start + at + old;
-            self.buf.copy_within(from..self.end, from - gap);
-            self.end -= gap;
-        }
-    }
-
-    /// Inserts `gap` bytes at position `at`. Moves the elements before or behind this position into unused memory,
-    /// preferably the side with fewer bytes. Allocates more memory if the unused memory at neither end is large enough.
-    #[inline]
-    fn open_gap(&mut self, at: usize, old: usize, gap: usize, tail: usize) {
-        let front_fits = self.start >= gap;
-        let back_fits = self.buf.len() - self.end >= gap;
-        if front_fits && (at < tail || !back_fits) {
-            self.buf
-                .copy_within(self.start..self.start + at, self.start - gap);
-            self.start -= gap;
-        } else if back_fits {
-            let from = self.start + at + old;
-            self.buf.copy_within(from..self.end, from + gap);
-            self.end += gap;
-        } else {
-            self.grow(at, old, gap, tail);
-        }
-    }
-
-    /// Moves the elements to a new allocation that is a quarter larger than needed. The unused memory is on the side of the
-    /// insertion.
-    #[cold]
-    fn grow(&mut self, at: usize, old: usize, gap: usize, tail: usize) {
-        let len = self.byte_len() + gap;
-        // The allocator adds a header of 8 bytes and rounds up to 16 bytes. This capacity wastes nothing.
-        let capacity = (len + len / 4 + 16).next_multiple_of(16) + 8;
-        let mut buf = vec![0; capacity].into_boxed_slice();
-        let start = if at < tail { capacity - len } else { 0 };
-        buf[start..start + at].copy_from_slice(&self.buf[self.start..self.start + at]);
-        buf[start + len - tail - old..start + len]
-            .copy_from_slice(&self.buf[self.start + at..self.end]);
-        (self.buf, self.start, self.end) = (buf, start, start + len);
-    }
-
-    /// Releases the unused memory of the list if less than half of its memory is used.
-    fn shrink_if_sparse(&mut self) {
-        if self.buf.len() > 64 && self.byte_len() < self.buf.len() / 2 {
-            self.shrink();
-        }
-    }
-
-    /// Releases all unused memory of the list.
+    /// Releases the unused memory of the list.
     pub fn shrink(&mut self) {
-        if self.byte_len() < self.buf.len() {
-            self.buf = self.bytes().into();
-            (self.start, self.end) = (0, self.buf.len());
-        }
+        self.0.shrink();
     }
 }
 
 /// The elements of a packed list. The iteration can start at both ends.
-#[derive(Debug, Clone)]
-pub struct Iter<'a> {
-    list: &'a PackedList,
-    front: Position,
-    back: Position,
+#[derive(Debug, Clone, Default)]
+pub struct Iter<'a>(&'a [u8]);
+
+impl Iter<'_> {
+    /// Returns the size in bytes of the encoded elements that remain.
+    #[inline]
+    pub(super) fn byte_len(&self) -> usize {
+        self.0.len()
+    }
 }
 
 impl<'a> Iterator for Iter<'a> {
     type Item = &'a [u8];
 
-    #[inline]
+    #[inline(always)]
     fn next(&mut self) -> Option<&'a [u8]> {
-        if self.front >= self.back {
-            return None;
+        let len = usize::from(*self.0.first()?);
+        if len <= SHORT_LEN_MAX {
+            return self.0.split_off(..len + 2)?.get(1..len + 1);
         }
-        let (element, next) = self.list.read(self.front)?;
-        self.front = next;
+        let element;
+        (element, self.0) = split_first(self.0)?;
         Some(element)
     }
 }
 
 impl DoubleEndedIterator for Iter<'_> {
-    #[inline]
+    #[inline(always)]
     fn next_back(&mut self) -> Option<Self::Item> {
-        if self.front >= self.back {
-            return None;
+        let front = usize::from(*self.0.last()?);
+        if front <= SHORT_LEN_MAX + 1 {
+            let at = self.0.len().checked_sub(front + 1)?;
+            return self.0.split_off(at..)?.get(1..front);
         }
-        self.back = self.list.prev(self.back)?;
-        Some(self.list.get(self.back))
+        let element;
+        (element, self.0) = split_last(self.0)?;
+        Some(element)
     }
 }
 

@@ -1,9 +1,8 @@
 //! Sets. A small set of integers is a sorted array, any other set is a hash table.
 
-use super::hash_table::{Keyed, Table};
+use super::hash_table::{RecordLayout, RecordTable};
 use super::intset::{IntSet, parse_integer};
-use super::small_bytes::SmallBytes;
-use super::{Limits, PrefetchStep};
+use super::{Either, Limits, PrefetchStep};
 use rand::{Rng, RngExt};
 use std::ops::ControlFlow;
 
@@ -18,18 +17,20 @@ pub struct Set(Repr);
 #[derive(Debug, Clone)]
 enum Repr {
     Integers(IntSet),
-    Table(Table<SmallBytes>),
+    Table(RecordTable<Members>),
 }
 
-impl Keyed for SmallBytes {
-    #[inline]
-    fn key(&self) -> &[u8] {
-        self
-    }
+/// The records of a set: each is a member.
+#[derive(Debug, Clone, Default)]
+struct Members;
+
+impl RecordLayout for Members {
+    /// Redis stores up to 128 members of up to 64 bytes in a listpack.
+    const SHORT_BYTES_MAX: usize = 64;
 
     #[inline]
-    fn memory_bytes(&self) -> usize {
-        SmallBytes::memory_bytes(self)
+    fn key(record: &[u8]) -> &[u8] {
+        record
     }
 }
 
@@ -76,6 +77,15 @@ impl Set {
         }
     }
 
+    /// Returns the number of members if the set has a hash index, otherwise 0.
+    #[inline]
+    pub(super) fn indexed_len(&self) -> usize {
+        match &self.0 {
+            Repr::Integers(_) => 0,
+            Repr::Table(table) => table.indexed_len(),
+        }
+    }
+
     /// Creates an empty set.
     pub fn new() -> Self {
         Set::default()
@@ -118,7 +128,7 @@ impl Set {
             Repr::Integers(integers) => {
                 parse_integer(member).is_some_and(|value| integers.contains(value))
             }
-            Repr::Table(table) => table.contains(member),
+            Repr::Table(table) => table.find(member).is_some(),
         }
     }
 
@@ -134,20 +144,18 @@ impl Set {
 
     /// Adds `member`. Returns whether it is new.
     pub fn add(&mut self, member: &[u8], limits: &Limits) -> bool {
-        match (&mut self.0, parse_integer(member)) {
-            (Repr::Integers(_), Some(value)) => self.add_integer(value, limits),
-            (Repr::Integers(_), None) => {
-                self.convert_to_hashtable(limits);
-                self.add(member, limits)
+        if let Repr::Table(table) = &mut self.0 {
+            let new = table.find(member).is_none();
+            if new {
+                table.push(member, &[member], limits.hash_seed);
             }
-            (Repr::Table(table), _) => {
-                let new = !table.contains(member);
-                if new {
-                    table.insert(SmallBytes::from(member));
-                }
-                new
-            }
+            return new;
         }
+        if let Some(value) = parse_integer(member) {
+            return self.add_integer(value, limits);
+        }
+        self.convert_to_hashtable(limits);
+        self.add(member, limits)
     }
 
     /// Adds `member`, which comes from another set. Returns whether it is new.
@@ -164,7 +172,10 @@ impl Set {
             Repr::Integers(integers) => {
                 parse_integer(member).is_some_and(|value| integers.remove(value))
             }
-            Repr::Table(table) => table.remove(member).is_some(),
+            Repr::Table(table) => {
+                let id = table.find(member).map(|(id, _)| id);
+                id.map(|id| table.swap_remove(id)).is_some()
+            }
         }
     }
 
@@ -173,7 +184,7 @@ impl Set {
     pub fn at(&self, index: usize) -> Option<Member<'_>> {
         match &self.0 {
             Repr::Integers(integers) => integers.get(index).map(Member::Integer),
-            Repr::Table(table) => table.at(index).map(|member| Member::Bytes(member)),
+            Repr::Table(table) => table.at(index).map(Member::Bytes),
         }
     }
 
@@ -187,26 +198,21 @@ impl Set {
 
     /// Removes and returns a random member. Each member has the same probability.
     pub fn pop<R: Rng + ?Sized>(&mut self, rng: &mut R) -> Option<Vec<u8>> {
-        let member = self.random(rng)?.to_vec();
-        self.remove(&member).then_some(member)
+        let index = (!self.is_empty()).then(|| rng.random_range(0..self.len()))?;
+        let member = self.at(index)?.to_vec();
+        match &mut self.0 {
+            Repr::Integers(integers) => integers.remove_at(index),
+            Repr::Table(table) => table.swap_remove(index),
+        }
+        Some(member)
     }
 
     /// Returns an iterator over the members, in the order of their indexes.
     pub fn iter(&self) -> impl Iterator<Item = Member<'_>> {
-        let (integers, table) = match &self.0 {
-            Repr::Integers(integers) => (Some(integers), None),
-            Repr::Table(table) => (None, Some(table)),
-        };
-        let integers = integers
-            .into_iter()
-            .flat_map(IntSet::iter)
-            .map(Member::Integer);
-        integers.chain(
-            table
-                .into_iter()
-                .flat_map(Table::iter)
-                .map(|member| Member::Bytes(member)),
-        )
+        match &self.0 {
+            Repr::Integers(integers) => Either::Left(integers.iter().map(Member::Integer)),
+            Repr::Table(table) => Either::Right(table.iter().map(Member::Bytes)),
+        }
     }
 
     /// Implements SSCAN: calls `visit` for about `count` members and returns the next cursor. Cursor 0 starts a scan, and a
@@ -218,11 +224,7 @@ impl Set {
             self.iter().for_each(visit);
             return 0;
         };
-        let (ids, next) = table.scan(cursor, count);
-        ids.rev()
-            .filter_map(|id| table.at(id))
-            .for_each(|member| visit(Member::Bytes(member)));
-        next
+        table.scan(cursor, count, |member| visit(Member::Bytes(member)))
     }
 
     /// Adds an integer to a set that is a sorted array. Changes the set to a hash table if the array then has too many
@@ -240,10 +242,11 @@ impl Set {
 
     /// Changes the set from a sorted array to the `hashtable` encoding.
     fn convert_to_hashtable(&mut self, limits: &Limits) {
-        let mut table = Table::new(limits.hash_seed);
+        let mut table = RecordTable::for_records(self.len(), 0, limits.hash_seed);
         let mut digits = itoa::Buffer::new();
         for member in self.iter() {
-            table.insert(SmallBytes::from(member.bytes(&mut digits)));
+            let member = member.bytes(&mut digits);
+            table.push(member, &[member], limits.hash_seed);
         }
         self.0 = Repr::Table(table);
     }

@@ -1,5 +1,7 @@
-//! A byte string that stores short content inline. Most members and fields then need no allocation and cause no extra cache miss.
+//! A byte string that stores short content inline. As the entry of a [`Table`](super::hash_table::Table), it then needs no
+//! allocation and causes no extra cache miss.
 
+use super::hash_table::Keyed;
 use eviction::alloc_size::heap_bytes;
 use std::fmt;
 use std::ops::Deref;
@@ -62,6 +64,18 @@ impl SmallBytes {
             Repr::Inline { .. } => 0,
             Repr::Heap(bytes) => heap_bytes(bytes.len()),
         }
+    }
+}
+
+impl Keyed for SmallBytes {
+    #[inline]
+    fn key(&self) -> &[u8] {
+        self
+    }
+
+    #[inline]
+    fn memory_bytes(&self) -> usize {
+        SmallBytes::memory_bytes(self)
     }
 }
 

@@ -2,13 +2,34 @@
 //! An integer can also be written in reverse order, to be read from right to left.
 
 /// Maximum length of an encoded integer in bytes.
-pub(super) const ENCODED_LEN_MAX: usize = 10;
+const ENCODED_LEN_MAX: usize = 10;
+
+/// An encoded integer.
+pub(super) struct Encoded([u8; ENCODED_LEN_MAX], usize);
+
+impl Encoded {
+    /// Encodes `value`.
+    #[inline]
+    pub(super) fn new(value: usize) -> Self {
+        let mut bytes = [0; ENCODED_LEN_MAX];
+        write(&mut bytes, value);
+        Encoded(bytes, len(value))
+    }
+
+    /// Returns the bytes of the encoding.
+    #[inline]
+    pub(super) fn as_slice(&self) -> &[u8] {
+        &self.0[..self.1]
+    }
+}
 
 /// Returns the encoded length of `value` in bytes.
 #[inline]
 pub(super) fn len(value: usize) -> usize {
     if value < 0x80 {
         1
+    } else if value < 0x4000 {
+        2
     } else {
         (usize::BITS - value.leading_zeros()).div_ceil(7) as usize
     }
@@ -69,18 +90,33 @@ pub(super) fn append_back(out: &mut Vec<u8>, value: usize) {
 /// Reads the integer at the start of `bytes`. Returns the integer and the length of its encoding in bytes.
 #[inline]
 pub(super) fn read(bytes: &[u8]) -> (usize, usize) {
-    match bytes.first() {
-        Some(&byte) if byte < 0x80 => (usize::from(byte), 1),
+    match *bytes {
+        [low @ ..0x80, ..] => (usize::from(low), 1),
+        [low, high @ ..0x80, ..] => (usize::from(low & 0x7f) | usize::from(high) << 7, 2),
         _ => read_from(bytes.iter()),
     }
+}
+
+/// Reads the integer at the start of `bytes`, and makes `bytes` start after it. Returns `None` if `bytes` is empty.
+#[inline]
+pub(super) fn take(bytes: &mut &[u8]) -> Option<usize> {
+    let (&first, rest) = bytes.split_first()?;
+    if first < 0x80 {
+        *bytes = rest;
+        return Some(first.into());
+    }
+    let (value, used) = read(bytes);
+    *bytes = bytes.get(used..)?;
+    Some(value)
 }
 
 /// Reads the integer at the end of `bytes` from right to left. Returns the integer and the length of its encoding in
 /// bytes.
 #[inline]
 pub(super) fn read_back(bytes: &[u8]) -> (usize, usize) {
-    match bytes.last() {
-        Some(&byte) if byte < 0x80 => (usize::from(byte), 1),
+    match *bytes {
+        [.., low @ ..0x80] => (usize::from(low), 1),
+        [.., high @ ..0x80, low] => (usize::from(low & 0x7f) | usize::from(high) << 7, 2),
         _ => read_from(bytes.iter().rev()),
     }
 }

@@ -6,8 +6,8 @@
 //! avoids most comparisons with other entries, and the link to an overflow bucket.
 
 use crate::system::prefetch::prefetch;
-use crate::types::PrefetchStep;
 use crate::types::chunked_vec::ChunkedVec;
+use crate::types::{PREFETCHED_LEN_MIN, PrefetchStep};
 
 /// Maximum number of entries in a bucket. Further entries go to an overflow bucket.
 const SLOTS: usize = 12;
@@ -16,6 +16,8 @@ const SLOTS: usize = 12;
 const SPLIT_ABOVE: usize = 7;
 /// The index merges two buckets when the average number of entries per bucket is below this number.
 const MERGE_BELOW: usize = 3;
+/// The buckets in one allocation: 4 KiB, the most that mimalloc aligns without wasting memory.
+const CHUNK: usize = 64;
 /// A mask with the lowest bit of each of the twelve tags in a bucket. A tag is one byte of a hash.
 const LOW_BITS: u128 = 0x01010101_01010101_01010101;
 
@@ -33,8 +35,7 @@ pub(super) trait Hashed {
 #[derive(Debug, Clone, Default)]
 #[repr(C, align(64))]
 struct Bucket {
-    tags_low: u64,
-    tags_high: u32,
+    tags: [u8; SLOTS],
     ids: [u32; SLOTS],
     /// The index of the overflow bucket that continues this bucket, plus 1. 0 stands for "no overflow bucket".
     overflow: u32,
@@ -44,7 +45,8 @@ impl Bucket {
     /// Returns the twelve tags as one number, so that [`find`](Self::find) can compare all of them at once.
     #[inline]
     fn tags(&self) -> u128 {
-        u128::from(self.tags_low) | u128::from(self.tags_high) << 64
+        let [low @ .., a, b, c, d] = self.tags;
+        u128::from(u64::from_le_bytes(low)) | u128::from(u32::from_le_bytes([a, b, c, d])) << 64
     }
 
     /// Returns the number of used slots in the bucket.
@@ -55,15 +57,13 @@ impl Bucket {
 
     /// Writes a tag and the index of an entry to a slot. A `tag` of 0 marks the slot as unused.
     fn set(&mut self, slot: usize, tag: u8, id: u32) {
-        let shift = 8 * slot;
-        let tags = self.tags() & !(0xff << shift) | u128::from(tag) << shift;
-        (self.tags_low, self.tags_high) = (tags as u64, (tags >> 64) as u32);
+        self.tags[slot] = tag;
         self.ids[slot] = id;
     }
 
     /// Returns the tag that a slot contains, and the index of its entry.
     fn slot(&self, slot: usize) -> (u8, u32) {
-        ((self.tags() >> (8 * slot)) as u8, self.ids[slot])
+        (self.tags[slot], self.ids[slot])
     }
 
     /// Returns the first slot of the bucket that contains `tag` and whose entry `accept` accepts.
@@ -94,8 +94,8 @@ enum Place {
 /// Maps hashes to the indexes of entries. Several entries can have the same hash.
 #[derive(Debug, Clone, Default)]
 pub(super) struct Index {
-    buckets: ChunkedVec<Bucket>,
-    overflow: ChunkedVec<Bucket>,
+    buckets: ChunkedVec<Bucket, CHUNK>,
+    overflow: ChunkedVec<Bucket, CHUNK>,
     /// The index of the first unused overflow bucket, plus 1. 0 stands for "none". The `overflow` field of each unused
     /// bucket links to the next one.
     free: u32,
@@ -109,6 +109,13 @@ fn tag_of(hash: u64) -> u8 {
 }
 
 impl Index {
+    /// Creates an index with enough buckets for `len` entries, so that adding them splits none.
+    pub(super) fn for_entries(len: usize) -> Self {
+        let mut index = Index::default();
+        (0..len.div_ceil(SPLIT_ABOVE)).for_each(|_| index.buckets.push(Bucket::default()));
+        index
+    }
+
     /// Returns the heap memory of the index in bytes.
     pub(super) fn memory_bytes(&self) -> usize {
         self.buckets.memory_bytes() + self.overflow.memory_bytes()
@@ -224,9 +231,11 @@ impl Index {
     fn redistribute(&mut self, mut bucket: Bucket, entries: &impl Hashed) {
         loop {
             // The entries are scattered in memory. Prefetching them together avoids one cache miss after the other.
-            for step in [PrefetchStep::Entry, PrefetchStep::Content] {
-                (0..bucket.filled())
-                    .for_each(|slot| entries.prefetch_entry(bucket.slot(slot).1, step));
+            if self.buckets.len() >= PREFETCHED_LEN_MIN / SPLIT_ABOVE {
+                for step in [PrefetchStep::Entry, PrefetchStep::Content] {
+                    (0..bucket.filled())
+                        .for_each(|slot| entries.prefetch_entry(bucket.slot(slot).1, step));
+                }
             }
             for slot in 0..bucket.filled() {
                 let (tag, id) = bucket.slot(slot);
@@ -244,8 +253,17 @@ impl Index {
     }
 
     /// Adds an entry to the first unused slot of a bucket or of its overflow buckets.
-    #[inline]
+    #[inline(always)]
     fn put(&mut self, address: usize, tag: u8, id: u32) {
+        match self.buckets.get_mut(address) {
+            Some(bucket) if bucket.tags[SLOTS - 1] == 0 => bucket.set(bucket.filled(), tag, id),
+            _ => self.put_overflowing(address, tag, id),
+        }
+    }
+
+    /// Adds an entry to the overflow buckets of a full bucket. Only full buckets have any.
+    #[inline(never)]
+    fn put_overflowing(&mut self, address: usize, tag: u8, id: u32) {
         let (_, mut place) = self.tail(address);
         if self
             .bucket(place)

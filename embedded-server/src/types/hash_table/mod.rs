@@ -1,4 +1,4 @@
-//! The hash table of large hashes, sets and sorted sets.
+//! The hash tables of hashes, sets and sorted sets.
 //!
 //! The entries are stored without gaps in a chunked vector, and a hash index maps keys to positions in this vector. When an entry
 //! is removed, the last one moves to its position. This design has four properties:
@@ -9,8 +9,18 @@
 //!   position, so an unvisited entry stays below the cursor. New entries are added above it. A moved entry may be visited twice,
 //!   which the guarantees of SCAN allow.
 //! - Neither the vector nor the index is copied as a whole when it grows, so no insertion is slow.
+//!
+//! The entries of [`Table`] have any type. Those of the server's own collections are byte strings, called records, which can be stored
+//! in less memory.
 
+mod large;
 mod linear_index;
+mod record_table;
+mod records;
+mod small;
+
+pub(super) use large::LargeTable;
+pub(super) use record_table::{RecordLayout, RecordTable};
 
 use super::PrefetchStep;
 use super::chunked_vec::ChunkedVec;
@@ -163,14 +173,18 @@ impl<E: Keyed> Table<E> {
     /// Returns the indexes of about `count` entries to visit in one step of a scan, and the next cursor. Cursor 0 starts a scan,
     /// and a returned 0 ends it. The caller must visit the entries before it changes the table.
     pub fn scan(&self, cursor: u64, count: usize) -> (Range<usize>, u64) {
-        let len = self.len();
-        let top = match usize::try_from(cursor) {
-            Ok(0) | Err(_) => len,
-            Ok(at) => at.min(len),
-        };
-        let bottom = top.saturating_sub(count.max(1));
-        (bottom..top, bottom as u64)
+        scan_step(self.len(), cursor, count)
     }
+}
+
+/// Returns the indexes that one step of a scan visits in a table of `len` entries, and the next cursor.
+pub(super) fn scan_step(len: usize, cursor: u64, count: usize) -> (Range<usize>, u64) {
+    let top = match usize::try_from(cursor) {
+        Ok(0) | Err(_) => len,
+        Ok(at) => at.min(len),
+    };
+    let bottom = top.saturating_sub(count.max(1));
+    (bottom..top, bottom as u64)
 }
 
 /// The entries and the seed of the hash function, from which the index computes hashes again when it splits or merges buckets.

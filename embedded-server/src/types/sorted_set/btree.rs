@@ -10,9 +10,8 @@
 //! moves to its index. A full node is split in halves. If elements are added in ascending order, the full leaf stays full and a
 //! new one is started. A node that is less than a quarter full is merged with a neighbour, or takes elements from it.
 
-use super::{ScoredMember, order};
+use super::{MemberTable, order, split_record};
 use crate::types::chunked_vec::ChunkedVec;
-use crate::types::hash_table::Table;
 use std::cmp::Ordering;
 
 /// Maximum number of elements of a leaf, and of children of an inner node.
@@ -161,7 +160,7 @@ fn partition(len: usize, before: impl Fn(usize) -> bool) -> usize {
 /// its cache lines are fetched in parallel. A binary search would wait for one cache line after the other.
 #[inline]
 fn count_before(
-    table: &Table<ScoredMember>,
+    table: &MemberTable,
     scores: &[f64],
     ids: &[u32],
     key: Key<'_>,
@@ -188,14 +187,16 @@ fn count_before(
 
 /// Compares an element of the tree with `key`: first the scores, then the bytes of the members.
 #[inline]
-fn compare(table: &Table<ScoredMember>, score: f64, id: u32, key: Key<'_>) -> Ordering {
+fn compare(table: &MemberTable, score: f64, id: u32, key: Key<'_>) -> Ordering {
     order(score, member(table, id), key)
 }
 
 /// Returns the bytes of the member at index `id` of the hash table.
 #[inline]
-fn member(table: &Table<ScoredMember>, id: u32) -> &[u8] {
-    table.at(id as usize).map_or(&[], |entry| &entry.member)
+pub(super) fn member(table: &MemberTable, id: u32) -> &[u8] {
+    table
+        .at(id as usize)
+        .map_or(&[], |record| split_record(record).0)
 }
 
 impl Default for Leaf {
@@ -225,7 +226,7 @@ impl Default for Inner {
 impl Leaf {
     /// Returns the slot of the first element in the leaf that is not before `key`.
     #[inline]
-    fn slot(&self, table: &Table<ScoredMember>, key: Key<'_>) -> usize {
+    fn slot(&self, table: &MemberTable, key: Key<'_>) -> usize {
         let len = self.len.min(WIDTH);
         count_before(table, &self.scores[..len], &self.ids[..len], key, false)
     }
@@ -266,7 +267,7 @@ impl Inner {
     /// Returns the slot of the child that contains `key` or would contain it: the last child whose smallest element is not after
     /// `key`, or the first child.
     #[inline]
-    fn slot(&self, table: &Table<ScoredMember>, key: Key<'_>) -> usize {
+    fn slot(&self, table: &MemberTable, key: Key<'_>) -> usize {
         let len = self.len.min(WIDTH);
         count_before(table, &self.scores[..len], &self.ids[..len], key, true).saturating_sub(1)
     }
@@ -366,7 +367,7 @@ impl Tree {
 
     /// Adds the element `key` to the tree. `id` is the index of the member in the hash table. The tree must not contain
     /// the element.
-    pub(super) fn insert(&mut self, table: &Table<ScoredMember>, key: Key<'_>, id: u32) {
+    pub(super) fn insert(&mut self, table: &MemberTable, key: Key<'_>, id: u32) {
         let (path, at) = self.descend(table, key, |inner, slot| inner.counts[slot] += 1);
         self.len += 1;
         let Some(leaf) = self.leaves.get_mut(at as usize) else {
@@ -385,7 +386,7 @@ impl Tree {
     }
 
     /// Removes the element `key`. The tree must contain it.
-    pub(super) fn remove(&mut self, table: &Table<ScoredMember>, key: Key<'_>) {
+    pub(super) fn remove(&mut self, table: &MemberTable, key: Key<'_>) {
         let (path, at) = self.descend(table, key, |inner, slot| inner.counts[slot] -= 1);
         self.len -= 1;
         let Some(leaf) = self.leaves.get_mut(at as usize) else {
@@ -404,13 +405,7 @@ impl Tree {
 
     /// Changes the index that the tree stores for the member of `key` from `old` to `new`. This is necessary when the
     /// hash table moves the member to another index.
-    pub(super) fn renumber(
-        &mut self,
-        table: &Table<ScoredMember>,
-        key: Key<'_>,
-        old: u32,
-        new: u32,
-    ) {
+    pub(super) fn renumber(&mut self, table: &MemberTable, key: Key<'_>, old: u32, new: u32) {
         let (_, at) = self.descend(table, key, |inner, slot| {
             if inner.ids[slot] == old {
                 inner.ids[slot] = new;
@@ -426,12 +421,7 @@ impl Tree {
 
     /// Changes the score of the element `key` if its position in the tree stays the same. Returns false if the position
     /// may change. The caller must then remove the element and insert it again.
-    pub(super) fn update_score(
-        &mut self,
-        table: &Table<ScoredMember>,
-        key: Key<'_>,
-        score: f64,
-    ) -> bool {
+    pub(super) fn update_score(&mut self, table: &MemberTable, key: Key<'_>, score: f64) -> bool {
         let (_, at) = self.descend(table, key, |_, _| {});
         let Some(leaf) = self.leaves.get_mut(at as usize) else {
             return false;
@@ -479,7 +469,7 @@ impl Tree {
     }
 
     /// Returns the rank of `key`, which is the number of elements before it. The tree must contain `key`.
-    pub(super) fn rank_of(&self, table: &Table<ScoredMember>, key: Key<'_>) -> usize {
+    pub(super) fn rank_of(&self, table: &MemberTable, key: Key<'_>) -> usize {
         let (mut node, mut rank) = (self.root, 0);
         for _ in 0..self.levels {
             let Some(inner) = self.inners.get(node as usize) else {
@@ -560,7 +550,7 @@ impl Tree {
     #[inline]
     fn descend(
         &mut self,
-        table: &Table<ScoredMember>,
+        table: &MemberTable,
         key: Key<'_>,
         mut visit: impl FnMut(&mut Inner, usize),
     ) -> (Path, u32) {
@@ -689,7 +679,7 @@ impl Tree {
 
     /// Merges the node at the end of `path`, which has too few elements or children, with a neighbour, or moves some
     /// from the neighbour to it. Then does the same for its parents if necessary.
-    fn merge_or_refill(&mut self, table: &Table<ScoredMember>, mut path: Path, leaf: bool) {
+    fn merge_or_refill(&mut self, table: &MemberTable, mut path: Path, leaf: bool) {
         let Some((parent, slot)) = path.pop() else {
             return self.lower_root(table);
         };
@@ -769,7 +759,7 @@ impl Tree {
     }
 
     /// Removes the root if it is an inner node with only one child, which becomes the new root.
-    fn lower_root(&mut self, table: &Table<ScoredMember>) {
+    fn lower_root(&mut self, table: &MemberTable) {
         let Some(inner) = self
             .inners
             .get(self.root as usize)
@@ -786,7 +776,7 @@ impl Tree {
     }
 
     /// Frees a leaf that no inner node refers to. The last leaf moves to its index.
-    fn release_leaf(&mut self, table: &Table<ScoredMember>, at: u32) {
+    fn release_leaf(&mut self, table: &MemberTable, at: u32) {
         let Some(leaf) = self.leaves.get(at as usize) else {
             return;
         };
@@ -806,7 +796,7 @@ impl Tree {
     }
 
     /// Frees an inner node that no other node refers to. The last inner node moves to its index, and `path` is updated.
-    fn release_inner(&mut self, table: &Table<ScoredMember>, at: u32, path: &mut Path) {
+    fn release_inner(&mut self, table: &MemberTable, at: u32, path: &mut Path) {
         let last = self.inners.len() as u32 - 1;
         if self.root == last {
             self.root = if self.levels > 0 { at } else { self.root };
@@ -823,7 +813,7 @@ impl Tree {
 
     /// Changes the index that the parent of a node stores for this node from `old` to `new`. The node is `height`
     /// levels above the leaves.
-    fn replace_child(&mut self, table: &Table<ScoredMember>, old: u32, new: u32, height: usize) {
+    fn replace_child(&mut self, table: &MemberTable, old: u32, new: u32, height: usize) {
         let first = match height {
             0 => self
                 .leaves

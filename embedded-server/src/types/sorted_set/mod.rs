@@ -5,13 +5,13 @@
 //! offsets and reverse order therefore work in the same way for all of them.
 
 mod btree;
+mod packed;
 
-use super::hash_table::{Keyed, Table};
-use super::packed_list::{PackedList, Pairs, Position};
-use super::small_bytes::SmallBytes;
+use super::hash_table::{LargeTable, RecordLayout, scan_step};
+use super::packed_list::{self, PackedList, Position};
+use super::thin::ThinBox;
 use super::{Limits, PrefetchStep};
 use btree::{ElementPosition, Key, Tree};
-use eviction::alloc_size::heap_bytes;
 use rand::{Rng, RngExt};
 use std::cmp::Ordering;
 use std::ops::Range;
@@ -20,31 +20,38 @@ use std::ops::Range;
 /// allow. A change in a longer list would move too many bytes.
 const PACKED_BYTES_MAX: usize = 1 << 30;
 
+/// Up to this number of members and of bytes, a sorted set in the `skiplist` encoding is stored as a packed list too. A hash table and
+/// a tree take more than 1 KiB, and are no faster for so few members.
+const FEW_MEMBERS_MAX: usize = 8;
+const FEW_BYTES_MAX: usize = 2048;
+
 /// A sorted set. Scores are never NaN.
 #[derive(Debug, Clone)]
 pub struct SortedSet(Repr);
 
 #[derive(Debug, Clone)]
 enum Repr {
-    /// A packed list in which each member is followed by its score.
+    /// The `listpack` encoding.
     PackedList(PackedList),
-    Tree(Box<Large>),
+    /// The `skiplist` encoding with few members.
+    Few(PackedList),
+    /// The `skiplist` encoding with any number of members.
+    Tree(ThinBox<Large>),
 }
 
 /// A sorted set in the `skiplist` encoding: a hash table that maps members to scores, and a B+tree that orders the
 /// members.
 #[derive(Debug, Clone)]
 struct Large {
-    table: Table<ScoredMember>,
+    table: MemberTable,
     tree: Tree,
 }
 
-/// A member with its score.
-#[derive(Debug, Clone)]
-struct ScoredMember {
-    score: f64,
-    member: SmallBytes,
-}
+type MemberTable = LargeTable<ScoredMembers>;
+
+/// The records of a sorted set: the 8 bytes of the score, and the member.
+#[derive(Debug, Clone, Default)]
+struct ScoredMembers;
 
 /// The lower or upper limit of a range of scores, as in ZRANGE with BYSCORE.
 #[derive(Debug, Clone, Copy, PartialEq)]
@@ -68,64 +75,20 @@ pub enum LexBound<'a> {
     Excluded(&'a [u8]),
 }
 
-impl Keyed for ScoredMember {
+impl RecordLayout for ScoredMembers {
     #[inline]
-    fn key(&self) -> &[u8] {
-        &self.member
-    }
-
-    #[inline]
-    fn memory_bytes(&self) -> usize {
-        self.member.memory_bytes()
+    fn key(record: &[u8]) -> &[u8] {
+        split_record(record).0
     }
 }
 
-/// The encoding of a score in a packed list: 1, 2 or 4 bytes for an integer that fits, otherwise the 8 bytes of the
-/// floating-point number.
-struct PackedScore {
-    bytes: [u8; 8],
-    len: usize,
-}
-
-impl PackedScore {
-    #[inline]
-    fn new(score: f64) -> Self {
-        let integer = score as i32;
-        // The score -0 becomes the integer 0. Redis's listpack encoding loses the sign too.
-        if f64::from(integer) != score {
-            return PackedScore {
-                bytes: score.to_le_bytes(),
-                len: 8,
-            };
-        }
-        let len = match integer {
-            -128..=127 => 1,
-            -32_768..=32_767 => 2,
-            _ => 4,
-        };
-        PackedScore {
-            bytes: i64::from(integer).to_le_bytes(),
-            len,
-        }
-    }
-
-    #[inline]
-    fn as_slice(&self) -> &[u8] {
-        &self.bytes[..self.len.min(8)]
-    }
-}
-
-/// Decodes a score that [`PackedScore`] encoded.
+/// Returns the member and the score in a record.
 #[inline]
-fn read_score(bytes: &[u8]) -> f64 {
-    match *bytes {
-        [a] => f64::from(a as i8),
-        [a, b] => f64::from(i16::from_le_bytes([a, b])),
-        [a, b, c, d] => f64::from(i32::from_le_bytes([a, b, c, d])),
-        _ => bytes
-            .first_chunk::<8>()
-            .map_or(0.0, |bytes| f64::from_le_bytes(*bytes)),
-    }
+fn split_record(record: &[u8]) -> (&[u8], f64) {
+    let parts = record.split_first_chunk();
+    parts.map_or((&[], 0.0), |(score, member)| {
+        (member, f64::from_le_bytes(*score))
+    })
 }
 
 /// Compares a member and its score with `other`: first the scores, then the bytes of the members.
@@ -176,15 +139,39 @@ impl LexBound<'_> {
 }
 
 impl Large {
+    /// Creates a hash table and a tree with these `len` members.
+    fn of<'a>(
+        members: impl Iterator<Item = (&'a [u8], f64)>,
+        len: usize,
+        limits: &Limits,
+    ) -> ThinBox<Large> {
+        let mut large = ThinBox::new(Large {
+            table: LargeTable::for_records(len, limits.hash_seed),
+            tree: Tree::new(),
+        });
+        members.for_each(|(member, score)| large.insert(member, score));
+        large
+    }
+
+    /// Returns the index of a member in the hash table, and its score.
+    #[inline]
+    fn find(&self, member: &[u8]) -> Option<(usize, f64)> {
+        let (id, record) = self.table.find(member)?;
+        Some((id, split_record(record).1))
+    }
+
+    /// Returns the member at index `id` of the hash table, and its score.
+    #[inline(always)]
+    fn at(&self, id: usize) -> Option<(&[u8], f64)> {
+        self.table.at(id).map(split_record)
+    }
+
     fn memory_bytes(&self) -> usize {
-        heap_bytes(size_of::<Large>()) + self.table.memory_bytes() + self.tree.memory_bytes()
+        ThinBox::<Large>::BYTES + self.table.memory_bytes() + self.tree.memory_bytes()
     }
 
     fn insert(&mut self, member: &[u8], score: f64) {
-        let id = self.table.insert(ScoredMember {
-            score,
-            member: SmallBytes::from(member),
-        });
+        let id = self.table.push(member, &[&score.to_le_bytes(), member]);
         self.tree
             .insert(&self.table, Key { score, member }, id as u32);
     }
@@ -198,31 +185,25 @@ impl Large {
             self.tree
                 .insert(&self.table, Key { score: new, member }, id as u32);
         }
-        self.table.update(id, |entry| entry.score = new);
+        if let Some(score) = self.table.at_mut(id).and_then(<[u8]>::first_chunk_mut) {
+            *score = new.to_le_bytes();
+        }
     }
 
-    fn remove(&mut self, member: &[u8]) -> Option<f64> {
-        let id = self.table.find(member)?;
-        let score = self.table.at(id)?.score;
+    /// Removes the member at index `id` of the hash table.
+    fn remove_at(&mut self, id: usize) {
+        let Some((member, score)) = self.table.at(id).map(split_record) else {
+            return;
+        };
         self.tree.remove(&self.table, Key { score, member });
         let last = self.table.len() - 1;
         if id != last
-            && let Some(moved) = self.table.at(last)
+            && let Some((member, score)) = self.table.at(last).map(split_record)
         {
-            let key = Key {
-                score: moved.score,
-                member: &moved.member,
-            };
+            let key = Key { score, member };
             self.tree.renumber(&self.table, key, last as u32, id as u32);
         }
-        self.table.remove_at(id);
-        Some(score)
-    }
-
-    fn member(&self, id: u32) -> &[u8] {
-        self.table
-            .at(id as usize)
-            .map_or(&[], |entry| &entry.member)
+        self.table.swap_remove(id);
     }
 }
 
@@ -241,6 +222,15 @@ impl SortedSet {
         }
     }
 
+    /// Returns the number of members if the sorted set has a hash index, otherwise 0.
+    #[inline]
+    pub(super) fn indexed_len(&self) -> usize {
+        match &self.0 {
+            Repr::PackedList(_) | Repr::Few(_) => 0,
+            Repr::Tree(large) => large.table.len(),
+        }
+    }
+
     /// Creates an empty sorted set.
     pub fn new() -> Self {
         SortedSet::default()
@@ -249,13 +239,21 @@ impl SortedSet {
     /// Creates an empty sorted set in the `skiplist` encoding, to load an RDB value. After all members are added, the caller must
     /// call [`shrink_to_encoding`](Self::shrink_to_encoding).
     pub fn with_skiplist_encoding(limits: &Limits) -> Self {
-        SortedSet(Repr::Tree(SortedSet::new().to_large(limits)))
+        SortedSet(Repr::Tree(Large::of(std::iter::empty(), 0, limits)))
     }
 
     /// Changes the sorted set to a packed list if all its members fit. As when Redis loads an RDB file, a score of -0
     /// stays as it is in a large sorted set and becomes 0 in a packed list.
     pub fn shrink_to_encoding(&mut self, limits: &Limits) {
-        let mut packed = SortedSet::new();
+        let fits = self.len() <= limits.zset_max_listpack_entries
+            && self
+                .iter()
+                .all(|(member, _)| member.len() <= limits.zset_max_listpack_value);
+        let mut packed = match fits {
+            true => SortedSet::new(),
+            false if self.len() <= FEW_MEMBERS_MAX => SortedSet(Repr::Few(PackedList::new())),
+            false => return,
+        };
         for (member, score) in self.iter() {
             packed.insert(member, score, limits);
             if matches!(packed.0, Repr::Tree(_)) {
@@ -269,7 +267,7 @@ impl SortedSet {
     #[inline]
     pub fn len(&self) -> usize {
         match &self.0 {
-            Repr::PackedList(packed) => packed.len() / 2,
+            Repr::PackedList(packed) | Repr::Few(packed) => packed.len(),
             Repr::Tree(large) => large.table.len(),
         }
     }
@@ -282,7 +280,7 @@ impl SortedSet {
     /// Returns the heap memory of the sorted set in bytes.
     pub fn memory_bytes(&self) -> usize {
         match &self.0 {
-            Repr::PackedList(packed) => packed.memory_bytes(),
+            Repr::PackedList(packed) | Repr::Few(packed) => packed.memory_bytes(),
             Repr::Tree(large) => large.memory_bytes(),
         }
     }
@@ -291,7 +289,7 @@ impl SortedSet {
     pub fn encoding(&self) -> &'static str {
         match &self.0 {
             Repr::PackedList(_) => "listpack",
-            Repr::Tree(_) => "skiplist",
+            Repr::Few(_) | Repr::Tree(_) => "skiplist",
         }
     }
 
@@ -299,8 +297,10 @@ impl SortedSet {
     #[inline]
     pub fn score(&self, member: &[u8]) -> Option<f64> {
         match &self.0 {
-            Repr::PackedList(packed) => Some(read_score(packed.pair(packed.find_pair(member)?)?.1)),
-            Repr::Tree(large) => large.table.get(member).map(|entry| entry.score),
+            Repr::PackedList(packed) | Repr::Few(packed) => {
+                Some(packed::find(packed, member)?.score)
+            }
+            Repr::Tree(large) => Some(large.find(member)?.1),
         }
     }
 
@@ -314,21 +314,16 @@ impl SortedSet {
         decide: impl FnOnce(Option<f64>) -> Option<f64>,
     ) -> Option<f64> {
         match &mut self.0 {
-            Repr::PackedList(packed) => {
-                let at = packed.find_pair(member);
-                let old = at
-                    .and_then(|at| packed.pair(at))
-                    .map(|(_, score)| read_score(score));
+            Repr::PackedList(packed) | Repr::Few(packed) => {
+                let found = packed::find(packed, member);
+                let (at, old) = found.map(|found| (found.at, found.score)).unzip();
                 if let Some(new) = decide(old) {
                     self.put_packed(at, member, new, limits);
                 }
                 old
             }
             Repr::Tree(large) => {
-                let id = large.table.find(member);
-                let old = id
-                    .and_then(|id| large.table.at(id))
-                    .map(|entry| entry.score);
+                let (id, old) = large.find(member).unzip();
                 match (decide(old), id, old) {
                     (Some(new), Some(id), Some(old)) if new.to_bits() != old.to_bits() => {
                         large.update_score(id, member, old, new);
@@ -350,24 +345,27 @@ impl SortedSet {
     /// Removes a member. Returns its score.
     pub fn remove(&mut self, member: &[u8]) -> Option<f64> {
         match &mut self.0 {
-            Repr::PackedList(packed) => {
-                let at = packed.find_pair(member)?;
-                let score = packed.pair(at).map(|(_, score)| read_score(score));
-                packed.remove(at, 2);
-                score
+            Repr::PackedList(packed) | Repr::Few(packed) => {
+                let found = packed::find(packed, member)?;
+                packed.remove(found.at, 1);
+                Some(found.score)
             }
-            Repr::Tree(large) => large.remove(member),
+            Repr::Tree(large) => {
+                let (id, score) = large.find(member)?;
+                large.remove_at(id);
+                Some(score)
+            }
         }
     }
 
     /// Returns the rank of a member: the number of members before it in the order of the scores.
     pub fn rank(&self, member: &[u8]) -> Option<usize> {
         match &self.0 {
-            Repr::PackedList(packed) => packed
-                .pairs()
-                .position(|(candidate, _)| candidate == member),
+            Repr::PackedList(packed) | Repr::Few(packed) => {
+                Some(packed::find(packed, member)?.rank)
+            }
             Repr::Tree(large) => {
-                let score = large.table.get(member)?.score;
+                let score = large.find(member)?.1;
                 Some(large.tree.rank_of(&large.table, Key { score, member }))
             }
         }
@@ -412,9 +410,9 @@ impl SortedSet {
         let end = ranks.end.min(self.len());
         let count = end.saturating_sub(ranks.start);
         match &mut self.0 {
-            Repr::PackedList(packed) => {
-                if let Some(at) = packed.seek(2 * ranks.start) {
-                    packed.remove(at, 2 * count);
+            Repr::PackedList(packed) | Repr::Few(packed) => {
+                if let Some(at) = packed.seek(ranks.start) {
+                    packed.remove(at, count);
                 }
             }
             Repr::Tree(large) => {
@@ -423,11 +421,8 @@ impl SortedSet {
                         .tree
                         .place(ranks.start)
                         .and_then(|place| large.tree.id_at(place));
-                    let Some(entry) = id.and_then(|id| large.table.at(id as usize)) else {
-                        break;
-                    };
-                    let member = entry.member.clone();
-                    large.remove(&member);
+                    let Some(id) = id else { break };
+                    large.remove_at(id as usize);
                 }
             }
         }
@@ -438,11 +433,8 @@ impl SortedSet {
     pub fn random<R: Rng + ?Sized>(&self, rng: &mut R) -> Option<(&[u8], f64)> {
         match (self.len(), &self.0) {
             (0, _) => None,
-            (len, Repr::PackedList(_)) => self.at(rng.random_range(0..len)),
-            (len, Repr::Tree(large)) => large
-                .table
-                .at(rng.random_range(0..len))
-                .map(|entry| (&entry.member[..], entry.score)),
+            (len, Repr::PackedList(_) | Repr::Few(_)) => self.at(rng.random_range(0..len)),
+            (len, Repr::Tree(large)) => large.at(rng.random_range(0..len)),
         }
     }
 
@@ -455,10 +447,10 @@ impl SortedSet {
             self.iter().for_each(|(member, score)| visit(member, score));
             return 0;
         };
-        let (ids, next) = large.table.scan(cursor, count);
+        let (ids, next) = scan_step(large.table.len(), cursor, count);
         ids.rev()
-            .filter_map(|id| large.table.at(id))
-            .for_each(|entry| visit(&entry.member, entry.score));
+            .filter_map(|id| large.at(id))
+            .for_each(|(member, score)| visit(member, score));
         next
     }
 
@@ -467,13 +459,14 @@ impl SortedSet {
     /// does not decide.
     fn count_before<'a>(&'a self, before: impl Fn(f64, &dyn Fn() -> &'a [u8]) -> bool) -> usize {
         match &self.0 {
-            Repr::PackedList(packed) => packed
-                .pairs()
-                .take_while(|&(member, score)| before(read_score(score), &|| member))
+            Repr::PackedList(packed) | Repr::Few(packed) => packed
+                .iter()
+                .map(packed::decode)
+                .take_while(|&(member, score)| before(score, &|| member))
                 .count(),
             Repr::Tree(large) => large
                 .tree
-                .rank(|score, id| before(score, &|| large.member(id))),
+                .rank(|score, id| before(score, &|| btree::member(&large.table, id))),
         }
     }
 
@@ -481,7 +474,9 @@ impl SortedSet {
         let end = ranks.end.min(self.len());
         let start = ranks.start.min(end);
         let walk = match &self.0 {
-            Repr::PackedList(packed) => Walk::PackedList(packed.pairs_between(start..end)),
+            Repr::PackedList(packed) | Repr::Few(packed) => {
+                Walk::PackedList(packed.iter_between(start..end))
+            }
             Repr::Tree(large) => {
                 let first = if back { end.wrapping_sub(1) } else { start };
                 Walk::Tree {
@@ -495,53 +490,35 @@ impl SortedSet {
     }
 
     /// Adds a member to the packed list or changes its score. `at` is the current position of the member if it exists. Changes to
-    /// the `skiplist` encoding if the list would become too large.
-    fn put_packed(&mut self, at: Option<Position>, member: &[u8], score: f64, limits: &Limits) {
-        let Repr::PackedList(packed) = &mut self.0 else {
+    /// the `skiplist` encoding, and to a tree, if the list would become too large.
+    fn put_packed(&mut self, at: Option<Position>, member: &[u8], mut score: f64, limits: &Limits) {
+        if let Repr::PackedList(packed) = &mut self.0 {
+            let fits = at.is_some()
+                || (packed.len() < limits.zset_max_listpack_entries
+                    && member.len() <= limits.zset_max_listpack_value
+                    && packed.byte_len() + member.len() <= PACKED_BYTES_MAX);
+            if fits {
+                // This turns -0 into 0. Redis's listpack encoding loses the sign too.
+                score += 0.0;
+            } else {
+                self.0 = Repr::Few(std::mem::take(packed));
+            }
+        }
+        let is_few = matches!(self.0, Repr::Few(_));
+        let (Repr::PackedList(packed) | Repr::Few(packed)) = &mut self.0 else {
             return;
         };
         if let Some(at) = at {
-            packed.remove(at, 2);
-        } else if packed.len() / 2 >= limits.zset_max_listpack_entries
-            || member.len() > limits.zset_max_listpack_value
-            || packed.byte_len() + member.len() > PACKED_BYTES_MAX
+            packed.remove(at, 1);
+        } else if is_few
+            && (packed.len() >= FEW_MEMBERS_MAX || packed.byte_len() + member.len() > FEW_BYTES_MAX)
         {
-            let mut large = self.to_large(limits);
-            large.insert(member, score);
-            self.0 = Repr::Tree(large);
+            let members = packed.iter().map(packed::decode).chain([(member, score)]);
+            self.0 = Repr::Tree(Large::of(members, packed.len() + 1, limits));
             return;
         }
-        let position = position_in_order(packed, Key { score, member });
-        packed.insert(position, PackedScore::new(score).as_slice());
-        packed.insert(position, member);
+        packed::insert(packed, Key { score, member });
     }
-
-    /// Returns a copy of the sorted set in the `skiplist` encoding.
-    fn to_large(&self, limits: &Limits) -> Box<Large> {
-        let mut large = Box::new(Large {
-            table: Table::new(limits.hash_seed),
-            tree: Tree::new(),
-        });
-        self.iter()
-            .for_each(|(member, score)| large.insert(member, score));
-        large
-    }
-}
-
-/// Returns the position at which a packed list must store a new member. The search starts at the end, since scores
-/// often grow with time.
-fn position_in_order(packed: &PackedList, key: Key<'_>) -> Position {
-    let mut at = packed.byte_len();
-    while let Some((score, member)) = packed
-        .prev(at)
-        .and_then(|score| Some((score, packed.prev(score)?)))
-    {
-        if order(read_score(packed.get(score)), packed.get(member), key).is_lt() {
-            break;
-        }
-        at = member;
-    }
-    at
 }
 
 /// An iterator over members with their scores, in ascending or descending order.
@@ -553,7 +530,7 @@ pub struct Iter<'a> {
 
 #[derive(Debug, Clone)]
 enum Walk<'a> {
-    PackedList(Pairs<'a>),
+    PackedList(packed_list::Iter<'a>),
     Tree {
         large: &'a Large,
         place: Option<ElementPosition>,
@@ -567,20 +544,14 @@ impl<'a> Iterator for Iter<'a> {
     #[inline]
     fn next(&mut self) -> Option<Self::Item> {
         match &mut self.walk {
-            Walk::PackedList(pairs) => {
-                let (member, score) = if self.back {
-                    pairs.next_back()
-                } else {
-                    pairs.next()
-                }?;
-                Some((member, read_score(score)))
-            }
+            Walk::PackedList(elements) if self.back => elements.next_back().map(packed::decode),
+            Walk::PackedList(elements) => elements.next().map(packed::decode),
             Walk::Tree { large, place, left } => {
                 *left = left.checked_sub(1)?;
                 let here = (*place)?;
-                let entry = large.table.at(large.tree.id_at(here)? as usize)?;
+                let id = large.tree.id_at(here)?;
                 *place = large.tree.step(here, self.back);
-                Some((&entry.member, entry.score))
+                large.at(id as usize)
             }
         }
     }
@@ -615,6 +586,7 @@ mod tests {
             4 => (-3i32..4).prop_map(f64::from),
             2 => any::<i32>().prop_map(f64::from),
             2 => -1e9..1e9f64,
+            1 => (-99_999i32..99_999).prop_map(|cents| f64::from(cents) / 100.0),
             1 => prop_oneof![Just(-0.0), Just(f64::INFINITY), Just(f64::NEG_INFINITY)],
         ]
     }
@@ -689,6 +661,27 @@ mod tests {
         }
         if let Repr::Tree(large) = &zset.0 {
             large.tree.check();
+        }
+    }
+
+    #[test]
+    fn few_long_members_are_a_skiplist_that_keeps_the_sign_of_zero() {
+        let limits = Limits::default();
+        let mut zset = SortedSet::new();
+        zset.insert(b"short", -0.0, &limits);
+        for number in 0..12 {
+            zset.insert(&[number; 65], -0.0, &limits);
+            let mut loaded = SortedSet::with_skiplist_encoding(&limits);
+            for (member, score) in zset.range_back(0..zset.len()) {
+                loaded.insert(member, score, &limits);
+            }
+            loaded.shrink_to_encoding(&limits);
+            for zset in [&zset, &loaded] {
+                assert_eq!(zset.encoding(), "skiplist");
+                assert_eq!(matches!(zset.0, Repr::Few(_)), zset.len() <= 8);
+                let positive = zset.iter().filter(|(_, score)| score.is_sign_positive());
+                assert!(positive.map(|(member, _)| member).eq([b"short"]));
+            }
         }
     }
 

@@ -13,8 +13,11 @@
 
 use super::StreamId;
 use crate::types::listpack_size::{LISTPACK_FRAME, listpack_integer, listpack_string};
+use crate::types::size_class::{grow_to, size_class, vec_bytes};
 use crate::types::varint;
-use eviction::alloc_size::heap_bytes;
+
+/// The default of `stream-node-max-bytes`.
+const USUAL_BYTES: usize = 4096;
 
 /// A block of stream entries in the order of their IDs. All IDs are higher than those in the previous block of the
 /// stream.
@@ -145,12 +148,15 @@ impl Block {
 
     /// Returns the heap memory of the block in bytes, including the `Block` itself.
     pub(super) fn memory_bytes(&self) -> usize {
-        heap_bytes(size_of::<Block>()) + heap_bytes(self.data.capacity())
+        size_class(size_of::<Block>()) + vec_bytes(&self.data)
     }
 
     /// Releases the unused memory of the block, since no more entries will be added to it.
     pub(super) fn shrink_to_fit(&mut self) {
-        self.data.shrink_to_fit();
+        // `Vec::shrink_to_fit` would free nothing, since mimalloc keeps an allocation of which half is still used.
+        if size_class(self.data.len()) < vec_bytes(&self.data) {
+            self.data = self.data.as_slice().to_vec();
+        }
     }
 
     /// Adds an entry, whose ID must be higher than those of all other entries. `fields` alternates field names and
@@ -158,6 +164,7 @@ impl Block {
     pub(super) fn push(&mut self, id: StreamId, fields: &[&[u8]]) {
         let begin = self.data.len();
         let same = self.names().eq(fields.iter().step_by(2).copied());
+        self.make_room(fields);
         let seq_difference = id.seq.wrapping_sub(self.first.seq) as i64;
         self.data.push(u8::from(same));
         varint::append(&mut self.data, (id.ms - self.first.ms) as usize);
@@ -174,6 +181,19 @@ impl Block {
         self.count_listpack(id, fields, same);
         self.last = id;
         self.live += 1;
+    }
+
+    /// Grows the data if an entry with these fields may not fit. Up to the usual size of a block, the capacity is a power of two.
+    #[inline]
+    fn make_room(&mut self, fields: &[&[u8]]) {
+        let strings = fields.iter().map(|string| string.len() + 2);
+        let needed = self.data.len() + strings.sum::<usize>() + 8;
+        if needed > self.data.capacity() {
+            grow_to(
+                &mut self.data,
+                needed.next_power_of_two().min(USUAL_BYTES).max(needed),
+            );
+        }
     }
 
     /// Adds the size in bytes that Redis's encoding of an entry has to `listpack_bytes`. Redis stores the flags of the

@@ -19,6 +19,8 @@ pub use crate::old_paths::in_types_stream::*;
 
 /// Estimated memory of a block in the B-tree in bytes: its share of a tree node.
 const BLOCK_BYTES: usize = 48;
+/// The memory in bytes of the first node of the B-tree of blocks, which has room for 11 of them.
+const FIRST_NODE_BYTES: usize = 320;
 /// Estimated memory in bytes of a consumer group in the B-tree of all groups of a stream.
 const GROUP_BYTES: usize = 2 * size_of::<Group>();
 /// Maximum size in bytes of a block and of an entry, whatever `stream-node-max-bytes` allows.
@@ -81,7 +83,11 @@ impl Stream {
             .groups
             .iter()
             .map(|(name, group)| heap_bytes(name.len()) + group.memory_bytes() + GROUP_BYTES);
-        self.block_bytes + self.blocks.len() * BLOCK_BYTES + groups.sum::<usize>()
+        let tree = match self.blocks.len() {
+            0 => 0,
+            blocks => FIRST_NODE_BYTES.max(blocks * BLOCK_BYTES),
+        };
+        self.block_bytes + tree + groups.sum::<usize>()
     }
 
     /// Returns the name of the stream's encoding, as `OBJECT ENCODING` replies it.

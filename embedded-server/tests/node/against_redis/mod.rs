@@ -6,6 +6,7 @@ mod acl;
 mod append_only;
 mod blocking;
 mod client;
+mod collection_memory;
 mod compatibility;
 mod configuration;
 mod differential;

@@ -30,19 +30,18 @@ impl Peer {
 
     /// Like [`valkey`](Self::valkey), with additional arguments for valkey-server.
     pub(crate) fn valkey_with(arguments: &[&str]) -> Option<Self> {
-        let installed = concat!(
-            env!("CARGO_MANIFEST_DIR"),
-            "/../target/peers/bin/valkey-server"
-        );
-        let is_installed = std::path::Path::new(installed).exists();
-        Self::spawn(
-            if is_installed {
-                installed
-            } else {
-                "valkey-server"
-            },
-            arguments,
-        )
+        Self::installed("valkey-server", arguments)
+    }
+
+    /// Like [`valkey_with`](Self::valkey_with), for Redis 8.8.
+    pub(crate) fn redis8(arguments: &[&str]) -> Option<Self> {
+        Self::installed("redis8-server", arguments)
+    }
+
+    fn installed(name: &str, arguments: &[&str]) -> Option<Self> {
+        let installed = format!("{}/../target/peers/bin/{name}", env!("CARGO_MANIFEST_DIR"));
+        let is_installed = std::path::Path::new(&installed).exists();
+        Self::spawn(if is_installed { &installed } else { name }, arguments)
     }
 
     fn spawn(program: &str, arguments: &[&str]) -> Option<Self> {

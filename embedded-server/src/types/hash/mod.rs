@@ -1,15 +1,17 @@
 //! Hashes. A small hash is a packed list of fields and values, a large one is a hash table. Fields can expire, but only
 //! in a hash table.
 
+mod packed;
+
 use std::collections::BTreeSet;
 
 use rand::{Rng, RngExt};
 
 use super::chunked_vec::ChunkedVec;
-use super::hash_table::{Keyed, Table};
-use super::packed_list::PackedList;
-use super::small_bytes::SmallBytes;
-use super::{Limits, PrefetchStep, varint};
+use super::hash_table::{RecordLayout, RecordTable};
+use super::thin::ThinBox;
+use super::{Either, Limits, PrefetchStep, varint};
+use packed::PackedFields;
 
 /// Estimated memory in bytes that the expiration time of one field uses in the B-tree `ordered`: its share of a tree
 /// node.
@@ -25,16 +27,22 @@ pub struct Hash(Repr);
 
 #[derive(Debug, Clone)]
 enum Repr {
-    PackedList(PackedList),
-    Table(Box<FieldTable>),
+    Packed(PackedFields),
+    Table(FieldTable),
+    /// A hash table in which a field has or had an expiration time.
+    Expiring(ThinBox<Expiring>),
 }
 
-/// A hash in the `hashtable` encoding: a hash table of the fields, and their expiration times.
+type FieldTable = RecordTable<Fields>;
+
+/// The records of a hash: the length of the field (a varint), the field, the value.
+#[derive(Debug, Clone, Default)]
+struct Fields;
+
 #[derive(Debug, Clone)]
-struct FieldTable {
-    table: Table<Field>,
-    /// The expiration times of the fields, or `None` until a field gets the first one.
-    expire_times: Option<ExpireTimes>,
+struct Expiring {
+    table: FieldTable,
+    times: ExpireTimes,
 }
 
 /// The expiration times of the fields in Unix milliseconds.
@@ -45,10 +53,6 @@ struct ExpireTimes {
     ordered: BTreeSet<(u64, u32)>,
 }
 
-/// A field and its value in one byte string: the length of the field (a varint), the field, the value.
-#[derive(Debug, Clone)]
-struct Field(SmallBytes);
-
 /// Whether a write to a hash field removes the expiration time of the field.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Ttl {
@@ -58,49 +62,41 @@ pub enum Ttl {
     Keep,
 }
 
-impl Field {
-    #[inline]
-    fn new(field: &[u8], value: &[u8]) -> Self {
-        let mut header = [0; varint::ENCODED_LEN_MAX];
-        varint::write(&mut header, field.len());
-        let used = varint::len(field.len());
-        Field(SmallBytes::concat(&[&header[..used], field, value]))
-    }
-
-    /// Returns the offsets at which the name of the field and its value start in the byte string.
-    #[inline]
-    fn split(&self) -> (usize, usize) {
-        let (len, used) = varint::read(&self.0);
-        (used, used + len)
-    }
+impl RecordLayout for Fields {
+    const LEN_BYTES: usize = 2;
 
     #[inline]
-    fn value(&self) -> &[u8] {
-        let (_, value) = self.split();
-        self.0.get(value..).unwrap_or_default()
-    }
-
-    /// Replaces the value of the field. A value of the same length is overwritten in place.
-    fn set_value(&mut self, value: &[u8]) {
-        let (_, at) = self.split();
-        match self.0.as_mut_slice().get_mut(at..) {
-            Some(old) if old.len() == value.len() => old.copy_from_slice(value),
-            _ => *self = Field::new(self.key(), value),
-        }
+    fn key(record: &[u8]) -> &[u8] {
+        split_record(record).0
     }
 }
 
-impl Keyed for Field {
-    #[inline]
-    fn key(&self) -> &[u8] {
-        let (field, value) = self.split();
-        self.0.get(field..value).unwrap_or_default()
-    }
+/// Returns the field and the value in a record.
+#[inline(always)]
+fn split_record(mut record: &[u8]) -> (&[u8], &[u8]) {
+    let len = varint::take(&mut record).unwrap_or(0);
+    record.split_at_checked(len).unwrap_or_default()
+}
 
-    #[inline]
-    fn memory_bytes(&self) -> usize {
-        self.0.memory_bytes()
+/// Sets the value of a field in a hash table. Returns the index of the field if it existed. A value of the same length is
+/// overwritten in place.
+#[inline]
+fn set_in(table: &mut FieldTable, field: &[u8], value: &[u8], seed: u64) -> Option<usize> {
+    let header = varint::Encoded::new(field.len());
+    let (parts, value_at) = (
+        [header.as_slice(), field, value],
+        header.as_slice().len() + field.len(),
+    );
+    let Some((id, old)) = table.find(field) else {
+        table.push(field, &parts, seed);
+        return None;
+    };
+    if old.len() != value_at + value.len() {
+        table.replace(id, &parts, seed);
+    } else if let Some(record) = table.at_mut(id) {
+        record[value_at..].copy_from_slice(value);
     }
+    Some(id)
 }
 
 impl ExpireTimes {
@@ -148,48 +144,16 @@ impl ExpireTimes {
     }
 }
 
-impl FieldTable {
-    fn memory_bytes(&self) -> usize {
-        let expire_times = self
-            .expire_times
-            .as_ref()
-            .map_or(0, ExpireTimes::memory_bytes);
-        eviction::alloc_size::heap_bytes(size_of::<FieldTable>())
-            + self.table.memory_bytes()
-            + expire_times
-    }
-
-    fn insert(&mut self, field: &[u8], value: &[u8]) {
-        self.table.insert(Field::new(field, value));
-        if let Some(expire_times) = &mut self.expire_times {
-            expire_times.by_id.push(0);
-        }
-    }
-
-    fn remove_at(&mut self, id: usize) -> bool {
-        if let Some(expire_times) = &mut self.expire_times {
-            expire_times.remove(id);
-        }
-        self.table.remove_at(id).is_some()
-    }
-
-    fn set_expire_time(&mut self, id: usize, at: Option<u64>) {
-        if at.is_some() && self.expire_times.is_none() {
-            self.expire_times = Some(ExpireTimes::new(self.table.len()));
-        }
-        if let Some(expire_times) = &mut self.expire_times {
-            expire_times.set(id, at);
-        }
-    }
-
-    fn pair(&self, id: usize) -> Option<(&[u8], &[u8])> {
-        self.table.at(id).map(|field| (field.key(), field.value()))
+impl Expiring {
+    fn remove_at(&mut self, id: usize) {
+        self.times.remove(id);
+        self.table.swap_remove(id);
     }
 }
 
 impl Default for Hash {
     fn default() -> Self {
-        Hash(Repr::PackedList(PackedList::new()))
+        Hash(Repr::Packed(PackedFields::default()))
     }
 }
 
@@ -202,9 +166,9 @@ impl Hash {
     /// Returns the number of fields, including expired fields that were not removed yet.
     #[inline]
     pub fn len(&self) -> usize {
-        match &self.0 {
-            Repr::PackedList(packed) => packed.len() / 2,
-            Repr::Table(fields) => fields.table.len(),
+        match self.fields() {
+            Either::Left(packed) => packed.len(),
+            Either::Right(table) => table.len(),
         }
     }
 
@@ -214,35 +178,50 @@ impl Hash {
     }
 
     /// Returns the heap memory of the hash in bytes.
+    #[inline]
     pub fn memory_bytes(&self) -> usize {
         match &self.0 {
-            Repr::PackedList(packed) => packed.memory_bytes(),
-            Repr::Table(fields) => fields.memory_bytes(),
+            Repr::Packed(packed) => packed.memory_bytes(),
+            Repr::Table(table) => table.memory_bytes(),
+            Repr::Expiring(fields) => {
+                ThinBox::<Expiring>::BYTES
+                    + fields.table.memory_bytes()
+                    + fields.times.memory_bytes()
+            }
         }
     }
 
     /// Returns the name of the hash's encoding, as `OBJECT ENCODING` replies it.
     pub fn encoding(&self) -> &'static str {
         match &self.0 {
-            Repr::PackedList(_) => "listpack",
-            Repr::Table(_) => "hashtable",
+            Repr::Packed(_) => "listpack",
+            Repr::Table(_) | Repr::Expiring(_) => "hashtable",
         }
     }
 
     /// Returns the value of a field.
     #[inline]
     pub fn get(&self, field: &[u8]) -> Option<&[u8]> {
-        match &self.0 {
-            Repr::PackedList(packed) => Some(packed.pair(packed.find_pair(field)?)?.1),
-            Repr::Table(fields) => fields.table.get(field).map(Field::value),
+        match self.fields() {
+            Either::Left(packed) => packed.get(field),
+            Either::Right(table) => Some(split_record(table.find(field)?.1).1),
         }
     }
 
     /// Prefetches the memory that the next lookup of `field` reads. See [`Value::prefetch`](super::Value::prefetch).
     #[inline]
     pub(super) fn prefetch(&self, field: &[u8], step: PrefetchStep) {
-        if let Repr::Table(fields) = &self.0 {
-            fields.table.prefetch(field, step);
+        if let Either::Right(table) = self.fields() {
+            table.prefetch(field, step);
+        }
+    }
+
+    /// Returns the number of fields if the hash has a hash index, otherwise 0.
+    #[inline]
+    pub(super) fn indexed_len(&self) -> usize {
+        match self.fields() {
+            Either::Left(_) => 0,
+            Either::Right(table) => table.indexed_len(),
         }
     }
 
@@ -256,54 +235,41 @@ impl Hash {
     pub fn set(&mut self, field: &[u8], value: &[u8], ttl: Ttl, limits: &Limits) -> bool {
         self.convert_if_too_large(field, value, limits);
         match &mut self.0 {
-            Repr::PackedList(packed) => {
-                if let Some(at) = packed.find_pair(field) {
-                    packed.replace_second(at, value);
-                    return false;
-                }
-                packed.push_back(field);
-                packed.push_back(value);
-                if packed.len() / 2 > limits.hash_max_listpack_entries {
+            Repr::Packed(packed) => {
+                let is_new = packed.set(field, value);
+                if is_new && packed.len() > limits.hash_max_listpack_entries {
                     self.convert_to_hashtable(limits);
                 }
-                true
+                is_new
             }
-            Repr::Table(fields) => {
-                let Some(id) = fields.table.find(field) else {
-                    fields.insert(field, value);
-                    return true;
-                };
-                fields.table.update(id, |entry| entry.set_value(value));
-                if ttl == Ttl::Clear {
-                    fields.set_expire_time(id, None);
+            Repr::Table(table) => set_in(table, field, value, limits.hash_seed).is_none(),
+            Repr::Expiring(fields) => {
+                let id = set_in(&mut fields.table, field, value, limits.hash_seed);
+                match id {
+                    Some(id) if ttl == Ttl::Clear => fields.times.set(id, None),
+                    Some(_) => {}
+                    None => fields.times.by_id.push(0),
                 }
-                false
+                id.is_none()
             }
         }
     }
 
     /// Removes a field. Returns whether it existed.
     pub fn remove(&mut self, field: &[u8]) -> bool {
+        let id = self.id_of(field);
         match &mut self.0 {
-            Repr::PackedList(packed) => match packed.find_pair(field) {
-                Some(at) => {
-                    packed.remove(at, 2);
-                    true
-                }
-                None => false,
-            },
-            Repr::Table(fields) => match fields.table.find(field) {
-                Some(id) => fields.remove_at(id),
-                None => false,
-            },
+            Repr::Packed(packed) => packed.remove(field),
+            Repr::Table(table) => id.map(|id| table.swap_remove(id)).is_some(),
+            Repr::Expiring(fields) => id.map(|id| fields.remove_at(id)).is_some(),
         }
     }
 
     /// Returns the field at `index` and its value. The order of the fields stays the same until the hash changes.
     pub fn at(&self, index: usize) -> Option<(&[u8], &[u8])> {
-        match &self.0 {
-            Repr::PackedList(packed) => packed.pair(packed.seek(2 * index)?),
-            Repr::Table(fields) => fields.pair(index),
+        match self.fields() {
+            Either::Left(packed) => packed.iter().nth(index),
+            Either::Right(table) => table.at(index).map(split_record),
         }
     }
 
@@ -317,15 +283,10 @@ impl Hash {
 
     /// Returns an iterator over the fields and their values, in the order of their indexes.
     pub fn iter(&self) -> impl Iterator<Item = (&[u8], &[u8])> {
-        let (packed, fields) = match &self.0 {
-            Repr::PackedList(packed) => (Some(packed), None),
-            Repr::Table(fields) => (None, Some(fields)),
-        };
-        let table = fields.into_iter().flat_map(|fields| fields.table.iter());
-        packed
-            .into_iter()
-            .flat_map(PackedList::pairs)
-            .chain(table.map(|field| (field.key(), field.value())))
+        match self.fields() {
+            Either::Left(packed) => Either::Left(packed.iter()),
+            Either::Right(table) => Either::Right(table.iter().map(split_record)),
+        }
     }
 
     /// Implements HSCAN: calls `visit` for about `count` fields and returns the next cursor. Cursor 0 starts a scan, and a
@@ -333,67 +294,59 @@ impl Hash {
     ///
     /// A field that exists during the whole scan is visited at least once. A packed list is visited in one call.
     pub fn scan(&self, cursor: u64, count: usize, mut visit: impl FnMut(&[u8], &[u8])) -> u64 {
-        let Repr::Table(fields) = &self.0 else {
+        let Either::Right(table) = self.fields() else {
             self.iter().for_each(|(field, value)| visit(field, value));
             return 0;
         };
-        let (ids, next) = fields.table.scan(cursor, count);
-        ids.rev()
-            .filter_map(|id| fields.pair(id))
-            .for_each(|(field, value)| visit(field, value));
-        next
+        table.scan(cursor, count, |record| {
+            let (field, value) = split_record(record);
+            visit(field, value);
+        })
     }
 
     /// Returns the expiration time of a field in Unix milliseconds, or `None` if the field does not exist or does not expire.
     pub fn expire_time(&self, field: &[u8]) -> Option<u64> {
-        let Repr::Table(fields) = &self.0 else {
+        let Repr::Expiring(fields) = &self.0 else {
             return None;
         };
-        fields.expire_times.as_ref()?.get(fields.table.find(field)?)
+        fields.times.get(self.id_of(field)?)
     }
 
     /// Sets or removes the expiration time of a field. Returns whether the field exists. Only the `hashtable` encoding can store
     /// expiration times, so the hash may change its encoding.
     pub fn set_expire_time(&mut self, field: &[u8], at: Option<u64>, limits: &Limits) -> bool {
-        if at.is_some() && matches!(self.0, Repr::PackedList(_)) && self.contains(field) {
+        if at.is_some() && !matches!(self.0, Repr::Expiring(_)) && self.contains(field) {
             self.convert_to_hashtable(limits);
+            if let Repr::Table(table) = &mut self.0 {
+                let (times, table) = (ExpireTimes::new(table.len()), std::mem::take(table));
+                self.0 = Repr::Expiring(ThinBox::new(Expiring { table, times }));
+            }
         }
-        let Repr::Table(fields) = &mut self.0 else {
+        let (Some(id), Repr::Expiring(fields)) = (self.id_of(field), &mut self.0) else {
             return self.contains(field);
         };
-        let Some(id) = fields.table.find(field) else {
-            return false;
-        };
-        fields.set_expire_time(id, at);
+        fields.times.set(id, at);
         true
     }
 
     /// Returns the earliest expiration time of all fields in Unix milliseconds.
     #[inline]
     pub fn next_expire_time(&self) -> Option<u64> {
-        let Repr::Table(fields) = &self.0 else {
+        let Repr::Expiring(fields) = &self.0 else {
             return None;
         };
-        fields
-            .expire_times
-            .as_ref()?
-            .ordered
-            .first()
-            .map(|&(at, _)| at)
+        fields.times.ordered.first().map(|&(at, _)| at)
     }
 
     /// Removes up to `most` fields that expired at or before `now`, the earliest first. Returns the number of removed
     /// fields.
     pub fn remove_expired(&mut self, now: u64, most: usize) -> usize {
-        let Repr::Table(fields) = &mut self.0 else {
+        let Repr::Expiring(fields) = &mut self.0 else {
             return 0;
         };
         let mut purged = 0;
         while purged < most {
-            let earliest = fields
-                .expire_times
-                .as_ref()
-                .and_then(|expire_times| expire_times.ordered.first());
+            let earliest = fields.times.ordered.first();
             let Some(&(_, id)) = earliest.filter(|(at, _)| *at <= now) else {
                 break;
             };
@@ -403,10 +356,29 @@ impl Hash {
         purged
     }
 
+    /// Returns the packed fields or the hash table.
+    #[inline]
+    fn fields(&self) -> Either<&PackedFields, &FieldTable> {
+        match &self.0 {
+            Repr::Packed(packed) => Either::Left(packed),
+            Repr::Table(table) => Either::Right(table),
+            Repr::Expiring(fields) => Either::Right(&fields.table),
+        }
+    }
+
+    /// Returns the index of a field in the hash table, or `None` if there is no such field or no hash table.
+    #[inline]
+    fn id_of(&self, field: &[u8]) -> Option<usize> {
+        match self.fields() {
+            Either::Left(_) => None,
+            Either::Right(table) => table.find(field).map(|(id, _)| id),
+        }
+    }
+
     /// Changes the hash to the `hashtable` encoding if the field or the value is too long for a packed list.
     #[inline]
     fn convert_if_too_large(&mut self, field: &[u8], value: &[u8], limits: &Limits) {
-        let Repr::PackedList(packed) = &self.0 else {
+        let Repr::Packed(packed) = &self.0 else {
             return;
         };
         let longest = field.len().max(value.len());
@@ -417,16 +389,17 @@ impl Hash {
         }
     }
 
-    /// Changes the hash from a packed list to the `hashtable` encoding.
+    /// Changes the hash to the `hashtable` encoding if it is a packed list.
     fn convert_to_hashtable(&mut self, limits: &Limits) {
-        let mut table = Table::new(limits.hash_seed);
-        for (field, value) in self.iter() {
-            table.insert(Field::new(field, value));
+        let Repr::Packed(packed) = &self.0 else {
+            return;
+        };
+        let mut table = FieldTable::for_records(packed.len(), packed.byte_len(), limits.hash_seed);
+        for (field, value) in packed.iter() {
+            let header = varint::Encoded::new(field.len());
+            table.push(field, &[header.as_slice(), field, value], limits.hash_seed);
         }
-        self.0 = Repr::Table(Box::new(FieldTable {
-            table,
-            expire_times: None,
-        }));
+        self.0 = Repr::Table(table);
     }
 }
 
@@ -497,9 +470,10 @@ mod tests {
         #[test]
         fn behaves_like_a_map_with_expiration_times(
             max in 8usize..40,
+            longest in prop_oneof![Just(64usize), Just(300)],
             ops in any::<bool>().prop_flat_map(|with_ttl| prop::collection::vec(op(with_ttl), 1..200))
         ) {
-            let limits = Limits { hash_max_listpack_entries: max, ..Limits::default() };
+            let limits = Limits { hash_max_listpack_entries: max, hash_max_listpack_value: longest, ..Limits::default() };
             let (mut hash, mut model) = (Hash::new(), Model::new());
             for op in ops {
                 apply(&mut hash, &mut model, op, &limits);
