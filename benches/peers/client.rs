@@ -282,7 +282,7 @@ fn succeed(command: &mut Command) {
 
 /// Returns the CPU time in seconds of all child processes that have ended: fields 16 and 17 of `/proc/self/stat`, in
 /// ticks of 10 ms.
-fn cpu_of_children() -> f64 {
+pub(crate) fn cpu_of_children() -> f64 {
     let stat = fs::read_to_string("/proc/self/stat").expect("this process");
     let behind_name = stat.rsplit(')').next().expect("fields");
     let ticks = behind_name

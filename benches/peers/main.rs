@@ -22,6 +22,7 @@ mod cluster;
 mod cpu;
 mod flood;
 mod lateness;
+mod logs;
 mod memory;
 mod ratio;
 mod simulate;
@@ -39,7 +40,7 @@ struct Options {
     rounds: usize,
     /// Number of keys in each server.
     keys: u64,
-    /// The measurements to run: `cpu`, `flood`, `memory`, `client`, `lateness`, `cluster`, `simulate`. Empty for all.
+    /// The measurements to run: `cpu`, `flood`, `memory`, `client`, `lateness`, `cluster`, `simulate`, `logs`. Empty for all.
     parts: Vec<String>,
 }
 
@@ -58,12 +59,12 @@ impl Options {
                     options.rounds = number().filter(|n| *n > 0).ok_or("--rounds N")? as usize
                 }
                 "--keys" => options.keys = number().filter(|n| *n > 0).ok_or("--keys N")?,
-                "cpu" | "flood" | "memory" | "client" | "lateness" | "cluster" | "simulate" => {
+                "cpu" | "flood" | "memory" | "client" | "lateness" | "cluster" | "simulate" | "logs" => {
                     options.parts.push(argument)
                 }
                 other => {
                     return Err(format!(
-                        "{other}: [--rounds N] [--keys N] [cpu] [flood] [memory] [client] [lateness] [cluster] [simulate]"
+                        "{other}: [--rounds N] [--keys N] [cpu] [flood] [memory] [client] [lateness] [cluster] [simulate] [logs]"
                     ));
                 }
             }
@@ -110,6 +111,9 @@ fn main() {
     }
     if options.wants("simulate") {
         simulate::measure(options.rounds, 10 * options.keys);
+    }
+    if options.wants("logs") {
+        logs::measure(options.rounds, 3 * options.keys);
     }
 }
 

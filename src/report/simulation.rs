@@ -36,7 +36,8 @@ pub struct CacheResult {
     pub policy: String,
     /// Number of reads of keys that were not in the cache.
     pub misses: u64,
-    /// `misses` divided by the number of reads, from 0 to 1.
+    /// `misses` divided by the number of reads, from 0 to 1. Without reads there is no ratio: it is null in JSON, and NaN in Rust.
+    #[schemars(with = "Option<f64>")]
     pub miss_ratio: f64,
 }
 
@@ -73,8 +74,9 @@ impl Simulation {
             .column("policy", |cache| cache.policy.clone())
             .column("requests", |_| format::count(self.requests))
             .column("misses", |cache| format::count(cache.misses))
-            .column("miss ratio", |cache| {
-                format!("{:.2}%", 100.0 * cache.miss_ratio)
+            .column("miss ratio", |cache| match cache.miss_ratio.is_nan() {
+                true => "no reads".to_owned(),
+                false => format!("{:.2}%", 100.0 * cache.miss_ratio),
             });
         Document {
             title: detail("Simulated caches"),
@@ -102,7 +104,7 @@ impl CacheResult {
                 .filter(|bytes| *bytes > 0),
             policy: policy.map_or("noeviction", |one| &one.value).to_owned(),
             misses,
-            miss_ratio: misses as f64 / ((hits + misses) as f64).max(1.0),
+            miss_ratio: misses as f64 / (hits + misses) as f64,
         }
     }
 

@@ -59,7 +59,7 @@ pub fn for_each_event(
     }
     let mut requests = PlanRequests::new(plan, sizes);
     requests.classify(classes);
-    read_all(&mut requests, plan, &mut accept)
+    read_all(&mut requests, &mut accept)
 }
 
 /// Executes `plan` without a memory limit, and calls `accept` with chunks of what that does to whole keys.
@@ -72,8 +72,7 @@ fn execute_all(
     let mut executor = Executor::new(sizes.server, &plan.directives);
     let mut steps = PlanSteps::chunk(plan, KeySampling::new(1.0))?;
     let (mut reader, mut cache) = (PlanSteps::new(plan, sizes), Unlimited::default());
-    for index in 0..plan.phases.len() {
-        reader.begin(index)?;
+    while reader.next_turn()?.is_some() {
         while reader.read(&mut steps)? {
             executor.run(&mut cache, &steps);
             if let Some(classes) = classes {
@@ -88,15 +87,17 @@ fn execute_all(
     Ok(())
 }
 
-/// Calls `accept` for all requests of `plan`, in chunks.
+/// Calls `accept` for all requests of a plan, in chunks.
 fn read_all(
     requests: &mut PlanRequests<'_>,
-    plan: &Plan,
     accept: &mut dyn FnMut(&[Request]),
 ) -> Result<(), SimulateError> {
     let mut chunk = Vec::new();
-    for index in 0..plan.phases.len() {
-        requests.begin(index).map_err(SimulateError::Trace)?;
+    while requests
+        .next_turn()
+        .map_err(SimulateError::Trace)?
+        .is_some()
+    {
         requests.read(&mut chunk)?;
         while !chunk.is_empty() {
             accept(&chunk);
@@ -118,7 +119,7 @@ fn event(request: &Request) -> Option<KeyEvent> {
             }))
         }
         Kind::Delete | Kind::Expire => Some(KeyEvent::Removal(request.key)),
-        Kind::SetTtl => None,
+        Kind::SetTtl | Kind::Replace => None,
     }
 }
 
@@ -127,7 +128,7 @@ fn event(request: &Request) -> Option<KeyEvent> {
 pub(super) fn count_sampled_keys(plan: &Plan, sampling: KeySampling) -> Result<u64, SimulateError> {
     let mut requests = PlanRequests::new(plan, ValueSizes::new(plan, None, false));
     requests.sampling = sampling;
-    read_all(&mut requests, plan, &mut |_| ())?;
+    read_all(&mut requests, &mut |_| ())?;
     Ok(requests.keys())
 }
 

@@ -7,6 +7,7 @@ use eviction::{
 };
 
 use super::executor::{Change, Holder};
+use super::late_writes::LateWrites;
 use super::request::{BLOCK, KEEP, Kind, NEVER, Request};
 use super::server_policy::ServerPolicy;
 use super::steps::Writes;
@@ -40,6 +41,9 @@ struct Cache {
     evicted: Option<Vec<u32>>,
     /// Whether the last attempt to make room has failed.
     may_be_over: bool,
+    /// The memory that the server needs besides that of its keys and of an empty server, in bytes.
+    reserved_bytes: u64,
+    late_writes: Option<Box<LateWrites>>,
 }
 
 /// An eviction policy that processes many requests in one call, so that the compiler can inline its functions into the loop.
@@ -115,6 +119,8 @@ impl SimulatedCache {
                 now_ms: 0,
                 evicted: None,
                 may_be_over: false,
+                reserved_bytes: 0,
+                late_writes: None,
             },
         }
     }
@@ -138,10 +144,31 @@ impl SimulatedCache {
         self
     }
 
-    pub(super) fn end_phase(&mut self) {
-        let reads = self.cache.spaces.iter_mut();
-        let reads = reads.map(|(_, reads)| std::mem::take(reads));
-        self.cache.reads_by_space.push(reads.collect());
+    /// Makes the cache count a read as a miss if it is in flight together with an earlier miss of its key.
+    pub(super) fn with_late_writes(mut self) -> Self {
+        self.cache.late_writes = Some(Box::default());
+        self
+    }
+
+    /// Takes this much memory from the keys, if the size of the cache is in bytes.
+    pub(super) fn reserve(&mut self, bytes: u64) {
+        self.cache.reserved_bytes = bytes;
+    }
+
+    /// Ends a turn of the phase with this index.
+    pub(super) fn end_turn(&mut self, phase: usize) {
+        let Cache {
+            spaces,
+            reads_by_space: all,
+            ..
+        } = &mut self.cache;
+        if phase >= all.len() {
+            all.resize(phase + 1, vec![Reads::default(); spaces.len()]);
+        }
+        for (sum, (_, reads)) in all.get_mut(phase).into_iter().flatten().zip(spaces) {
+            let Reads { hits, misses } = std::mem::take(reads);
+            (sum.hits, sum.misses) = (sum.hits + hits, sum.misses + misses);
+        }
     }
 
     /// Returns the reads of each key space in a phase that has ended.
@@ -200,12 +227,19 @@ impl Cache {
             policy.set_now_ms(request.at_ms);
         }
         match change {
-            Change::Count { is_hit, requested } => self.count_read(requested, is_hit),
+            Change::Count { is_hit, requested } => {
+                let is_hit = !self.is_late(request) && is_hit;
+                self.count_read(requested, is_hit);
+            }
             Change::Access if policy.contains(request.key) => self.access(policy, request),
             Change::Access => {}
+            Change::MissingFields(missing) => self.counts.missing_fields += missing,
             Change::Remove => self.process(policy, request),
             Change::Write(writes) => {
                 self.counts.writes += u64::from(writes == Writes::Counted);
+                if writes == Writes::AfterMiss {
+                    self.note_late_write(request.key);
+                }
                 if policy.contains(request.key) {
                     policy.on_modify(request.key);
                     self.resize(policy, request);
@@ -224,19 +258,21 @@ impl Cache {
         }
         let (key, is_present) = (request.key, policy.contains(request.key));
         if request.kind.is_read() {
-            self.count_read(key, is_present);
+            let is_hit = !self.is_late(request) && is_present;
+            self.count_read(key, is_hit);
             if is_present {
                 if request.kind != Kind::Peek {
                     self.access(policy, request);
                 }
             } else if request.kind == Kind::ReadAndFill {
+                self.note_late_write(key);
                 self.insert(policy, request);
             }
             return;
         }
         match (request.kind, is_present) {
-            (Kind::Write, true) => {
-                self.counts.writes += 1;
+            (Kind::Write | Kind::Replace, true) => {
+                self.counts.writes += u64::from(request.kind == Kind::Write);
                 self.access(policy, request);
                 policy.on_modify(key);
                 self.resize(policy, request);
@@ -264,8 +300,20 @@ impl Cache {
                 self.counts.expired += 1;
                 self.remove(policy, key);
             }
-            (Kind::SetTtl | Kind::Delete | Kind::Expire, false)
+            (Kind::SetTtl | Kind::Replace | Kind::Delete | Kind::Expire, false)
             | (Kind::Read | Kind::Peek | Kind::ReadAndFill, _) => {}
+        }
+    }
+
+    #[inline(always)]
+    fn is_late(&mut self, read: &Request) -> bool {
+        (self.late_writes.as_mut()).is_some_and(|writes| writes.is_late(read))
+    }
+
+    #[inline(always)]
+    fn note_late_write(&mut self, key: u32) {
+        if let Some(writes) = &mut self.late_writes {
+            writes.note_write(key);
         }
     }
 
@@ -372,7 +420,7 @@ impl Cache {
                     server.table_bytes(self.counts.keys)
                         + server.table_bytes(policy.volatile_keys())
                 });
-                self.counts.used_bytes + needed + tables > bytes
+                self.counts.used_bytes + needed + tables + self.reserved_bytes > bytes
             }
         }
     }
@@ -425,6 +473,7 @@ mod tests {
                 ttl_ms: KEEP,
                 kind,
                 class: 0,
+                batch: 0,
             }]);
         }
         (0..3).find(|key| !cache.policy.has(*key))

@@ -7,12 +7,13 @@ use eviction::SimulatedPolicy;
 
 use super::cache::SimulatedCache;
 use super::key_sampling::KeySampling;
+use super::late_writes;
 use super::lru_curve::LruCurve;
 use super::optimal::OptimalCaches;
 use super::plan_requests::{self, PlanRequests};
 use super::request::Request;
 use super::value_sizes::ValueSizes;
-use super::{CacheSetting, CacheSize, Counts, Policy, Processed, SimulateError};
+use super::{CacheSetting, CacheSize, Counts, Policy, Processed, SimulateError, Turn};
 use crate::trace::TraceError;
 use crate::workload::plan::{Plan, Space};
 
@@ -59,8 +60,10 @@ pub(super) fn caches(
     let reads_fill = plan
         .loads()
         .all(|load| load.recorded.is_some() && plan_requests::fills(load));
+    let has_late_writes = late_writes::can_occur(plan);
+    let has_turns = plan.phases.iter().any(|phase| phase.beside);
     let mut caches = Vec::new();
-    if lru.len() >= CURVE_MIN && reads_fill && !executes {
+    if lru.len() >= CURVE_MIN && reads_fill && !(executes || has_late_writes || has_turns) {
         caches.push(Simulated::Lru(lru, Box::default()));
     } else {
         all.extend(
@@ -83,6 +86,11 @@ pub(super) fn caches(
         let cache = SimulatedCache::new(policy, size, &parameters, plan.seed);
         let cache = cache.with_spaces(spaces);
         let cache = if executes { cache.executing() } else { cache };
+        let cache = if has_late_writes {
+            cache.with_late_writes()
+        } else {
+            cache
+        };
         let cache = if plan.survival.probe {
             cache.with_accesses(plan.keys.count)
         } else {
@@ -102,14 +110,17 @@ pub(super) fn run(
 ) -> Result<Processed, SimulateError> {
     let mut requests = PlanRequests::new(plan, sizes);
     requests.sampling = sampling;
-    let mut phases = Vec::new();
-    for index in 0..plan.phases.len() {
-        requests.begin(index).map_err(SimulateError::Trace)?;
-        run_phase(&mut requests, caches)?;
-        phases.push((counts(caches, settings), requests.sampling));
+    let mut turns = Vec::new();
+    while let Some(phase) = requests.next_turn().map_err(SimulateError::Trace)? {
+        run_turn(&mut requests, caches)?;
+        turns.push(Turn {
+            phase,
+            counts: end_turn(caches, settings, phase),
+            sampling: requests.sampling,
+        });
     }
     Ok(Processed {
-        phases,
+        turns,
         keys: requests.keys(),
         sizes: requests.sizes,
         coverage: Vec::new(),
@@ -117,8 +128,8 @@ pub(super) fn run(
     })
 }
 
-/// Runs all requests of a phase. Each thread takes the next cache that has not processed the current requests yet.
-fn run_phase(requests: &mut PlanRequests<'_>, caches: &mut [Simulated]) -> Result<(), TraceError> {
+/// Runs all requests of a turn. Each thread takes the next cache that has not processed the current requests yet.
+fn run_turn(requests: &mut PlanRequests<'_>, caches: &mut [Simulated]) -> Result<(), TraceError> {
     let workers = available_parallelism()
         .map_or(1, |cores| cores.get() - 1)
         .clamp(1, caches.len().max(1));
@@ -144,9 +155,9 @@ fn run_phase(requests: &mut PlanRequests<'_>, caches: &mut [Simulated]) -> Resul
     Ok(())
 }
 
-/// Ends a phase, and returns the counts of all caches in the order of their settings. Those of optimal caches are only known after
+/// Ends a turn of a phase, and returns the counts of all caches in the order of their settings. Those of optimal caches are only known after
 /// the last phase, see [`add_optimal`].
-pub(super) fn counts(caches: &mut [Simulated], settings: usize) -> Vec<Counts> {
+pub(super) fn end_turn(caches: &mut [Simulated], settings: usize, phase: usize) -> Vec<Counts> {
     let mut all = vec![Counts::default(); settings];
     let mut set = |index: usize, counts| {
         if let Some(place) = all.get_mut(index) {
@@ -156,7 +167,7 @@ pub(super) fn counts(caches: &mut [Simulated], settings: usize) -> Vec<Counts> {
     for cache in caches {
         match cache {
             Simulated::One(index, cache) => {
-                cache.end_phase();
+                cache.end_turn(phase);
                 set(*index, cache.counts());
             }
             Simulated::Lru(sizes, curve) => {
@@ -173,15 +184,15 @@ pub(super) fn counts(caches: &mut [Simulated], settings: usize) -> Vec<Counts> {
     all
 }
 
-/// Adds the counts of optimal caches to those of each phase.
-pub(super) fn add_optimal(caches: &[Simulated], phases: &mut [Vec<Counts>]) {
+/// Adds the counts of optimal caches to those of each turn.
+pub(super) fn add_optimal(caches: &[Simulated], turns: &mut [Turn]) {
     for cache in caches {
         let Simulated::Optimal(indices, caches) = cache else {
             continue;
         };
         for (index, counts) in indices.iter().zip(caches.counts()) {
-            for (phase, counts) in phases.iter_mut().zip(counts) {
-                if let Some(place) = phase.get_mut(*index) {
+            for (turn, counts) in turns.iter_mut().zip(counts) {
+                if let Some(place) = turn.counts.get_mut(*index) {
                     *place = counts;
                 }
             }

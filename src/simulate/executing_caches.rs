@@ -4,13 +4,13 @@ use std::sync::mpsc::{Receiver, Sender, channel};
 use std::sync::{PoisonError, RwLock};
 use std::thread::{self, available_parallelism};
 
-use super::caches::{Simulated, counts};
+use super::caches::{Simulated, end_turn};
 use super::executor::{Executor, Unlimited};
 use super::key_sampling::KeySampling;
 use super::plan_steps::PlanSteps;
 use super::steps::Steps;
 use super::value_sizes::ValueSizes;
-use super::{Counts, Processed, SimulateError};
+use super::{Counts, Processed, SimulateError, Turn};
 use crate::runner::host;
 use crate::sizing::server_memory::ServerMemory;
 use crate::workload::plan::Plan;
@@ -20,13 +20,14 @@ use crate::workload::words;
 #[derive(Clone, Copy)]
 enum Task {
     RunSteps,
-    EndPhase,
+    /// Ends a turn of the phase with this index.
+    EndTurn(usize),
 }
 
 /// The state of some caches after a task.
 #[derive(Default)]
 struct Done {
-    /// The counts of the caches by the index of their setting, after the end of a phase. Those of other caches are 0.
+    /// The counts of the caches by the index of their setting, after the end of a turn. Those of other caches are 0.
     counts: Vec<Counts>,
     used_bytes: u64,
     is_stuck: bool,
@@ -46,7 +47,7 @@ pub(super) fn run(
     let mut reader = PlanSteps::new(plan, sizes);
     let threads = available_parallelism().map_or(1, usize::from);
     let each = caches.len().div_ceil(threads).max(1);
-    let (mut phases, mut has_unknown_keys) = (Vec::new(), false);
+    let (mut turns, mut has_unknown_keys) = (Vec::new(), false);
     let memory_bytes = host::machine().memory_bytes;
     thread::scope(|scope| {
         let workers = caches.chunks_mut(each).map(|caches| {
@@ -56,14 +57,17 @@ pub(super) fn run(
             (order, results)
         });
         let workers: Vec<_> = workers.collect();
-        for index in 0..plan.phases.len() {
-            reader.begin(index)?;
+        while let Some(phase) = reader.next_turn()? {
             while reader.read(&mut write())? {
                 let done = ask(&workers, Task::RunSteps);
                 has_unknown_keys = done.has_unknown_keys;
                 check(&done, memory_bytes)?;
             }
-            phases.push((ask(&workers, Task::EndPhase).counts, write().sampling));
+            turns.push(Turn {
+                phase,
+                counts: ask(&workers, Task::EndTurn(phase)).counts,
+                sampling: write().sampling,
+            });
         }
         Ok::<_, SimulateError>(())
     })?;
@@ -71,7 +75,7 @@ pub(super) fn run(
                    script as one of KEYS";
     let keys = write().sampled_keys();
     Ok(Processed {
-        phases,
+        turns,
         keys,
         sizes: reader.defaults.sizes,
         coverage: reader.coverage,
@@ -143,12 +147,18 @@ fn work(
     for task in tasks {
         let mut result = Done::default();
         match task {
-            Task::EndPhase => result.counts = counts(caches, settings),
+            Task::EndTurn(phase) => result.counts = end_turn(caches, settings, phase),
             Task::RunSteps => {
                 let steps = steps.read().unwrap_or_else(PoisonError::into_inner);
+                let histograms = server.map_or(0, |server| {
+                    server.bytes_for_commands(steps.commands.len() as u64)
+                });
                 for (cache, executor) in caches.iter_mut().zip(&mut executors) {
                     match cache {
-                        Simulated::One(_, cache) => executor.run(cache.as_mut(), &steps),
+                        Simulated::One(_, cache) => {
+                            cache.reserve(steps.sampling.share_of(histograms));
+                            executor.run(cache.as_mut(), &steps);
+                        }
                         together => {
                             executor.run(&mut unlimited, &steps);
                             together.run(&unlimited.requests);

@@ -4,6 +4,7 @@ use super::request::{KEEP, Kind, NEVER, Request, ttl};
 use super::steps::{CommandStep, Reads, Role, Step, Steps, UNNAMED, Writes};
 use crate::execution::{EventKind, KeyState, Store};
 use crate::sizing::server_memory::ServerMemory;
+use crate::trace::replayed::missing_fields;
 use crate::workload::plan::{Directive, FollowUpCondition};
 
 /// A cache that decides which keys stay.
@@ -24,6 +25,8 @@ pub(super) trait Holder {
 pub(super) enum Change {
     /// A read is counted, for the key space of the key with the number `requested`.
     Count { is_hit: bool, requested: u32 },
+    /// A read has found the key, but not this many of the fields or members that it names.
+    MissingFields(u64),
     /// The key is accessed, if the cache has it.
     Access,
     /// The key has the memory and the TTL of the request from now on. This is no access to an existing key.
@@ -104,8 +107,9 @@ impl Executor {
                 reads: Reads::None,
                 writes: Writes::OnlyTtl,
                 requested: None,
+                no_field: None,
             };
-            self.pass_on_events(holder, at_ms, role, steps);
+            self.pass_on_events(holder, (at_ms, 0), role, steps);
         }
     }
 
@@ -127,7 +131,7 @@ impl Executor {
         let writes = match (request.kind, is_present) {
             (Kind::Write, _) | (Kind::Add, false) => Writes::Counted,
             (Kind::ReadAndFill, false) => Writes::AfterMiss,
-            (Kind::SetTtl, true) => Writes::OnlyTtl,
+            (Kind::SetTtl | Kind::Replace, true) => Writes::OnlyTtl,
             (Kind::Read, false) => return self.outcomes.push(Outcome::Missed(key)),
             (Kind::Delete, _) => {
                 self.store.remove(key, &steps.keys);
@@ -173,7 +177,7 @@ impl Executor {
         let is_error = reply.starts_with(b"-");
         let mut count = |key: u32, is_hit: bool| {
             let requested = step.role.requested.unwrap_or(key);
-            let request = request(step.at_ms, key, Kind::Read);
+            let request = request((step.at_ms, step.batch), key, Kind::Read);
             holder.apply(&request, Change::Count { is_hit, requested });
         };
         match (step.role.reads, named.first()) {
@@ -193,11 +197,17 @@ impl Executor {
             _ => {}
         }
         self.outcomes.extend(is_error.then_some(Outcome::Failed));
-        self.pass_on_events(holder, step.at_ms, step.role, steps);
+        self.pass_on_events(holder, (step.at_ms, step.batch), step.role, steps);
     }
 
     /// Tells the cache what has happened in the store, and then removes from the store what the cache has not kept.
-    fn pass_on_events(&mut self, holder: &mut impl Holder, at_ms: u64, role: Role, steps: &Steps) {
+    fn pass_on_events(
+        &mut self,
+        holder: &mut impl Holder,
+        when: (u64, u8),
+        role: Role,
+        steps: &Steps,
+    ) {
         let mut events = std::mem::take(&mut self.store.events);
         for event in &events {
             let key = event.key;
@@ -208,12 +218,16 @@ impl Executor {
             if !steps.is_sampled(key) {
                 continue;
             }
-            let mut apply = |kind, change| holder.apply(&request(at_ms, key, kind), change);
+            let mut apply = |kind, change| holder.apply(&request(when, key, kind), change);
             match event.kind {
                 EventKind::Lookup { is_hit, is_access } => {
                     if role.reads == Reads::Lookups {
                         let requested = role.requested.unwrap_or(key);
                         apply(Kind::Read, Change::Count { is_hit, requested });
+                    }
+                    if let Some(no_field) = role.no_field.filter(|_| is_hit) {
+                        let missing = missing_fields(no_field, self.store.reply());
+                        apply(Kind::Read, Change::MissingFields(missing));
                     }
                     if is_access {
                         apply(Kind::Read, Change::Access);
@@ -226,7 +240,7 @@ impl Executor {
                     let request = Request {
                         bytes: self.bytes(state, steps.keys.name(key)),
                         ttl_ms: state.ttl_ms.map_or(NEVER, |left| ttl(Some(left.max(1)))),
-                        ..request(at_ms, key, Kind::Write)
+                        ..request(when, key, Kind::Write)
                     };
                     holder.apply(&request, Change::Write(role.writes));
                 }
@@ -273,7 +287,7 @@ fn follows(when: FollowUpCondition, key: Option<u32>, outcomes: &[Outcome]) -> b
 }
 
 #[inline]
-fn request(at_ms: u64, key: u32, kind: Kind) -> Request {
+fn request((at_ms, batch): (u64, u8), key: u32, kind: Kind) -> Request {
     Request {
         at_ms,
         key,
@@ -281,6 +295,7 @@ fn request(at_ms: u64, key: u32, kind: Kind) -> Request {
         ttl_ms: KEEP,
         kind,
         class: 0,
+        batch,
     }
 }
 
@@ -302,7 +317,7 @@ impl Holder for Unlimited {
             self.is_present.resize(number + 1, false);
         }
         let kind = match change {
-            Change::Access => return,
+            Change::Access | Change::MissingFields(_) => return,
             Change::Count { .. } => return self.requests.push(*request),
             Change::Remove => request.kind,
             Change::Write(Writes::OnlyTtl) => Kind::SetTtl,

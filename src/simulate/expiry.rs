@@ -26,6 +26,7 @@ impl Expiry {
                     ttl_ms: KEEP,
                     kind: Kind::Expire,
                     class: 0,
+                    batch: 0,
                 });
             }
             self.note(&request);
@@ -59,6 +60,7 @@ mod tests {
             ttl_ms,
             kind,
             class: 0,
+            batch: 0,
         }
     }
 

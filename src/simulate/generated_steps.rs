@@ -8,6 +8,7 @@ use crate::execution::Executable;
 use crate::loadgen::{PhaseTraffic, RegeneratedCommands};
 use crate::traffic::belady::Use;
 use crate::traffic::{KeyNames, ValueGenerator};
+use crate::workload::command_table::Command;
 use crate::workload::commands::effect_of;
 use crate::workload::plan::{Effect, FollowUpCondition, Load, Operation};
 
@@ -45,7 +46,7 @@ impl<'a> GeneratedSteps<'a> {
         }
     }
 
-    /// Adds steps until the chunk is full or the phase has ended.
+    /// Adds steps until the chunk is full or the turn of the phase has ended.
     pub(super) fn read(&mut self, steps: &mut Steps, sizes: &ValueSizes) {
         let mut keys = std::mem::take(&mut self.keys);
         while !steps.is_full() && self.clock.next().is_some() {
@@ -75,7 +76,7 @@ impl<'a> GeneratedSteps<'a> {
         let is_added = match Executable::of(&words).filter(|_| is_executed(operation)) {
             Some(command) => {
                 let role = role(operation, sent);
-                steps.push_command((self.clock.now_ms, 0), command, &words, role)
+                steps.push_command((&self.clock.progress, 0), command, &words, role)
             }
             None => self.add_by_effect(operation, sent, steps, sizes),
         };
@@ -122,12 +123,13 @@ impl<'a> GeneratedSteps<'a> {
         };
         let length = self.values.length(*requested);
         let request = Request {
-            at_ms: self.clock.now_ms,
+            at_ms: self.clock.progress.now_ms,
             key,
             bytes: sizes.key_bytes(name.len() as u64, length as u64, false),
             ttl_ms: KEEP,
             kind: Kind::of(Some(used), false, false),
             class: 0,
+            batch: self.clock.progress.batch(),
         };
         steps.list.push(Step::String(request, length as u32));
         true
@@ -167,6 +169,8 @@ fn role(operation: &Operation, sent: Sent<'_>) -> Role {
             false => Writes::Counted,
         },
         requested: sent.keys.first().map(|key| *key as u32),
+        no_field: Command::named(operation.command())
+            .and_then(|command| command.lookup(&[operation.command()])?.no_field),
     }
 }
 

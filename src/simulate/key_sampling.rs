@@ -33,6 +33,10 @@ impl KeySampling {
         }
     }
 
+    pub(super) fn without_requests(self) -> Self {
+        Self::new(self.share)
+    }
+
     /// Counts a request for any key.
     #[inline(always)]
     pub(super) fn count(&mut self, used: Option<Use>) {
@@ -53,9 +57,14 @@ impl KeySampling {
         self.is_exact() || ((mix(hash) >> 11) as f64) < self.share * (1_u64 << 53) as f64
     }
 
+    /// Returns the part of an amount that belongs to the sample.
+    pub(super) fn share_of(&self, amount: u64) -> u64 {
+        (amount as f64 * self.share).round() as u64
+    }
+
     /// Returns the smaller cache that is simulated with the sampled keys instead of the cache `setting` with all keys.
     pub(super) fn miniature(&self, setting: CacheSetting) -> CacheSetting {
-        let scaled = |size: u64| (size as f64 * self.share).round() as u64;
+        let scaled = |size| self.share_of(size);
         let size = match setting.size {
             CacheSize::Unlimited => CacheSize::Unlimited,
             CacheSize::Keys(keys) => CacheSize::Keys(scaled(keys).max(1)),
@@ -77,6 +86,7 @@ impl KeySampling {
         Counts {
             hits: self.reads - misses,
             misses,
+            missing_fields: scaled(counts.missing_fields),
             writes: self.writes,
             rejected: scaled(counts.rejected),
             evicted: scaled(counts.evicted),

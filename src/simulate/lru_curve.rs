@@ -277,6 +277,7 @@ mod tests {
             ttl_ms: NEVER,
             kind: Kind::ReadAndFill,
             class: 0,
+            batch: 0,
         }
     }
 

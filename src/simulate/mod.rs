@@ -15,6 +15,7 @@ mod expiry;
 mod generated_steps;
 mod key_sampling;
 mod key_table;
+mod late_writes;
 mod lru_curve;
 mod operations;
 mod optimal;
@@ -29,6 +30,7 @@ mod setting;
 mod steps;
 mod timing;
 mod to_recording;
+mod turns;
 mod value_sizes;
 pub mod variants;
 
@@ -60,6 +62,8 @@ const OWN_CLIENTS: u64 = 2;
 struct Counts {
     hits: u64,
     misses: u64,
+    /// Number of fields and members that reads have not found in keys that exist.
+    missing_fields: u64,
     /// Number of writes, without those that follow a miss.
     writes: u64,
     /// Number of writes for which the cache had no room, including those that follow a miss.
@@ -73,14 +77,22 @@ struct Counts {
 
 /// What is known after the caches have processed all phases.
 struct Processed {
-    /// For each phase, the counts of all caches and the requests for all keys at its end.
-    phases: Vec<(Vec<Counts>, KeySampling)>,
+    turns: Vec<Turn>,
     /// The number of different keys in the sample.
     keys: u64,
     sizes: ValueSizes,
     /// What was done with the records of logs, by the index of their phase.
     coverage: Vec<(usize, Coverage)>,
     warnings: Vec<String>,
+}
+
+/// The state at the end of a turn of a phase.
+struct Turn {
+    phase: usize,
+    /// The counts of each cache.
+    counts: Vec<Counts>,
+    /// It has the number of requests for all keys.
+    sampling: KeySampling,
 }
 
 /// Why a plan cannot be simulated.
@@ -161,14 +173,9 @@ pub fn simulate(
         false => caches::run,
     };
     let sizes = ValueSizes::new(plan, server, needs_bytes);
-    let processed = run(plan, (&mut caches, settings.len()), sizes, sampling)?;
-    let (mut phases, samplings): (Vec<_>, Vec<_>) = processed.phases.into_iter().unzip();
-    add_optimal(&caches, &mut phases);
-    for (counts, sampling) in phases.iter_mut().zip(&samplings) {
-        for one in counts {
-            *one = sampling.estimate(*one);
-        }
-    }
+    let mut processed = run(plan, (&mut caches, settings.len()), sizes, sampling)?;
+    add_optimal(&caches, &mut processed.turns);
+    let phases = by_phase(&processed.turns, plan.phases.len(), settings.len());
     if processed.sizes.are_missing() {
         return Err(SimulateError::NoSizes);
     }
@@ -192,6 +199,47 @@ pub fn simulate(
         true => Err(SimulateError::SampleTooSmall),
         false => Ok(recording),
     }
+}
+
+/// Returns for each of the `phases` the counts of all `caches` at its end, as if parallel phases had followed each other. They are
+/// estimates for all keys.
+fn by_phase(turns: &[Turn], phases: usize, caches: usize) -> Vec<Vec<Counts>> {
+    let Some(first) = turns.first() else {
+        return vec![vec![Counts::default(); caches]; phases];
+    };
+    let start = Turn {
+        phase: 0,
+        counts: vec![Counts::default(); caches],
+        sampling: first.sampling.without_requests(),
+    };
+    let (mut sums, mut sampling) = (start.counts.clone(), start.sampling);
+    let sum_up = |phase: usize| {
+        let befores = std::iter::once(&start).chain(turns);
+        for (before, turn) in befores.zip(turns).filter(|(_, turn)| turn.phase == phase) {
+            sampling.reads += turn.sampling.reads - before.sampling.reads;
+            sampling.writes += turn.sampling.writes - before.sampling.writes;
+            for (sum, (before, after)) in
+                sums.iter_mut().zip(before.counts.iter().zip(&turn.counts))
+            {
+                sum.hits += after.hits - before.hits;
+                sum.misses += after.misses - before.misses;
+                sum.missing_fields += after.missing_fields - before.missing_fields;
+                sum.writes += after.writes - before.writes;
+                sum.rejected += after.rejected - before.rejected;
+            }
+        }
+        let last = turns.iter().rfind(|turn| turn.phase <= phase);
+        let states = sums.iter().zip(&last.unwrap_or(&start).counts);
+        let counts = states.map(|(sum, state)| Counts {
+            evicted: state.evicted,
+            expired: state.expired,
+            keys: state.keys,
+            used_bytes: state.used_bytes,
+            ..*sum
+        });
+        counts.map(|counts| sampling.estimate(counts)).collect()
+    };
+    (0..phases).map(sum_up).collect()
 }
 
 /// Returns an error if `plan` cannot be simulated in caches with these settings.

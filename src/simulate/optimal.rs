@@ -108,6 +108,7 @@ mod tests {
                 ttl_ms: NEVER,
                 kind: Kind::ReadAndFill,
                 class: 0,
+                batch: 0,
             };
             caches.run(&keys.map(read));
             caches.end_phase();
@@ -119,6 +120,7 @@ mod tests {
             ttl_ms: KEEP,
             kind: Kind::Read,
             class: 0,
+            batch: 0,
         };
         caches.run(&[missing, missing]);
         caches.end_phase();

@@ -8,7 +8,8 @@ use super::key_sampling::KeySampling;
 use super::operations::{KeyForms, NewTtl, Step, steps_of_traffic};
 use super::read_ahead;
 use super::request::{BLOCK, KEEP, Kind, NEVER, Request, ttl};
-use super::timing::{GeneratedClock, ReplayClock, closed_loop_rate, wait_ms};
+use super::timing::{GeneratedClock, Progress, ReplayClock, closed_loop_rate};
+use super::turns::{self, Turns};
 use super::value_sizes::ValueSizes;
 use crate::execution::KeyNumbers;
 use crate::loadgen::replay::{self, KeyUse};
@@ -17,13 +18,13 @@ use crate::trace::{self, Action as Recorded, Key, Trace, TraceError};
 use crate::traffic::rng::mix;
 use crate::traffic::{KeyNames, Stream, TtlDistribution, ValueGenerator};
 use crate::workload::plan::{
-    Action, Choice, Effect, FollowUpCondition, KeyTraffic, Load, Plan, RecordedTrace, Ttl,
+    Choice, Effect, FollowUpCondition, KeyTraffic, Load, Plan, RecordedTrace, Ttl,
 };
 
 /// Number of requests that are read at once. With fewer requests, starting the threads for each chunk would take longer.
 const CHUNK: usize = 1 << 16;
 
-/// The requests of a plan in virtual time. Phases that run in parallel follow each other here.
+/// The requests of a plan in virtual time.
 pub(super) struct PlanRequests<'a> {
     plan: &'a Plan,
     /// The numbers of the keys in traces.
@@ -41,15 +42,21 @@ pub(super) struct PlanRequests<'a> {
     values: ValueGenerator,
     classes: Option<Classify<'a>>,
     name: Vec<u8>,
-    now_ms: u64,
-    source: Source<'a>,
+    turns: Turns<'a, Source<'a>>,
 }
 
 enum Source<'a> {
-    /// No more requests, because the phase has ended or is a pause.
-    None,
     Trace(Box<TraceSource>),
     Generated(Box<GeneratedSource<'a>>),
+}
+
+impl turns::Source for Source<'_> {
+    fn progress(&mut self) -> &mut Progress {
+        match self {
+            Self::Trace(source) => &mut source.replay.clock.progress,
+            Self::Generated(source) => &mut source.clock.progress,
+        }
+    }
 }
 
 struct TraceSource {
@@ -93,8 +100,7 @@ impl<'a> PlanRequests<'a> {
             values: ValueGenerator::of(&plan.keys, &plan.values, plan.seed),
             classes: None,
             name: Vec::new(),
-            now_ms: 0,
-            source: Source::None,
+            turns: Turns::new(plan),
         };
         if requests.is_mixed {
             for key in 0..requests.forms.keys {
@@ -132,46 +138,51 @@ impl<'a> PlanRequests<'a> {
         self.classes = classes;
     }
 
-    /// Starts the phase with this `index`.
+    /// Begins the next turn of a phase, and returns the index of the phase, or `None` at the end of the plan.
     ///
     /// # Errors
     ///
-    /// When the trace of the phase cannot be opened.
-    pub(super) fn begin(&mut self, index: usize) -> Result<(), String> {
-        let Some(phase) = self.plan.phases.get(index) else {
-            return Ok(());
-        };
-        self.now_ms = self.now_ms.saturating_add(wait_ms(self.plan, phase));
-        self.source = match &phase.action {
-            Action::Pause(_) => Source::None,
-            Action::Load(load) => match &load.recorded {
-                Some(recorded) => self.trace(load, recorded)?,
-                None => self.generated(load, index),
-            },
-        };
-        Ok(())
+    /// When a trace cannot be opened.
+    pub(super) fn next_turn(&mut self) -> Result<Option<usize>, String> {
+        let mut turns = self.turns.take();
+        let phase = turns.next(|index, load, began_ms| match &load.recorded {
+            Some(recorded) => self.trace(load, recorded, began_ms),
+            None => Ok(self.generated(load, index, began_ms)),
+        });
+        turns.ended.clear();
+        self.turns = turns;
+        phase
     }
 
-    fn trace(&self, load: &Load, recorded: &RecordedTrace) -> Result<Source<'a>, String> {
+    fn trace(
+        &self,
+        load: &Load,
+        recorded: &RecordedTrace,
+        began_ms: u64,
+    ) -> Result<Source<'a>, String> {
         Ok(Source::Trace(Box::new(TraceSource {
             trace: read_ahead::open(recorded)?,
             replay: Replay {
-                clock: ReplayClock::new(self.plan, load, recorded, self.now_ms),
+                clock: ReplayClock::new(self.plan, load, recorded, began_ms),
                 fills: fills(load),
                 hashes: Vec::with_capacity(BLOCK),
             },
         })))
     }
 
-    fn generated(&self, load: &'a Load, index: usize) -> Source<'a> {
+    fn generated(&self, load: &'a Load, index: usize, began_ms: u64) -> Source<'a> {
         let of_keys = self.key_traffic.as_ref();
         let of_keys = of_keys.filter(|traffic| traffic.requests_before(index).is_some());
         let rate = of_keys.filter(|_| !self.plan.has(Choice::NominalRate));
         let rate = rate.map_or_else(|| closed_loop_rate(self.plan), KeyTraffic::rate);
         let traffic = PhaseTraffic::of(self.plan, load, index, 0, 1);
-        let clock = GeneratedClock::new(load, rate, traffic.arrivals(), self.now_ms);
+        let clock = GeneratedClock::new(load, rate, traffic.arrivals(), began_ms);
         Source::Generated(Box::new(GeneratedSource {
-            requests: RegeneratedRequests::with_key_traffic(&traffic, of_keys, &[clock.count]),
+            requests: RegeneratedRequests::with_key_traffic(
+                &traffic,
+                of_keys,
+                &[clock.progress.left],
+            ),
             steps: match of_keys {
                 Some(of_keys) => steps_of_traffic(of_keys, load.operations.len()),
                 None => self.forms.steps(load),
@@ -183,26 +194,20 @@ impl<'a> PlanRequests<'a> {
         }))
     }
 
-    /// Replaces `chunk` by the next requests of the phase. The result is empty at the end of the phase.
+    /// Replaces `chunk` by the next requests of the turn. The result is empty at the end of the turn.
     ///
     /// # Errors
     ///
     /// When the trace is invalid or cannot be read.
     pub(super) fn read(&mut self, chunk: &mut Vec<Request>) -> Result<(), TraceError> {
         chunk.clear();
-        match std::mem::replace(&mut self.source, Source::None) {
-            Source::None => {}
-            Source::Trace(mut source) => {
-                self.read_trace(&mut source, chunk)?;
-                self.now_ms = source.replay.clock.now_ms;
-                self.source = Source::Trace(source);
-            }
-            Source::Generated(mut source) => {
-                self.generate(&mut source, chunk);
-                self.now_ms = source.clock.now_ms;
-                self.source = Source::Generated(source);
-            }
+        let mut turns = self.turns.take();
+        match turns.current() {
+            None => {}
+            Some(Source::Trace(source)) => self.read_trace(source, chunk)?,
+            Some(Source::Generated(source)) => self.generate(source, chunk),
         }
+        self.turns = turns;
         if self.has_ttl {
             self.expiry.insert_into(chunk);
         }
@@ -215,7 +220,7 @@ impl<'a> PlanRequests<'a> {
         chunk: &mut Vec<Request>,
     ) -> Result<(), TraceError> {
         let TraceSource { trace, replay } = source;
-        if replay.clock.left > 0 {
+        if replay.clock.progress.has_turn() {
             let mut conversion = Conversion {
                 requests: self,
                 replay,
@@ -224,7 +229,7 @@ impl<'a> PlanRequests<'a> {
             let is_end = trace.for_each(&mut conversion)?.is_continue();
             conversion.number_keys();
             if is_end {
-                replay.clock.left = 0;
+                replay.clock.progress.left = 0;
             }
         }
         self.sizes.complete(chunk);
@@ -273,7 +278,7 @@ impl<'a> PlanRequests<'a> {
             && (!source.requests.begins_request() || source.clock.next().is_some())
             && let Some((requested, _)) = source.requests.next()
         {
-            let at_ms = source.clock.now_ms;
+            let (at_ms, batch) = (source.clock.progress.now_ms, source.clock.progress.batch());
             let steps = source.steps.get(source.requests.operation());
             for step in steps.into_iter().flatten() {
                 self.sampling.count(step.kind.used());
@@ -303,6 +308,7 @@ impl<'a> PlanRequests<'a> {
                     ttl_ms: ttl(ttl_ms),
                     kind: step.kind,
                     class: self.class(Key::Id(key)),
+                    batch,
                 });
             }
         }
@@ -341,9 +347,10 @@ impl trace::Accept for Conversion<'_, '_> {
             if access.ttl_s.is_none() {
                 one.ttl_ms = one.ttl_ms.and(Some(self.replay.clock.ttl_ms));
             }
-            self.push(at_ms, one);
+            let kind = Kind::of_access(access.kind, &mut one, self.replay.fills);
+            self.push(at_ms, one, kind);
         }
-        match self.chunk.len() < CHUNK && self.replay.clock.left > 0 {
+        match self.chunk.len() < CHUNK && self.replay.clock.progress.has_turn() {
             true => ControlFlow::Continue(()),
             false => ControlFlow::Break(()),
         }
@@ -352,7 +359,7 @@ impl trace::Accept for Conversion<'_, '_> {
 
 impl Conversion<'_, '_> {
     #[inline(always)]
-    fn push(&mut self, at_ms: u64, one: KeyUse<'_>) {
+    fn push(&mut self, at_ms: u64, one: KeyUse<'_>, kind: Kind) {
         let requests = &mut *self.requests;
         requests.sampling.count(one.used);
         let hash = match one.key {
@@ -374,8 +381,9 @@ impl Conversion<'_, '_> {
             key: 0,
             bytes,
             ttl_ms,
-            kind: Kind::of(one.used, one.adds, self.replay.fills),
+            kind,
             class: requests.class(one.key),
+            batch: self.replay.clock.progress.batch(),
         });
         if self.replay.hashes.len() == BLOCK {
             self.number_keys();

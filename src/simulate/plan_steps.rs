@@ -7,29 +7,36 @@ use super::key_sampling::KeySampling;
 use super::plan_requests::fills;
 use super::recorded_steps::{Defaults, RecordedSteps};
 use super::steps::{SharedKeys, Steps};
-use super::timing::{GeneratedClock, ReplayClock, closed_loop_rate, wait_ms};
+use super::timing::{GeneratedClock, Progress, ReplayClock, closed_loop_rate};
+use super::turns::{self, Turns};
 use super::value_sizes::ValueSizes;
 use super::{SimulateError, read_ahead};
 use crate::loadgen::PhaseTraffic;
 use crate::trace::replayed::{Commands, Coverage};
 use crate::traffic::{KeyNames, ValueGenerator};
-use crate::workload::plan::{Action, Plan};
+use crate::workload::plan::Plan;
 
-/// The steps of a plan in virtual time. Phases that run in parallel follow each other here.
+/// The steps of a plan in virtual time.
 pub(super) struct PlanSteps<'a> {
     plan: &'a Plan,
     pub(super) defaults: Defaults,
-    now_ms: u64,
-    source: Source<'a>,
+    turns: Turns<'a, Source<'a>>,
     /// What was done with the records of the trace of each phase that has ended.
     pub(super) coverage: Vec<(usize, Coverage)>,
 }
 
 enum Source<'a> {
-    /// No more steps, because the phase has ended or is a pause.
-    None,
-    Recorded(usize, Box<RecordedSteps>),
+    Recorded(Box<RecordedSteps>),
     Generated(Box<GeneratedSteps<'a>>),
+}
+
+impl turns::Source for Source<'_> {
+    fn progress(&mut self) -> &mut Progress {
+        match self {
+            Self::Recorded(source) => &mut source.clock.progress,
+            Self::Generated(source) => &mut source.clock.progress,
+        }
+    }
 }
 
 impl<'a> PlanSteps<'a> {
@@ -41,8 +48,7 @@ impl<'a> PlanSteps<'a> {
                 values: ValueGenerator::of(&plan.keys, &plan.values, plan.seed),
                 sizes,
             },
-            now_ms: 0,
-            source: Source::None,
+            turns: Turns::new(plan),
             coverage: Vec::new(),
         }
     }
@@ -72,70 +78,49 @@ impl<'a> PlanSteps<'a> {
     pub(super) fn after_all(plan: &Plan, sampling: KeySampling) -> Result<Steps, SimulateError> {
         let mut steps = Steps::new(sampling, SharedKeys::Collecting(HashSet::new()));
         let mut reader = PlanSteps::new(plan, ValueSizes::new(plan, None, false));
-        for index in 0..plan.phases.len() {
-            reader.begin(index)?;
+        while reader.next_turn()?.is_some() {
             while reader.read(&mut steps)? {}
         }
         Ok(steps)
     }
 
-    /// Starts the phase with this `index`.
-    pub(super) fn begin(&mut self, index: usize) -> Result<(), SimulateError> {
+    /// Begins the next turn of a phase, and returns the index of the phase, or `None` at the end of the plan.
+    pub(super) fn next_turn(&mut self) -> Result<Option<usize>, SimulateError> {
         let plan = self.plan;
-        let Some(phase) = plan.phases.get(index) else {
-            return Ok(());
-        };
-        self.now_ms = self.now_ms.saturating_add(wait_ms(plan, phase));
-        let Action::Load(load) = &phase.action else {
-            return Ok(());
-        };
-        self.source = match &load.recorded {
-            Some(recorded) => {
-                let steps = RecordedSteps {
-                    trace: read_ahead::open(recorded).map_err(SimulateError::Trace)?,
-                    commands: Commands::default(),
-                    clock: ReplayClock::new(plan, load, recorded, self.now_ms),
-                    fills: fills(load),
-                };
-                Source::Recorded(index, Box::new(steps))
-            }
-            None => {
+        let phase = self.turns.next(|index, load, began_ms| {
+            let Some(recorded) = &load.recorded else {
                 let traffic = PhaseTraffic::of(plan, load, index, 0, 1);
-                let clock = GeneratedClock::new(
-                    load,
-                    closed_loop_rate(plan),
-                    traffic.arrivals(),
-                    self.now_ms,
-                );
-                Source::Generated(Box::new(GeneratedSteps::new(&traffic, clock)))
+                let clock =
+                    GeneratedClock::new(load, closed_loop_rate(plan), traffic.arrivals(), began_ms);
+                return Ok(Source::Generated(Box::new(GeneratedSteps::new(
+                    &traffic, clock,
+                ))));
+            };
+            Ok(Source::Recorded(Box::new(RecordedSteps {
+                trace: read_ahead::open(recorded).map_err(SimulateError::Trace)?,
+                commands: Commands::default(),
+                clock: ReplayClock::new(plan, load, recorded, began_ms),
+                fills: fills(load),
+            })))
+        });
+        for (index, source) in self.turns.ended.drain(..) {
+            if let Source::Recorded(source) = source {
+                self.coverage
+                    .push((index, source.commands.coverage().clone()));
             }
-        };
-        Ok(())
+        }
+        phase
     }
 
-    /// Replaces the steps in `steps` by the next ones of the phase. Returns false at the end of the phase.
+    /// Replaces the steps in `steps` by the next ones of the turn. Returns false at the end of the turn.
     pub(super) fn read(&mut self, steps: &mut Steps) -> Result<bool, SimulateError> {
         steps.clear();
-        match &mut self.source {
-            Source::None => {}
-            Source::Recorded(_, source) => {
-                source.read(steps, &mut self.defaults)?;
-                self.now_ms = source.clock.now_ms;
-            }
-            Source::Generated(source) => {
-                source.read(steps, &self.defaults.sizes);
-                self.now_ms = source.clock.now_ms;
-            }
+        match self.turns.current() {
+            None => {}
+            Some(Source::Recorded(source)) => source.read(steps, &mut self.defaults)?,
+            Some(Source::Generated(source)) => source.read(steps, &self.defaults.sizes),
         }
         // With `--sample`, a chunk can be full of the words of commands that are not executed.
-        let has_more = !steps.list.is_empty() || steps.is_full();
-        if !has_more
-            && let Source::Recorded(index, source) =
-                std::mem::replace(&mut self.source, Source::None)
-        {
-            self.coverage
-                .push((index, source.commands.coverage().clone()));
-        }
-        Ok(has_more)
+        Ok(!steps.list.is_empty() || steps.is_full())
     }
 }

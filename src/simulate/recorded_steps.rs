@@ -32,7 +32,7 @@ pub(super) struct Defaults {
 }
 
 impl RecordedSteps {
-    /// Adds steps until the chunk is full or the phase has ended.
+    /// Adds steps until the chunk is full or the turn of the phase has ended.
     pub(super) fn read(
         &mut self,
         steps: &mut Steps,
@@ -44,7 +44,7 @@ impl RecordedSteps {
             clock: &mut self.clock,
             fills: self.fills,
         };
-        while conversion.clock.left > 0 && !conversion.steps.is_full() {
+        while conversion.clock.progress.has_turn() && !conversion.steps.is_full() {
             let next = self.trace.next_exchange()?;
             let record = next.as_ref().map(|(request, exchange)| (request, exchange));
             for_each_executable(&mut self.commands, record, &mut |replayed, command| {
@@ -53,7 +53,7 @@ impl RecordedSteps {
             match next.map(|(request, _)| (request.at_ns, request.action)) {
                 Some((at_ns, Action::Access(access))) => conversion.access(at_ns, access),
                 Some((_, Action::Command(_))) => {}
-                None => conversion.clock.left = 0,
+                None => conversion.clock.progress.left = 0,
             }
         }
         Ok(())
@@ -82,9 +82,10 @@ struct StringRequest<'a> {
 impl Conversion<'_> {
     #[inline]
     fn command(&mut self, replayed: &Replayed<'_>, command: Executable) {
-        let Some(at_ms) = self.clock.next(replayed.at_ns) else {
+        if self.clock.next(replayed.at_ns).is_none() {
             return;
-        };
+        }
+        self.steps.note_command(command);
         if !self.steps.sampling.is_exact() {
             let sampling = &mut self.steps.sampling;
             sampling.reads += replayed.looked_up().count() as u64;
@@ -122,14 +123,14 @@ impl Conversion<'_> {
                     if self.fills {
                         self.request(write);
                     }
-                    self.execute(at_ms, replayed, command);
+                    self.execute(replayed, command);
                 }
-                None => self.execute(at_ms, replayed, command),
+                None => self.execute(replayed, command),
             },
         }
     }
 
-    fn execute(&mut self, at_ms: u64, replayed: &Replayed<'_>, command: Executable) {
+    fn execute(&mut self, replayed: &Replayed<'_>, command: Executable) {
         let role = Role {
             reads: Reads::Lookups,
             writes: match replayed.command.effect {
@@ -137,8 +138,9 @@ impl Conversion<'_> {
                 _ => Writes::Counted,
             },
             requested: None,
+            no_field: replayed.lookup().and_then(|lookup| lookup.no_field),
         };
-        let place = (at_ms, replayed.database);
+        let place = (&self.clock.progress, replayed.database);
         let is_added = if self.clock.shortens_ttls() && recorded_ttl_ms(replayed.words).is_some() {
             let mut words = replayed.words.to_vec();
             shorten_ttls(&mut words, |ttl_ms| self.clock.shortened(ttl_ms));
@@ -155,6 +157,7 @@ impl Conversion<'_> {
             reads: Reads::None,
             writes: Writes::AfterMiss,
             requested: None,
+            no_field: None,
         };
         let ttl_ms = self.clock.shortened(self.clock.ttl_ms);
         for (index, name) in replayed.looked_up().enumerate() {
@@ -175,14 +178,16 @@ impl Conversion<'_> {
 
     /// Adds a read of the key with this `index` in GET or MGET, which writes the key after a miss.
     fn read_and_fill(&mut self, replayed: &Replayed<'_>, index: usize, read: StringRequest<'_>) {
+        let Some(fill) = replayed.fill(index) else {
+            let kind = Kind::Read;
+            return self.string(StringRequest { kind, ..read });
+        };
         let bytes = self.default_length(number(read.name));
         let mut length = bytes;
-        if let Some(fill) = replayed.fill(index) {
-            fill.commands(read.name, (bytes.unwrap_or(0), 0), stand_in, &mut |words| {
-                let written = words.get(2).map(|value| value.len());
-                length = written.filter(|length| *length > 0).or(bytes);
-            });
-        }
+        fill.commands(read.name, (bytes.unwrap_or(0), 0), stand_in, &mut |words| {
+            let written = words.get(2).map(|value| value.len());
+            length = written.filter(|length| *length > 0).or(bytes);
+        });
         let ttl_ms = Some(self.clock.shortened(self.clock.ttl_ms));
         self.string(StringRequest {
             length,
@@ -196,7 +201,8 @@ impl Conversion<'_> {
         if self.clock.next(at_ns).is_none() {
             return;
         }
-        let (one, mut numbered) = (KeyUse::of(access), Vec::new());
+        let (mut one, mut numbered) = (KeyUse::of(access), Vec::new());
+        let kind = Kind::of_access(access.kind, &mut one, self.fills);
         self.steps.sampling.count(one.used);
         let name = match one.key {
             Key::Name(name) => name,
@@ -213,7 +219,7 @@ impl Conversion<'_> {
         self.string(StringRequest {
             database: 0,
             name,
-            kind: Kind::of(one.used, one.adds, self.fills),
+            kind,
             length: length.or_else(|| self.default_length(number(name))),
             ttl_ms: ttl_ms.map(|ttl_ms| self.clock.shortened(ttl_ms)),
         });
@@ -236,12 +242,13 @@ impl Conversion<'_> {
     #[inline]
     fn request(&mut self, string: StringRequest<'_>) -> Option<Request> {
         let mut request = Request {
-            at_ms: self.clock.now_ms,
+            at_ms: self.clock.progress.now_ms,
             key: self.steps.simulated(string.database, string.name)?,
             bytes: 0,
             ttl_ms: string.ttl_ms.map_or(KEEP, |ttl_ms| ttl(Some(ttl_ms))),
             kind: string.kind,
             class: 0,
+            batch: self.clock.progress.batch(),
         };
         if !matches!(string.kind, Kind::Read | Kind::Delete) {
             let sizes = &mut self.defaults.sizes;

@@ -1,5 +1,7 @@
 //! The requests that simulated caches process.
 
+use crate::loadgen::replay::KeyUse;
+use crate::trace;
 use crate::traffic::belady::Use;
 
 /// Number of requests whose keys are looked up at once, before the requests are processed one by one. The processor then overlaps
@@ -21,6 +23,9 @@ pub(super) struct Request {
     /// The class that a [`Classify`](super::Classify) function has returned for the key's name, or 0 without such a
     /// function.
     pub(super) class: u8,
+    /// The same number for successive reads that are in flight together. If one of them misses, the write that follows comes too late
+    /// for the others.
+    pub(super) batch: u8,
 }
 
 /// The value of `ttl_ms` for a request after which the key never expires.
@@ -50,6 +55,8 @@ pub(super) enum Kind {
     Write,
     /// The request writes the key if the key does not exist.
     Add,
+    /// The request writes the key if the key exists.
+    Replace,
     /// The request deletes the key.
     Delete,
     /// The key expires now.
@@ -73,6 +80,20 @@ impl Kind {
         }
     }
 
+    /// Returns the kind of a request in a trace without commands, and corrects `one` for it.
+    #[inline(always)]
+    pub(super) fn of_access(access: trace::Kind, one: &mut KeyUse<'_>, fills: bool) -> Self {
+        match access {
+            trace::Kind::Replace | trace::Kind::Update => Self::Replace,
+            // A new counter has one digit, and another value does not change.
+            trace::Kind::Incr => {
+                one.value_bytes = Some(1);
+                Self::Add
+            }
+            _ => Self::of(one.used, one.adds, fills),
+        }
+    }
+
     pub(super) fn is_read(self) -> bool {
         matches!(self, Self::Read | Self::Peek | Self::ReadAndFill)
     }
@@ -83,7 +104,7 @@ impl Kind {
             Self::Read | Self::Peek | Self::ReadAndFill => Some(Use::Read),
             Self::Write | Self::Add => Some(Use::Write),
             Self::Delete | Self::Expire => Some(Use::Delete),
-            Self::SetTtl => None,
+            Self::SetTtl | Self::Replace => None,
         }
     }
 }

@@ -8,9 +8,11 @@ use std::ops::Range;
 
 use super::key_sampling::KeySampling;
 use super::request::Request;
+use super::timing::Progress;
 use crate::execution::{Executable, Keys, NamedKeys, Words};
 use crate::loadgen::replay::number;
 use crate::traffic::rng::mix;
+use crate::workload::command_table::NoField;
 use crate::workload::plan::FollowUpCondition;
 
 /// A chunk is full with this many steps, or with this many bytes of commands.
@@ -35,6 +37,7 @@ pub(super) enum Step {
 
 pub(super) struct CommandStep {
     pub(super) at_ms: u64,
+    pub(super) batch: u8,
     pub(super) database: u32,
     pub(super) command: Executable,
     /// The positions of the command in [`Steps::words`].
@@ -52,6 +55,8 @@ pub(super) struct Role {
     pub(super) writes: Writes,
     /// The number of the workload's key that was requested, for the hits of its key space; `None` if that is the key's own number.
     pub(super) requested: Option<u32>,
+    /// What stands for a missing field or member in its reply, if it names any.
+    pub(super) no_field: Option<NoField>,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -84,6 +89,8 @@ pub(super) struct Steps {
     pub(super) sampling: KeySampling,
     pub(super) shared: SharedKeys,
     finder: NamedKeys,
+    /// The names of the different commands so far. Frequent ones move to the front.
+    pub(super) commands: Vec<&'static str>,
 }
 
 /// The hashes of the keys that one write command uses together with others, as RENAME and LMOVE do. Their commands are executed
@@ -105,6 +112,7 @@ impl Steps {
             sampling,
             shared,
             finder: NamedKeys::default(),
+            commands: Vec::new(),
         }
     }
 
@@ -151,15 +159,25 @@ impl Steps {
         is_simulated.then(|| self.number(database, name))
     }
 
+    #[inline]
+    pub(super) fn note_command(&mut self, command: Executable) {
+        let name = command.name();
+        match (self.commands.iter()).position(|known| std::ptr::eq(*known, name)) {
+            Some(place) => self.commands.swap(place, place.saturating_sub(1)),
+            None => self.commands.push(name),
+        }
+    }
+
     /// Adds a command, unless none of its keys is simulated. Returns whether it was added.
     #[inline]
     pub(super) fn push_command(
         &mut self,
-        (at_ms, database): (u64, u32),
+        (progress, database): (&Progress, u32),
         command: Executable,
         words: &[impl AsRef<[u8]>],
         role: Role,
     ) -> bool {
+        self.note_command(command);
         let (mut all_words, mut finder) = (
             std::mem::take(&mut self.words),
             std::mem::take(&mut self.finder),
@@ -190,7 +208,8 @@ impl Steps {
         let is_added = keys == 0 || !named.is_empty();
         if is_added {
             self.list.push(Step::Command(CommandStep {
-                at_ms,
+                at_ms: progress.now_ms,
+                batch: progress.batch(),
                 database,
                 command,
                 words,

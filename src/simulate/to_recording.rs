@@ -15,7 +15,7 @@ use crate::recording::model::{
 use crate::runner::{Look, assumed_rate, host, reads_by_space};
 use crate::survival::score;
 use crate::workload::directive;
-use crate::workload::plan::{Directive, Expectation, Operand, Plan};
+use crate::workload::plan::{Directive, Expectation, Measure, Metric, Operand, Phase, Plan};
 
 /// Creates the recording of a simulation. `phases` holds for each phase the counts of all caches at its end.
 pub(super) fn recording(
@@ -40,10 +40,14 @@ pub(super) fn recording(
     });
     let variants: Vec<_> = variants.collect();
     warnings.extend(rate_effects(&plan, &variants));
+    warnings.extend(without_reads(&plan, &variants));
     let verdicts = expectations::verdicts(&plan, &variants);
-    let (expectations, unknown): (Vec<_>, Vec<_>) = verdicts
-        .into_iter()
-        .partition(|verdict| verdict.left.is_some() && verdict.right.is_some());
+    let (expectations, unknown): (Vec<_>, Vec<_>) = verdicts.into_iter().partition(|verdict| {
+        // A hit ratio is missing only without reads, and then the expectation fails as in a run.
+        let mut all = plan.expect.iter();
+        verdict.left.is_some() && verdict.right.is_some()
+            || all.any(|one| one.text == verdict.text && is_about_hit_ratio(one))
+    });
     let mut unknown: Vec<_> = unknown
         .into_iter()
         .map(|verdict| format!("`{}`", verdict.text))
@@ -111,6 +115,14 @@ fn rate_effects(plan: &Plan, records: &[VariantRecord]) -> BTreeSet<String> {
     all
 }
 
+/// Returns a warning if there is no result at all, because no key was read and nobody asks which keys survive.
+fn without_reads(plan: &Plan, records: &[VariantRecord]) -> Option<String> {
+    let mut reads = records.iter().map(VariantRecord::reads);
+    let has_none = !plan.survival.probe && reads.all(|reads| reads.hits + reads.misses == 0);
+    let text = "no simulated request reads a key, so there is no miss ratio; use a trace or a workload with reads";
+    has_none.then(|| text.to_owned())
+}
+
 /// Returns a warning if caches rejected writes only because the workload does not name an eviction policy.
 fn rejected(plan: &Plan, phases: &[Vec<Counts>]) -> Option<String> {
     let last = phases.last().into_iter().flatten();
@@ -124,12 +136,19 @@ fn rejected(plan: &Plan, phases: &[Vec<Counts>]) -> Option<String> {
 
 /// Returns a warning for each part of a plan that a simulation does not reproduce.
 fn left_out(plan: &Plan) -> impl Iterator<Item = String> {
+    let is_closed = |phase: &Phase| phase.load().is_some_and(|load| !load.is_open_loop());
     let generated = plan.loads().filter(|load| load.recorded.is_none());
     let mut operations = generated.flat_map(|load| &load.operations);
     [
         (
-            plan.phases.iter().any(|phase| phase.beside),
-            "phases that run in parallel were simulated one after another; their hit ratios may differ from those of a server",
+            plan.phases.windows(2).any(|pair| matches!(pair, [one, other] if other.beside && (is_closed(one) || is_closed(other)))),
+            "a phase in `parallel` has no `rate`, so its share of the requests depends on the server, and an assumed rate was \
+             simulated; give each of these phases a `rate`",
+        ),
+        (
+            plan.key_traffic().is_none() && plan.loads().any(|load| !load.is_open_loop() && load.until.elapsed().is_some()),
+            "`for` ends a phase without a `rate` after a number of requests that depends on the server, and an assumed rate was \
+             simulated; write `count` instead, or add a `rate`",
         ),
         (
             operations.any(|one| !is_executed(one)),
@@ -159,6 +178,17 @@ fn is_about_speed(expectation: &Expectation) -> bool {
     [expectation.left, expectation.right]
         .into_iter()
         .any(|operand| matches!(operand, Operand::Metric(metric) if FigureKind::of(metric) == FigureKind::Speed))
+}
+
+fn is_about_hit_ratio(expectation: &Expectation) -> bool {
+    [expectation.left, expectation.right]
+        .into_iter()
+        .any(|operand| {
+            matches!(
+                operand,
+                Operand::Metric(Metric::Phase(_, Measure::HitRatio))
+            )
+        })
 }
 
 fn repetition(

@@ -94,6 +94,15 @@ impl ServerMemory {
         (self.model()).map_or(30_000, |model| model.empty_bytes(clients, USUAL_COMMANDS))
     }
 
+    /// Returns the memory in bytes that a server needs besides [`without_keys_bytes`](Self::without_keys_bytes) if a workload sends
+    /// this many different `commands`, and not only GET and SET.
+    pub(crate) fn bytes_for_commands(self, commands: u64) -> u64 {
+        let further = |model: Model| {
+            model.empty_bytes(0, commands.saturating_sub(2)) - model.empty_bytes(0, 0)
+        };
+        self.model().map_or(0, further)
+    }
+
     /// Returns the memory in bytes for a key with a string value. The hash tables are not included.
     #[must_use]
     pub fn key_bytes(self, key_length: u64, value_length: u64, has_ttl: bool) -> u64 {

@@ -99,21 +99,24 @@ impl<'a> Replayed<'a> {
     /// How many of the fields or members that the command names are missing, according to its `reply` in RESP2. They count only if
     /// the key exists.
     pub(crate) fn missing_fields(&self, reply: &[u8]) -> u64 {
-        let Some(no_field) = self.lookup().and_then(|lookup| lookup.no_field) else {
-            return 0;
-        };
-        let (mut rest, mut missing) = (reply, 0);
-        while let Some(end) = rest.iter().position(|byte| *byte == b'\n') {
-            let (line, after) = rest.split_at(end + 1);
-            missing += u64::from(match no_field {
-                NoField::Nil => line.ends_with(b"-1\r\n") && !line.starts_with(b":"),
-                NoField::Zero => line == b":0\r\n",
-            });
-            let length = line.strip_prefix(b"$").and_then(number::<usize>);
-            rest = (after.get(length.map_or(0, |length| length + 2)..)).unwrap_or_default();
-        }
-        missing
+        let no_field = self.lookup().and_then(|lookup| lookup.no_field);
+        no_field.map_or(0, |no_field| missing_fields(no_field, reply))
     }
+}
+
+/// Counts the parts of a `reply` in RESP2 that stand for a missing field or member.
+pub(crate) fn missing_fields(no_field: NoField, reply: &[u8]) -> u64 {
+    let (mut rest, mut missing) = (reply, 0);
+    while let Some(end) = rest.iter().position(|byte| *byte == b'\n') {
+        let (line, after) = rest.split_at(end + 1);
+        missing += u64::from(match no_field {
+            NoField::Nil => line.ends_with(b"-1\r\n") && !line.starts_with(b":"),
+            NoField::Zero => line == b":0\r\n",
+        });
+        let length = line.strip_prefix(b"$").and_then(number::<usize>);
+        rest = (after.get(length.map_or(0, |length| length + 2)..)).unwrap_or_default();
+    }
+    missing
 }
 
 /// Parses an argument that is a number.

@@ -38,4 +38,5 @@ mod saved_files;
 mod screen;
 mod secrets;
 mod serve;
+mod simulation;
 mod tool;

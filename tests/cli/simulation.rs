@@ -1,0 +1,268 @@
+//! `simulate` gives the results of `run`: for each setting of a phase, and for logs of commands in caches that evict.
+
+use std::fmt::Write as _;
+use std::fs;
+
+use crate::tool::Place;
+
+/// Writes a log in which each line is the recorded second, the database and a command. `LONG` stands for a value of 100 bytes.
+fn with_log(workload: &str, lines: impl IntoIterator<Item = impl AsRef<str>>) -> Place {
+    let mut log = String::new();
+    for line in lines {
+        let line = line.as_ref().replace("LONG", &"x".repeat(100));
+        let [second, database, words @ ..] = &line.split(' ').collect::<Vec<_>>()[..] else {
+            panic!("{line}");
+        };
+        let at_s = 1_700_000_000.0 + second.parse::<f64>().unwrap();
+        let words = words.join("\" \"");
+        writeln!(log, "{at_s:.6} [{database} 127.0.0.1:1] \"{words}\"").unwrap();
+    }
+    let place = Place::with(workload);
+    fs::write(place.folder().join("t.log"), log).unwrap();
+    place
+}
+
+const REPLAY: &str =
+    "phases: [ replay: { file: t.log, format: monitor, speed: as_fast_as_possible } ]";
+
+/// Returns the hits and misses of each cache in the first phase.
+fn reads(place: &Place, subcommand: &str, options: &str) -> Vec<(u64, u64)> {
+    let _ = fs::remove_dir_all(place.out());
+    let line = format!("{subcommand} workload.yaml --out out {options}");
+    place.must_end(0, line.trim());
+    let variants = place.recording().variants.into_iter();
+    let phases = variants.map(|variant| variant.repetitions[0].phases[0].clone());
+    phases.map(|phase| (phase.hits, phase.misses)).collect()
+}
+
+#[test]
+fn commands_do_in_a_simulation_what_they_do_in_a_server() {
+    for (log, expected) in [
+        (
+            "0 0 SET a LONG, 0 1 SET a v, 1 0 FLUSHDB, 2 0 GET a, 2 1 GET a",
+            (1, 1),
+        ),
+        ("0 0 EXPIRE a 5, 1 0 HSET a f v, 9 0 HMGET a f g", (1, 0)),
+        (
+            "0 0 SETEX a 5 LONG, 1 0 EXPIRE a 1 GT, 4 0 GET a, 6 0 GET a",
+            (1, 1),
+        ),
+        (
+            "0 0 SET a LONG EX 5, 1 0 RENAME a b, 2 0 MGET a b, 6 0 GET b",
+            (1, 2),
+        ),
+        (
+            "0 0 SET a LONG, 1 0 MOVE a 3, 1 0 SWAPDB 3 4, 2 4 GET a, 2 3 GET a",
+            (1, 1),
+        ),
+        ("0 0 RPUSH a 1, 0 0 BLPOP a 0, 1 0 LLEN a", (0, 1)),
+        (
+            "0 0 HSET a f v, 0 0 HEXPIRE a 1 FIELDS 1 f, 2 0 EXISTS a",
+            (0, 1),
+        ),
+        (
+            "0 0 SET s:1 LONG, 0 0 RPUSH a 1 2, 1 0 SORT_RO a GET s:*",
+            (2, 1),
+        ),
+        (
+            "0 0 SET s:0 v, 1 1 GET s:1, 1 0 GET s:1, 1 1 GET s:0",
+            (0, 3),
+        ),
+    ] {
+        let place = with_log(REPLAY, log.split(", "));
+        let counted = reads(&place, "simulate", "--capacity 100 --policy lru,belady");
+        assert_eq!(counted, [expected; 2], "{log}");
+    }
+}
+
+#[test]
+fn each_cache_has_the_values_that_its_own_evictions_leave() {
+    let log = "0 0 RPUSH a 1 2, 1 0 SET b v, 2 0 SET c v, 3 0 LMOVE a d LEFT LEFT, 4 0 LLEN d";
+    let place = with_log(REPLAY, log.split(", "));
+    let counted = reads(&place, "simulate", "--capacity 2,3 --policy lru");
+    assert_eq!(counted, [(0, 1), (1, 0)], "an evicted list pops nothing");
+
+    let large = |key| format!("0 0 HSET h{key} body {}", "LONG".repeat(200));
+    let each =
+        |command: &'static str| (0..20).map(move |key| command.replace('N', &key.to_string()));
+    let log = (0..20)
+        .map(large)
+        .chain(["1 0 SET other ".to_owned() + &"LONG".repeat(900)]);
+    let log = log
+        .chain(each("2 0 HSET hN seen 1"))
+        .chain(each("3 0 HGET hN seen"));
+    let counted = reads(
+        &with_log(REPLAY, log),
+        "simulate",
+        "--capacity 130kb --policy lru",
+    );
+    assert_eq!(counted, [(20, 0)], "an evicted hash is small again");
+}
+
+#[test]
+fn a_sample_has_the_keys_that_come_from_keys_outside_of_it() {
+    let commands = |key| {
+        let all = [
+            "0 0 SET newK LONG",
+            "0 0 RENAME newK keyK",
+            "0 0 MGET keyK noK",
+        ];
+        all.map(|command| command.replace('K', &format!(":{key}")))
+    };
+    let place = with_log(REPLAY, (0..1500).flat_map(commands));
+    let [(hits, misses)] = reads(&place, "simulate", "--capacity 1M --sample 30%")[..] else {
+        panic!("one cache");
+    };
+    assert!(
+        hits + misses == 3000 && misses.abs_diff(1500) < 200,
+        "{misses}"
+    );
+}
+
+#[test]
+fn without_reads_there_is_no_ratio() {
+    let workload = format!("{REPLAY}\nexpect: [ replay.hit_ratio >= 0% ]");
+    let place = with_log(&workload, ["0 0 JSON.GET a", "1 0 SET a v"]);
+    let text = place
+        .must_end(0, "simulate t.log --capacity 9 --out text")
+        .stdout;
+    assert!(
+        text.contains("no reads") && text.contains("50.0% of the log"),
+        "{text}"
+    );
+    assert!(!text.contains("0.00%") && !text.contains("NaN"), "{text}");
+    let json = place.must_end(3, "simulate workload.yaml --out out --output-format json");
+    let json: serde_json::Value = serde_json::from_str(&json.stdout).unwrap();
+    assert_eq!(json["caches"][0]["miss_ratio"], serde_json::Value::Null);
+}
+
+/// Checks that the first phase has about the same reads and misses in a run and in a simulation. `points` is the allowed difference.
+#[track_caller]
+fn must_agree(settings: &str, phases: &str, points: f64) {
+    let place = Place::with(&format!(
+        "target: {{ embedded: {{ maxmemory-policy: allkeys-lru, clock: virtual, nominal_rate: 100/s }} }}
+keys: {{ count: 300 }}\n{settings}\nphases: [ {phases} ]"
+    ));
+    let row = |row: u64| format!("{},k{}\n", 1_700_000_000 + row / 8, row * row % 211);
+    fs::write(
+        place.folder().join("t.csv"),
+        (0..1200).map(row).collect::<String>(),
+    )
+    .unwrap();
+    let [run, simulated] = ["run", "simulate"].map(|command| {
+        let options = if command == "simulate" && settings.is_empty() {
+            "--capacity 1M"
+        } else {
+            ""
+        };
+        reads(&place, command, options)[0]
+    });
+    let all = run.0 + run.1;
+    assert_eq!(simulated.0 + simulated.1, all, "{phases}");
+    let difference = 100.0 * run.1.abs_diff(simulated.1) as f64 / all as f64;
+    assert!(
+        run.0 > 0 && run.1 > 0 && difference <= points,
+        "{phases}: {run:?} {simulated:?}"
+    );
+}
+
+#[test]
+fn the_settings_of_a_replay_mean_what_they_mean_in_a_run() {
+    let replay = |settings| {
+        format!(
+            "replay: {{ file: t.csv, format: csv, columns: {{ time: 1, key: 2 }}, on_miss: set, speed: as_fast_as_possible, {settings} }}"
+        )
+    };
+    must_agree("", &replay("ttl: 13s, limit: 700"), 0.0);
+}
+
+#[test]
+fn the_values_of_a_workload_decide_how_many_keys_of_a_replay_fit() {
+    let workload = format!(
+        "target: {{ embedded: {{ maxmemory-policy: allkeys-lru }} }}\ncapacity: {{ bytes: 120kb }}\nvalues: {{ template: '{}{{i}}' }}\n{}",
+        "x".repeat(1000),
+        REPLAY.replace("file", "on_miss: set, file")
+    );
+    let place = with_log(&workload, (0..200).map(|key| format!("{key} 0 GET k{key}")));
+    let [run, simulated] = ["run", "simulate"].map(|subcommand| {
+        reads(&place, subcommand, "");
+        let recording = place.recording();
+        recording.variants[0].repetitions[0]
+            .samples
+            .last()
+            .unwrap()
+            .keys
+    });
+    assert!(
+        run < 100 && run.abs_diff(simulated) <= 1,
+        "{run} {simulated}"
+    );
+}
+
+#[test]
+fn the_settings_of_generated_strings_mean_what_they_mean_in_a_run() {
+    for phase in [
+        "mix: { operations: mget, count: 100, keys: zipfian, on_miss: set, ttl: 305ms }",
+        "mix: { operations: { set: 2, exists: 3, pexpire: 1, del: 1 }, count: 700, keys: zipfian, ttl: 1005ms }",
+    ] {
+        must_agree("", phase, 0.5);
+    }
+    let pipelined = "read: { count: 1000, keys: zipfian, on_miss: set, pipeline: 64 }";
+    must_agree("", pipelined, 3.0);
+}
+
+#[test]
+fn generated_collections_have_their_elements_and_sizes() {
+    let mix =
+        |operations| format!("mix: {{ count: 700, keys: zipfian, operations: {operations} }}");
+    must_agree("", &mix("{ rpush: 3, lpop: 4, llen: 3 }"), 0.0);
+    must_agree("", &mix("{ sadd: 3, spop: 3, smembers: 3 }"), 0.0);
+    must_agree(
+        "",
+        &mix("hgetall, on_miss: [hset, pexpire], ttl: 1005ms"),
+        0.5,
+    );
+    let sized = "capacity: { bytes: 150kb }\nvalues: { fixed: 1kb }";
+    must_agree(sized, &mix("{ rpush: 1, lrange: 1 }"), 3.0);
+}
+
+#[test]
+fn times_follow_for_and_speed_and_ramps_and_parallel_phases() {
+    let simulated = |phases: &str, capacity: u64| {
+        let workload = format!("keys: {{ count: 3000 }}\nphases: [ {phases} ]");
+        let place = with_log(
+            &workload,
+            (0..100).map(|second| format!("{second} 0 GET a")),
+        );
+        reads(
+            &place,
+            "simulate",
+            &format!("--capacity {capacity} --policy lru"),
+        )[0]
+    };
+    // These are the first 20 recorded seconds, in which a key that lives for 4.5 of them is written 4 times.
+    let replay =
+        "replay: { file: t.log, format: monitor, speed: 10x, for: 2s, on_miss: set, ttl: 4500ms }";
+    assert_eq!(simulated(replay, 9), (16, 4));
+    // The key expires before each slow read, and lives through the fast ones.
+    let steps = "{ steps: [ { rate: 1/s, for: 10s }, { rate: 1000/s, for: 100ms } ] }";
+    let (hits, misses) = simulated(
+        &format!("read: {{ keys: 0..1, rate: {steps}, on_miss: set, ttl: 500ms }}"),
+        9,
+    );
+    assert_eq!((hits, misses), (99, 11));
+    // A key is read again after 100 reads and 300 writes of other keys.
+    let both = "parallel: [ read: { keys: 0..100, count: 500, rate: 100/s, on_miss: set }, save: { keys: 100..3000, rate: 300/s } ]";
+    assert_eq!(simulated(both, 300), (0, 500));
+    assert_eq!(simulated(both, 500), (400, 100));
+}
+
+#[test]
+fn a_setting_that_depends_on_the_speed_of_a_server_is_refused_or_named() {
+    let place = with_log(&REPLAY.replace("file", "for: 1s, file"), ["0 0 GET a"]);
+    let refusal = place.must_end(2, "simulate workload.yaml --out out");
+    refusal.must_be(2, &["`for`", "limit"]);
+    let place = Place::with("keys: { count: 9 }\nphases: [ read: { for: 10ms } ]");
+    reads(&place, "simulate", "--capacity 9");
+    assert!(place.recording().warnings[0].starts_with("`for`"));
+}
