@@ -10,15 +10,18 @@
 
 mod buffer;
 pub mod chunked_vec;
+mod either;
 pub mod geo;
 pub mod hash;
 pub mod hash_table;
 pub mod hasher;
 pub mod hyperloglog;
 pub mod intset;
+mod limits;
 pub mod list;
 pub(crate) mod listpack_size;
 pub mod packed_list;
+mod prefetch_step;
 pub mod set;
 mod size_class;
 pub mod small_bytes;
@@ -28,16 +31,16 @@ pub(crate) mod thin;
 mod varint;
 
 pub use hash::Hash;
+pub use limits::Limits;
 pub use list::{End, List};
+use prefetch_step::PREFETCHED_LEN_MIN;
+pub use prefetch_step::PrefetchStep;
 pub use set::{Member, Set};
 pub use sorted_set::{LexBound, ScoreBound, SortedSet};
 pub use stream::{Stream, StreamId};
 
 #[doc(hidden)]
 pub use crate::old_paths::in_types::*;
-
-/// A hash table with fewer entries is likely to be in the processor's cache, so that prefetching would gain nothing.
-const PREFETCHED_LEN_MIN: usize = 4096;
 
 /// A value that is not a string.
 // `keyspace/stored_value.rs` relies on the representation and on the order of the variants.
@@ -63,23 +66,6 @@ pub enum View<'a> {
     String(&'a [u8]),
     /// A value that is not a string, for example a list.
     Object(&'a Value),
-}
-
-/// The steps in which the server prefetches the memory for a lookup in a large value. Each step reads memory that the
-/// previous step has prefetched.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum PrefetchStep {
-    /// Prefetches the bucket of the hash index, in which the lookup searches for the hash of the field or member.
-    Index,
-    /// Prefetches the entry of the hash table that the lookup will probably find.
-    Entry,
-    /// Prefetches the heap memory to which the entry of the hash table points.
-    Content,
-}
-
-impl PrefetchStep {
-    /// All steps of a prefetch, in the order in which the server must run them.
-    pub const ALL: [Self; 3] = [Self::Index, Self::Entry, Self::Content];
 }
 
 impl Value {
@@ -157,71 +143,5 @@ impl Value {
     /// Returns whether the value has no elements, fields, members or entries.
     pub fn is_empty(&self) -> bool {
         self.len() == 0
-    }
-}
-
-/// One of two things, for a collection with two encodings. If both are iterators, so is this.
-enum Either<A, B> {
-    Left(A),
-    Right(B),
-}
-
-impl<A: Iterator, B: Iterator<Item = A::Item>> Iterator for Either<A, B> {
-    type Item = A::Item;
-
-    #[inline]
-    fn next(&mut self) -> Option<A::Item> {
-        match self {
-            Either::Left(items) => items.next(),
-            Either::Right(items) => items.next(),
-        }
-    }
-
-    #[inline]
-    fn fold<T, F: FnMut(T, A::Item) -> T>(self, first: T, combine: F) -> T {
-        match self {
-            Either::Left(items) => items.fold(first, combine),
-            Either::Right(items) => items.fold(first, combine),
-        }
-    }
-}
-
-/// The limits of the compact encodings, as the directives of the same names set them, and the seed of the hash tables.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Limits {
-    /// Maximum number of fields of a hash that is stored as a packed list.
-    pub hash_max_listpack_entries: usize,
-    /// Maximum length in bytes of a field or value of a hash that is stored as a packed list.
-    pub hash_max_listpack_value: usize,
-    /// Maximum number of members of a set that is stored as a sorted array of integers.
-    pub set_max_intset_entries: usize,
-    /// Maximum number of members of a sorted set that is stored as a packed list.
-    pub zset_max_listpack_entries: usize,
-    /// Maximum length in bytes of a member of a sorted set that is stored as a packed list.
-    pub zset_max_listpack_value: usize,
-    /// Maximum size of a list node. A positive number is a number of elements, and -1 to -5 stand for 4, 8, 16, 32 and 64 KiB.
-    pub list_max_listpack_size: i64,
-    /// Maximum size of a stream node in bytes, or 0 for no limit.
-    pub stream_node_max_bytes: usize,
-    /// Maximum number of entries of a stream node, or 0 for no limit.
-    pub stream_node_max_entries: usize,
-    /// Seed of the hash function for fields and members. It must be secret, so that clients cannot choose colliding
-    /// members.
-    pub hash_seed: u64,
-}
-
-impl Default for Limits {
-    fn default() -> Self {
-        Limits {
-            hash_max_listpack_entries: 512,
-            hash_max_listpack_value: 64,
-            set_max_intset_entries: 512,
-            zset_max_listpack_entries: 128,
-            zset_max_listpack_value: 64,
-            list_max_listpack_size: -2,
-            stream_node_max_bytes: 4096,
-            stream_node_max_entries: 100,
-            hash_seed: 0,
-        }
     }
 }

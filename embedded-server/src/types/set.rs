@@ -1,8 +1,10 @@
 //! Sets. A small set of integers is a sorted array, any other set is a hash table.
 
+use super::either::Either;
 use super::hash_table::{RecordLayout, RecordTable};
 use super::intset::{IntSet, parse_integer};
-use super::{Either, Limits, PrefetchStep};
+use super::limits::Limits;
+use super::prefetch_step::PrefetchStep;
 use rand::{Rng, RngExt};
 use std::ops::ControlFlow;
 

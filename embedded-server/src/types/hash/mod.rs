@@ -8,9 +8,12 @@ use std::collections::BTreeSet;
 use rand::{Rng, RngExt};
 
 use super::chunked_vec::ChunkedVec;
+use super::either::Either;
 use super::hash_table::{RecordLayout, RecordTable};
+use super::limits::Limits;
+use super::prefetch_step::PrefetchStep;
 use super::thin::ThinBox;
-use super::{Either, Limits, PrefetchStep, varint};
+use super::varint;
 use packed::PackedFields;
 
 /// Estimated memory in bytes that the expiration time of one field uses in the B-tree `ordered`: its share of a tree

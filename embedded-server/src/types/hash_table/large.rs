@@ -3,8 +3,8 @@
 use super::RecordLayout;
 use super::linear_index::{Hashed, Index};
 use super::records::Records;
-use crate::types::PrefetchStep;
 use crate::types::hasher::hash_bytes;
+use crate::types::prefetch_step::PrefetchStep;
 use std::marker::PhantomData;
 
 /// A hash table of records with unique keys.

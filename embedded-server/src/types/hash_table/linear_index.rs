@@ -7,7 +7,7 @@
 
 use crate::system::prefetch::prefetch;
 use crate::types::chunked_vec::ChunkedVec;
-use crate::types::{PREFETCHED_LEN_MIN, PrefetchStep};
+use crate::types::prefetch_step::{PREFETCHED_LEN_MIN, PrefetchStep};
 
 /// Maximum number of entries in a bucket. Further entries go to an overflow bucket.
 const SLOTS: usize = 12;

@@ -22,9 +22,9 @@ mod small;
 pub(super) use large::LargeTable;
 pub(super) use record_table::{RecordLayout, RecordTable};
 
-use super::PrefetchStep;
 use super::chunked_vec::ChunkedVec;
 use super::hasher::hash_bytes;
+use super::prefetch_step::PrefetchStep;
 use crate::system::prefetch::prefetch;
 use linear_index::{Hashed, Index};
 use std::ops::Range;

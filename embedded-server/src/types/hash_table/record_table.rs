@@ -3,8 +3,9 @@
 
 use super::large::LargeTable;
 use super::small::SmallTable;
+use crate::types::either::Either;
+use crate::types::prefetch_step::PrefetchStep;
 use crate::types::thin::ThinBox;
-use crate::types::{Either, PrefetchStep};
 
 /// What a table must know about its records. A record is a byte string that contains its key.
 pub(in crate::types) trait RecordLayout: Clone + Default {

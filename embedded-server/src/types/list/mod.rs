@@ -2,8 +2,8 @@
 
 mod nodes;
 
-use super::Limits;
 use super::buffer::{OVERHEAD_BYTES, are_equal};
+use super::limits::Limits;
 use super::packed_list::{PackedList, Position, framed_len};
 use super::thin::ThinBox;
 use nodes::{Node, Nodes};

@@ -4,7 +4,7 @@
 //! adds up the lengths of the nodes from the nearer end.
 
 use super::{End, NodeLimit, remove_equal};
-use crate::types::Limits;
+use crate::types::limits::Limits;
 use crate::types::packed_list::{self, PackedList, Position};
 use crate::types::size_class::size_class;
 use std::collections::{VecDeque, vec_deque};

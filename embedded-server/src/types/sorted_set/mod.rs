@@ -8,9 +8,10 @@ mod btree;
 mod packed;
 
 use super::hash_table::{LargeTable, RecordLayout, scan_step};
+use super::limits::Limits;
 use super::packed_list::{self, PackedList, Position};
+use super::prefetch_step::PrefetchStep;
 use super::thin::ThinBox;
-use super::{Limits, PrefetchStep};
 use btree::{ElementPosition, Key, Tree};
 use rand::{Rng, RngExt};
 use std::cmp::Ordering;

@@ -8,7 +8,7 @@ pub use block::{Entry, Fields};
 pub use consumer_group::{Consumer, ConsumerId, Group, Pending};
 pub use id::StreamId;
 
-use super::Limits;
+use super::limits::Limits;
 use block::Block;
 use eviction::alloc_size::heap_bytes;
 use std::collections::BTreeMap;
