@@ -8,9 +8,10 @@
 #   lateness   how late the load generator sends requests in an open loop
 #   cluster    how fast clusters start, fail over and move hash slots
 #   simulate   how fast traces are simulated, beside libCacheSim
+#   proxy      CPU time per request of `cachebench record`, beside HAProxy
 #   logs       how many commands of a log are read and executed per CPU second
 #
-# Arguments: [--rounds N] [--keys N] [cpu] [flood] [memory] [client] [lateness] [cluster] [simulate] [logs]. Without names, everything is measured.
+# Arguments: [--rounds N] [--keys N] [cpu] [flood] [memory] [client] [lateness] [cluster] [simulate] [proxy] [logs]. Without names, everything is measured.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 

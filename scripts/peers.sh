@@ -4,6 +4,7 @@
 #   redis-server, redis-cli, redis-benchmark     packages of the system; the service is not started
 #   initdb, postgres                             a package of the system, or PostgreSQL from conda-forge in target/peers
 #   chromium                                     a package of the system, for tests that open a report in a browser
+#   haproxy                                      a package of the system, for the benchmark of the proxy
 #   dockerd                                      a package of the system, if no Docker engine runs and the user is root
 #   target/peers/bin/valkey-server, -benchmark   Valkey 9.1 from conda-forge
 #   target/peers/bin/redis8-server               Redis 8.8 from conda-forge
@@ -74,6 +75,7 @@ system_packages() {
     has redis-benchmark || missing+=(redis-tools)
     has_postgres || missing+=(postgresql)
     has pgbouncer || [ -x /usr/sbin/pgbouncer ] || missing+=(pgbouncer)
+    has haproxy || [ -x /usr/sbin/haproxy ] || missing+=(haproxy)
     has chromium || has google-chrome || missing+=(chromium)
     python3 -c 'import venv, ensurepip' 2>/dev/null || missing+=(python3-venv)
     [ ${#missing[@]} -gt 0 ] || return 0
@@ -88,6 +90,7 @@ system_packages() {
         echo "installed ${missing[*]}"
         case " ${missing[*]} " in *" redis-server "*) forget_service redis-server ;; esac
         case " ${missing[*]} " in *" postgresql "*) forget_service postgresql ;; esac
+        case " ${missing[*]} " in *" haproxy "*) forget_service haproxy ;; esac
         case " ${missing[*]} " in *" pgbouncer "*) forget_service pgbouncer ;; esac
     fi
 }

@@ -10,7 +10,7 @@ use crate::{command, on_core};
 /// Number of connections that redis-benchmark opens, which is its default.
 pub(crate) const CONNECTIONS: &str = "50";
 /// The value that write commands such as SET store. It has 64 bytes, as in published benchmarks.
-const VALUE: &str = "0123456789abcdef0123456789abcdef0123456789abcdef0123456789abcdef";
+pub(crate) const VALUE: &str = "0123456789abcdef0123456789abcdef0123456789abcdef0123456789abcdef";
 /// Maximum number of members in the sorted set that ZADD writes.
 const MEMBERS: u64 = 100_000;
 

@@ -16,7 +16,15 @@ const KEYS: u64 = 100_000;
 
 /// The commands of each log, which repeat in this order. `#` stands for the number of a key, and `*` for a value of 100 bytes.
 const LOGS: [(&str, &[&str]); 2] = [
-    ("strings", &["GET page:#", "GET page:#", "GET page:#", "SET page:# * EX 300"]),
+    (
+        "strings",
+        &[
+            "GET page:#",
+            "GET page:#",
+            "GET page:#",
+            "SET page:# * EX 300",
+        ],
+    ),
     (
         "all types",
         &[
@@ -36,29 +44,41 @@ const LOGS: [(&str, &[&str]); 2] = [
 
 /// The options for the caches. Without any, there are seven sizes, for which the keys are counted first.
 const CACHES: [(&str, &[&str]); 2] = [
-    ("one cache", &["--capacity", "16mb", "--policy", "allkeys-lru"]),
+    (
+        "one cache",
+        &["--capacity", "16mb", "--policy", "allkeys-lru"],
+    ),
     ("seven caches", &[]),
 ];
 
 /// Prints the speeds for logs with this many `commands`.
 pub(crate) fn measure(rounds: usize, commands: u64) {
-    let program = Kind::Cachebench.program().expect("built for this benchmark");
+    let program = Kind::Cachebench
+        .program()
+        .expect("built for this benchmark");
     let folder = tempfile::tempdir().expect("a temporary folder");
     let workload = "phases: [ replay: { file: traffic.log, format: monitor } ]";
     fs::write(folder.path().join("workload.yaml"), workload).expect("room for the workload");
-    println!("\nMONITOR logs of {commands} commands: millions of commands per CPU second (minimum, median, maximum)");
+    println!(
+        "\nMONITOR logs of {commands} commands: millions of commands per CPU second (minimum, median, maximum)"
+    );
     for (name, lines) in LOGS {
         write_log(&folder.path().join("traffic.log"), lines, commands).expect("room for the log");
         for (caches, options) in CACHES {
             let round = |_| {
                 let mut simulate = Command::new(&program);
-                simulate.args(["simulate", "workload.yaml", "--out", "out"]).args(options);
+                simulate
+                    .args(["simulate", "workload.yaml", "--out", "out"])
+                    .args(options);
                 simulate.current_dir(folder.path()).stdout(Stdio::null());
                 let before = cpu_of_children();
                 assert!(simulate.status().is_ok_and(|status| status.success()));
                 commands as f64 / (cpu_of_children() - before) / 1e6
             };
-            println!("{name:<10} {caches:<13} {}", Spread::of((0..rounds).map(round)));
+            println!(
+                "{name:<10} {caches:<13} {}",
+                Spread::of((0..rounds).map(round))
+            );
         }
     }
 }

@@ -24,6 +24,7 @@ mod flood;
 mod lateness;
 mod logs;
 mod memory;
+mod proxy;
 mod ratio;
 mod simulate;
 
@@ -40,7 +41,7 @@ struct Options {
     rounds: usize,
     /// Number of keys in each server.
     keys: u64,
-    /// The measurements to run: `cpu`, `flood`, `memory`, `client`, `lateness`, `cluster`, `simulate`, `logs`. Empty for all.
+    /// The measurements to run: `cpu`, `flood`, `memory`, `client`, `lateness`, `cluster`, `simulate`, `proxy`, `logs`. Empty for all.
     parts: Vec<String>,
 }
 
@@ -59,12 +60,11 @@ impl Options {
                     options.rounds = number().filter(|n| *n > 0).ok_or("--rounds N")? as usize
                 }
                 "--keys" => options.keys = number().filter(|n| *n > 0).ok_or("--keys N")?,
-                "cpu" | "flood" | "memory" | "client" | "lateness" | "cluster" | "simulate" | "logs" => {
-                    options.parts.push(argument)
-                }
+                "cpu" | "flood" | "memory" | "client" | "lateness" | "cluster" | "simulate"
+                | "proxy" | "logs" => options.parts.push(argument),
                 other => {
                     return Err(format!(
-                        "{other}: [--rounds N] [--keys N] [cpu] [flood] [memory] [client] [lateness] [cluster] [simulate] [logs]"
+                        "{other}: [--rounds N] [--keys N] [cpu] [flood] [memory] [client] [lateness] [cluster] [simulate] [proxy] [logs]"
                     ));
                 }
             }
@@ -108,6 +108,9 @@ fn main() {
     }
     if options.wants("cluster") {
         cluster::measure(options.rounds);
+    }
+    if options.wants("proxy") {
+        proxy::measure(options.rounds);
     }
     if options.wants("simulate") {
         simulate::measure(options.rounds, 10 * options.keys);

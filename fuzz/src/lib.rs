@@ -215,6 +215,40 @@ pub fn trace(data: &[u8]) {
     }
 }
 
+/// What a client and a server send through the proxy. They take turns at each zero byte. Whatever it is, the trace can be read.
+pub fn recorded_traffic(data: &[u8]) {
+    let turns = [true, false].into_iter().cycle();
+    let pieces = turns.zip(data.split(|byte| *byte == 0));
+    let file = cachebench::record::trace_of(pieces, data.len().is_multiple_of(4));
+    let file = Cursor::new(file.expect("memory for compression"));
+    let mut trace = Trace::new("t", file, &Format::Monitor).expect("its header");
+    while trace.next().expect("its commands").is_some() {}
+}
+
+/// The records in a block of a trace of `cachebench record`. The block is put into a valid frame of zstd, without compression.
+pub fn recorded_trace(data: &[u8]) {
+    let size = u32::try_from(data.len()).unwrap_or(0).min(1 << 16);
+    let frame = [
+        b"\x28\xb5\x2f\xfd\xa0",
+        &size.to_le_bytes()[..],
+        &(size << 3 | 1).to_le_bytes()[..3],
+        &data[..size as usize],
+    ];
+    let (frame, length) = (frame.concat(), size + 12);
+    let header = r#"{"program":"","started_us":0,"has_script_commands":true,"pattern_words":{"a":"b","b":"c"}}"#;
+    // The first byte chooses the format of `trace`.
+    let lines = format!("\x03cachebench.trace/1\n{header}\n");
+    trace(
+        &[
+            lines.as_bytes(),
+            &length.to_le_bytes(),
+            &(!length).to_le_bytes(),
+            &frame,
+        ]
+        .concat(),
+    );
+}
+
 /// What the planner reads: a price list, an RDB file, or the numbers of a capture, as the first byte chooses. An answer has hit ratios
 /// from 0 to 1.
 pub fn planning(data: &[u8]) {

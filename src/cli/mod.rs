@@ -31,6 +31,7 @@ mod progress_view;
 mod provenance;
 mod record;
 mod record_report;
+mod record_show;
 mod redis_cli;
 mod redis_cli_reply;
 mod redis_cli_session;

@@ -27,11 +27,12 @@ extern "C" fn note(signal: libc::c_int, info: *mut libc::siginfo_t, _: *mut libc
     ARRIVED.fetch_or(1 << signal, Ordering::Relaxed);
 }
 
-/// Installs the handlers. A signal that is ignored stays so, also for the command.
-pub(super) fn catch() -> io::Result<()> {
+/// Installs the handlers. A signal that is ignored stays so, also for the command. Without a command, SIGINT is caught in any case,
+/// because a script that starts the proxy with `&` has it ignored.
+pub(super) fn catch(has_command: bool) -> io::Result<()> {
     // With a handler for SIGXFSZ, a write beyond `ulimit -f` is an error and does not kill the process.
     for signal in STOP_SIGNALS.into_iter().chain([Signal::XFSZ]) {
-        if is_ignored(signal.as_raw()) {
+        if is_ignored(signal.as_raw()) && (has_command || signal != Signal::INT) {
             continue;
         }
         // SAFETY: `sigaction` is a plain structure of numbers, so it may consist of zero bytes.

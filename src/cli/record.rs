@@ -15,7 +15,7 @@ use percent_encoding::{NON_ALPHANUMERIC, utf8_percent_encode};
 use rustix::process::{Pid, kill_process};
 
 use super::exit_code::{BadInput, Exit};
-use super::{passed_signals, password, record_report, terminal};
+use super::{passed_signals, password, record_report, record_show, terminal};
 use crate::record::{Listen, Notice, Output, RecordError, Recorder, Server, Settings};
 use crate::workload::objectives;
 use crate::workload::plan::{Endpoint, Protocol, Timeouts};
@@ -61,6 +61,9 @@ pub(super) struct Arguments {
     /// Also give the command the URL in this environment variable, such as CELERY_BROKER_URL; can be repeated
     #[arg(long, value_name = "NAME", requires = "command", value_parser = variable_name)]
     url_env: Vec<String>,
+    /// Record nothing, but print what a trace contains, with a line of JSON for each command
+    #[arg(long, value_name = "FILE", exclusive = true)]
+    show: Option<PathBuf>,
     #[command(flatten)]
     password: password::PasswordArgs,
     /// The command to run. It finds the proxy in REDIS_URL, and in REDIS_HOST and REDIS_PORT
@@ -136,6 +139,9 @@ impl Arguments {
 }
 
 pub(super) fn run(arguments: &Arguments) -> anyhow::Result<Exit> {
+    if let Some(path) = &arguments.show {
+        return record_show::run(path);
+    }
     if arguments.command.is_empty() && arguments.listen.is_none() {
         return Err(BadInput(
             "nothing to record; give a command, as in `cachebench record --out suite.trace -- pytest`, or a port for the application, as \
@@ -177,7 +183,7 @@ fn record(arguments: &Arguments) -> anyhow::Result<Ending> {
         output.earlier.clone(),
         output.undo(),
     );
-    passed_signals::catch().context("cannot handle signals")?;
+    passed_signals::catch(!arguments.command.is_empty()).context("cannot handle signals")?;
     let (sender, notices) = channel();
     let running = recorder
         .start(&server, output, &settings, sender)

@@ -7,6 +7,7 @@ mod commands;
 mod conversation;
 mod journal;
 mod keyed_hash;
+mod layouts;
 mod listen;
 mod output;
 mod proxy;

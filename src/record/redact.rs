@@ -8,6 +8,7 @@ use xxhash_rust::xxh3::xxh3_64;
 
 use super::commands::Words;
 use super::keyed_hash::{KeyedHash, integer, smallest_like};
+use super::layouts::{Layout, Layouts, is_module_command};
 use crate::capture::key_pattern::patterns;
 use crate::mask::MASK;
 use crate::trace::recorded::COMMAND_BYTES_MAX;
@@ -21,6 +22,7 @@ const SHORT_MEMBER_BYTES: usize = 16;
 const SHORT_WORD_BYTES: usize = 64;
 /// Maximum size in bytes of a stored command.
 const STORED_BYTES_MAX: usize = 16 << 20;
+const REMEMBERED_MEMBERS: usize = 1024;
 /// Maximum number of names from which patterns are learned.
 const SAMPLED_NAMES_MAX: usize = 10_000;
 
@@ -30,7 +32,9 @@ pub(super) struct Redactor {
     /// If names are hashed, a uniform sample of the different names: those with the smallest digests.
     sample: Option<BTreeMap<u64, Vec<u8>>>,
     has_new_names: bool,
-    roles: Vec<Role>,
+    layouts: Layouts,
+    /// Short members with their replacements, in the slot of their digest. The fields of hashes repeat, and permuting is slow.
+    members: Vec<(Vec<u8>, Vec<u8>)>,
     buffer: Vec<u8>,
 }
 
@@ -40,7 +44,8 @@ impl Redactor {
             hash,
             sample: hashes_names.then(BTreeMap::new),
             has_new_names: false,
-            roles: Vec::new(),
+            layouts: Layouts::default(),
+            members: vec![Default::default(); REMEMBERED_MEMBERS],
             buffer: Vec::new(),
         }
     }
@@ -58,34 +63,20 @@ impl Redactor {
         words: &Words<'_>,
         out: &mut Vec<u8>,
     ) -> Option<&'static Command> {
-        let word = |place| words.get(place).unwrap_or_default();
-        let command = Command::named(word(0)).map(|command| match command.has_subcommands {
-            true => command.subcommand(word(1)).unwrap_or(command),
-            false => command,
-        });
-        let (start, mut roles) = (out.len(), std::mem::take(&mut self.roles));
-        let mut first = 0;
-        if let Some(command) = command {
-            command.roles(words.count(), word, &mut roles);
-            Word::Literal(word(0)).append_to(out);
-            first = 1;
-        } else if is_module_command(word(0)) {
-            roles.clear();
-            roles.push(Role::Public);
-            roles.resize(words.count(), Role::Value);
-        } else {
-            // It can be a renamed AUTH, or a password that was typed in the wrong place.
-            roles.clear();
-            roles.resize(words.count(), Role::Secret);
-            Word::Literal(b"UNKNOWN").append_to(out);
-            first = 1;
-        }
-        let mut bytes = 0;
-        for (place, role) in roles.iter().enumerate().skip(first) {
+        let (start, mut layouts) = (out.len(), std::mem::take(&mut self.layouts));
+        let Layout { command, roles, .. } = layouts.of(words);
+        let (command, mut bytes) = (*command, 0);
+        let name = words.get(0).unwrap_or_default();
+        Word::Literal(match command.is_some() || is_module_command(name) {
+            true => name,
+            false => b"UNKNOWN",
+        })
+        .append_to(out);
+        for (place, role) in roles.iter().enumerate().skip(1) {
             bytes += u64::from(words.length(place)) + MASK.len() as u64;
             self.word(words, place, *role).append_to(out);
         }
-        self.roles = roles;
+        self.layouts = layouts;
         if words.is_cut
             || out.len() - start > STORED_BYTES_MAX
             || bytes + SHORT_WORD_BYTES as u64 > COMMAND_BYTES_MAX
@@ -95,7 +86,7 @@ impl Redactor {
         command
     }
 
-    #[inline]
+    #[inline(always)]
     fn word<'a>(&'a mut self, words: &Words<'a>, place: usize, role: Role) -> Word<'a> {
         let length = words.length(place);
         match (role, words.get(place)) {
@@ -106,13 +97,12 @@ impl Redactor {
             (Role::Public, Some(word)) if is_identifier(word) => Word::Literal(word),
             (Role::Coordinate, Some(word)) if is_number(word) => Word::Literal(coarse(word)),
             (Role::Value | Role::Public | Role::Coordinate, _) => Word::Size(length),
-            (Role::Option, Some(word)) if is_number(word) || is_keyword(word) => {
+            (Role::Option, Some(word)) if is_keyword(word) || is_number(word) => {
                 Word::Literal(word)
             }
-            // A bound of ZRANGEBYLEX.
-            (Role::Option, Some(word @ [b'[' | b'(', ..])) => self.permuted(word, 1),
+            (Role::Option, Some(word @ [b'[' | b'(', ..])) => self.lexical_bound(word),
             (_, Some(word)) if word.len() <= SHORT_MEMBER_BYTES || integer(word).is_some() => {
-                self.permuted(word, 0)
+                self.short_member(word)
             }
             _ => {
                 let digest = words.digest(place).to_le_bytes();
@@ -121,14 +111,25 @@ impl Redactor {
         }
     }
 
-    /// Permutes a member after its first `kept` bytes.
-    fn permuted(&mut self, word: &[u8], kept: usize) -> Word<'_> {
+    fn short_member(&mut self, word: &[u8]) -> Word<'_> {
+        let (member, permuted) = &mut self.members[xxh3_64(word) as usize % REMEMBERED_MEMBERS];
+        if member != word {
+            word.clone_into(member);
+            word.clone_into(permuted);
+            self.hash.member(permuted);
+        }
+        Word::Literal(permuted)
+    }
+
+    /// Replaces the member in a bound of ZRANGEBYLEX, such as `[jane`.
+    fn lexical_bound(&mut self, word: &[u8]) -> Word<'_> {
         word.clone_into(&mut self.buffer);
-        self.hash.member(&mut self.buffer[kept..]);
+        self.hash.member(&mut self.buffer[1..]);
         Word::Literal(&self.buffer)
     }
 
     /// For a value that is a number, returns another of the same length, on which INCR or INCRBYFLOAT works as well.
+    #[inline(never)]
     fn number_like(&mut self, value: &[u8]) -> Word<'_> {
         self.buffer.clear();
         if let Some(number) = integer(value) {
@@ -143,6 +144,7 @@ impl Redactor {
         Word::Literal(&self.buffer)
     }
 
+    #[inline(never)]
     fn hashed_name(&mut self, name: &[u8]) -> Word<'_> {
         if let Some(sample) = &mut self.sample {
             let digest = xxh3_64(name);
@@ -182,16 +184,6 @@ pub(super) fn pattern_words(names: &[Vec<u8>], hash: &KeyedHash) -> BTreeMap<Str
     words.map(with_hash).collect()
 }
 
-/// Whether a name is like `JSON.GET`.
-fn is_module_command(name: &[u8]) -> bool {
-    let is_word = |part: &[u8]| {
-        let is_letter = |byte: &u8| byte.is_ascii_alphabetic() || *byte == b'_';
-        (1..=20).contains(&part.len()) && part.iter().all(is_letter)
-    };
-    let mut parts = name.split(|byte| *byte == b'.');
-    parts.clone().count() == 2 && parts.all(is_word)
-}
-
 fn is_identifier(word: &[u8]) -> bool {
     let is_allowed = |byte: &u8| byte.is_ascii_alphanumeric() || b"_-.:".contains(byte);
     word.len() <= SHORT_WORD_BYTES && word.iter().all(is_allowed)
@@ -216,7 +208,7 @@ fn is_number(word: &[u8]) -> bool {
         [b'i' | b'u' | b'I' | b'U', bits @ ..] if integer(bits).is_some_and(|bits| bits <= 64) => {
             true
         }
-        _ => !is_keyword(word) && float(word.strip_prefix(b"(").unwrap_or(word)).is_some(),
+        [b'(', score @ ..] | score => float(score).is_some(),
     }
 }
 

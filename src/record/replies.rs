@@ -34,7 +34,7 @@ pub(super) struct Element {
 }
 
 impl Element {
-    /// The start of a status or an error, or of a string that is the first element of the reply.
+    /// The start of an error, of a status other than OK, or of a string that is the first element of the reply.
     pub(super) fn text(&self) -> &[u8] {
         &self.text[..usize::from(self.text_length)]
     }
@@ -84,8 +84,24 @@ impl Replies {
     ) -> Result<Option<&[Element]>, Malformed> {
         if self.bytes == 0 {
             self.elements.clear();
+            if self.line_length == 0
+                && let Some(reply) = simple(input)
+            {
+                *input = &input[reply.bytes as usize..];
+                self.elements.push(reply);
+                return Ok(Some(&self.elements));
+            }
             self.elements.shrink_to(IDLE_CAPACITY);
         }
+        self.piecewise(input, elements_max)
+    }
+
+    #[inline(never)]
+    fn piecewise(
+        &mut self,
+        input: &mut &[u8],
+        elements_max: u64,
+    ) -> Result<Option<&[Element]>, Malformed> {
         while !input.is_empty() {
             let is_element_complete = match self.left {
                 0 => self.next_line(input, elements_max)?,
@@ -219,6 +235,32 @@ impl Replies {
         }
         true
     }
+}
+
+/// The usual case: a complete string, nil, OK or small integer at the start of `input`.
+#[inline]
+fn simple(input: &[u8]) -> Option<Element> {
+    let (kind, outcome, number, bytes) = match *input {
+        [b'+', b'O', b'K', b'\r', b'\n', ..] => (b'+', Outcome::Value, 0, 5),
+        [b'$', b'-', b'1', b'\r', b'\n', ..] => (b'$', Outcome::Nil, 0, 5),
+        [b'_', b'\r', b'\n', ..] => (b'_', Outcome::Nil, 0, 3),
+        [b':', b'0', b'\r', b'\n', ..] => (b':', Outcome::Zero, 0, 4),
+        [kind @ (b'$' | b':'), ..] => {
+            let (number, line) = scan::short_number(input)?;
+            let contents = if kind == b'$' { number + 2 } else { 0 };
+            (kind, Outcome::Value, number, line as u64 + contents)
+        }
+        _ => return None,
+    };
+    (bytes <= input.len() as u64).then_some(Element {
+        kind,
+        depth: 0,
+        outcome,
+        number: number.cast_signed(),
+        bytes,
+        text: [0; TEXT_BYTES],
+        text_length: 0,
+    })
 }
 
 fn integer(text: &[u8]) -> Option<i64> {

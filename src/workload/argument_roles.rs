@@ -98,17 +98,30 @@ pub(crate) fn is_keyword(word: &[u8]) -> bool {
         let add = |packed: u128, byte: &u8| packed << 8 | u128::from(byte.to_ascii_uppercase());
         word.iter().fold(1, add)
     }
-    static SORTED: LazyLock<Vec<u128>> = LazyLock::new(|| {
-        let words = KEYWORDS.split(' ').map(|word| packed(word.as_bytes()));
-        let mut words: Vec<_> = words.collect();
-        words.sort_unstable();
-        words
+    /// With about six buckets per keyword, few collide.
+    const BUCKETS: usize = 1024;
+    /// The bucket that has the word, or else the free one at which the search ends.
+    fn bucket(buckets: &[u128], packed: u128) -> usize {
+        let mut at = ((packed as u64).wrapping_mul(0x9e37_79b9_7f4a_7c15) >> 48) as usize % BUCKETS;
+        while buckets[at] != 0 && buckets[at] != packed {
+            at = (at + 1) % BUCKETS;
+        }
+        at
+    }
+    static TABLE: LazyLock<Vec<u128>> = LazyLock::new(|| {
+        let mut buckets = vec![0; BUCKETS];
+        for word in KEYWORDS.split(' ').map(|word| packed(word.as_bytes())) {
+            let at = bucket(&buckets, word);
+            buckets[at] = word;
+        }
+        buckets
     });
-    word.len() < size_of::<u128>() && SORTED.binary_search(&packed(word)).is_ok()
+    word.len() < size_of::<u128>() && TABLE[bucket(&TABLE, packed(word))] != 0
 }
 
 impl Command {
-    /// Sets `roles` to the role of each of the `count` words of a call of this command, with its name. `word` returns one of them.
+    /// Sets `roles` to the role of each of the `count` words of a call of this command, with its name. `word` returns one of them, and
+    /// is called only if a role depends on it.
     pub(crate) fn roles<'a>(
         &self,
         count: usize,
@@ -155,14 +168,17 @@ impl<'a, W: Fn(usize) -> &'a [u8]> RoleReader<'_, W> {
     fn follow(&mut self, signs: &str) {
         let (mut at, mut group, mut repetitions) = (0, 0, usize::MAX);
         while let Some(sign) = signs.as_bytes().get(at)
-            && let Some(word) = self.next_word()
+            && self.roles.len() < self.count
         {
             at += 1;
             match sign {
                 b'(' => group = at,
                 b')' if repetitions > 1 => (at, repetitions) = (group, repetitions - 1),
                 b'#' => {
-                    let number = str::from_utf8(word).ok().and_then(|text| text.parse().ok());
+                    let number = self
+                        .next_word()
+                        .and_then(|word| str::from_utf8(word).ok())
+                        .and_then(|text| text.parse().ok());
                     repetitions = number.unwrap_or(usize::MAX);
                     self.roles.push(Role::Option);
                 }
@@ -171,7 +187,9 @@ impl<'a, W: Fn(usize) -> &'a [u8]> RoleReader<'_, W> {
                         self.option();
                     }
                 }
-                b'~' if matches!(word, b"~" | b"=") => self.roles.push(Role::Option),
+                b'~' if matches!(self.next_word(), Some(b"~" | b"=")) => {
+                    self.roles.push(Role::Option)
+                }
                 b'k' => self.roles.push(Role::Name),
                 b'v' => self.roles.push(Role::Value),
                 b'm' => self.roles.push(Role::Member),
@@ -186,12 +204,14 @@ impl<'a, W: Fn(usize) -> &'a [u8]> RoleReader<'_, W> {
 
     /// Reads an option, and the arguments that belong to it.
     fn option(&mut self) {
-        let word = self.next_word().unwrap_or_default();
+        let word = (!self.of.clauses.is_empty())
+            .then(|| self.next_word())
+            .flatten();
         self.roles.push(Role::Option);
         // The most frequent options, such as EX and its number, need no search.
-        if self.of.clauses.is_empty() || word.len() < 3 || word[0].is_ascii_digit() {
+        let Some(word @ [b'A'..=b'z', _, _, ..]) = word else {
             return;
-        }
+        };
         let is_it = |(name, _): &(&str, _)| word.eq_ignore_ascii_case(name.as_bytes());
         let clause = self.of.clauses().find(is_it);
         if let Some((_, signs)) = clause {

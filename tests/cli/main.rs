@@ -32,6 +32,7 @@ mod old_paths;
 mod page;
 mod peers;
 mod promises;
+mod record;
 mod redis_cli;
 mod regressions;
 mod saved_files;

@@ -210,14 +210,9 @@ impl Server {
             .unwrap_or_else(|| panic!("INFO has no {field}:\n{text}"))
     }
 
-    /// Returns the CPU time that all threads of the server have used, from the statistics of the Linux scheduler.
+    /// Returns the CPU time that all threads of the server have used.
     pub(crate) fn cpu(&self) -> Duration {
-        let tasks = fs::read_dir(format!("/proc/{}/task", self.child.id())).expect("its threads");
-        let nanoseconds = tasks.filter_map(|task| {
-            let counts = fs::read_to_string(task.ok()?.path().join("schedstat")).ok()?;
-            counts.split_whitespace().next()?.parse::<u64>().ok()
-        });
-        Duration::from_nanos(nanoseconds.sum())
+        cpu_of(self.child.id())
     }
 
     /// Returns the CPU time that the server has used in user mode, with a resolution of 10 ms (see proc(5)).
@@ -243,6 +238,16 @@ impl Drop for Server {
     fn drop(&mut self) {
         self.kill();
     }
+}
+
+/// Returns the CPU time that all threads of a process have used, from the statistics of the Linux scheduler.
+pub(crate) fn cpu_of(process: u32) -> Duration {
+    let tasks = fs::read_dir(format!("/proc/{process}/task")).expect("its threads");
+    let nanoseconds = tasks.filter_map(|task| {
+        let counts = fs::read_to_string(task.ok()?.path().join("schedstat")).ok()?;
+        counts.split_whitespace().next()?.parse::<u64>().ok()
+    });
+    Duration::from_nanos(nanoseconds.sum())
 }
 
 /// Waits until `is_reached` returns true. The test fails at once if `process` ends before that.

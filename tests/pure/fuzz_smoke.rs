@@ -153,6 +153,23 @@ fn a_trace() {
 }
 
 #[test]
+fn what_the_proxy_records() {
+    try_times(
+        INPUTS / 100,
+        targets::recorded_traffic,
+        &[
+            b"MULTI\r\n*3\r\n$4\r\nMGET\r\n$1\r\na\r\n$1\r\nb\r\nEXEC\r\n\0+OK\r\n+QUEUED\r\n*1\r\n*2\r\n$1\r\nv\r\n_\r\n",
+            b"SUBSCRIBE a b\nCLIENT REPLY SKIP\nZADD k NX 1 -7\n\0>3\r\n$9\r\nsubscribe\r\n$1\r\na\r\n:1\r\n|1\r\n+a\r\n:1\r\n",
+        ],
+    );
+    try_times(
+        INPUTS / 20,
+        targets::recorded_trace,
+        &[b"\x01\x02\x01\x00\x00\x09\x99\x12\x02\x04\x00\x09\x10MGET\x07b\x04c\x81\x05\x07\x0cSET\x04k\x29\x02\x05\x03\x02{}"],
+    );
+}
+
+#[test]
 fn what_the_planner_reads() {
     try_times(
         SLOW_INPUTS,

@@ -56,6 +56,14 @@ RECORDINGS_MAX cli/compare.rs `compare` | recordings
 RECORDINGS_MAX cli/merge.rs `merge` | recordings
 RECORDINGS_MAX cli/trend.rs `trend` | recordings
 TRAFFIC_FACTOR_MAX sizing/error.rs `plan` | `--traffic`
+WORDS_MAX trace/recorded/mod.rs `record` | words of a command
+COMMAND_BYTES_MAX trace/recorded/mod.rs `record` | size of a command
+STORED_BYTES_MAX record/redact.rs `record` | size of a command without its values
+KEPT_BYTES_MAX record/commands.rs `record` | a command that arrives in pieces, without its words of more than 1 KiB
+WORD_BYTES_MAX record/commands.rs `record` | length of a name that is stored
+UNANSWERED_BYTES_MAX record/conversation.rs `record` | commands of a connection that wait for replies
+WAITING_BYTES_MAX record/scripts.rs `record` | commands and replies inside of scripts, for each connection
+BACKLOG_BYTES_MAX record/output.rs `record` | commands that wait for the disk
 KEYS_MAX capture/server.rs `capture` | sampled keys
 FILE_BYTES_MAX capture/monitor.rs `capture` | size of the recorded traffic
 INPUT_BYTES_MAX cli/redis_cli.rs `redis-cli` | value from stdin

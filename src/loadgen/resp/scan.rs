@@ -320,7 +320,7 @@ fn whole(bytes: &[u8]) -> Option<(usize, Reply)> {
 /// multiplications. (Both methods are well known; see H. Warren, "Hacker's Delight", 6-1, and D. Lemire, "Quickly
 /// parsing eight digits", 2018.)
 #[inline]
-fn short_number(bytes: &[u8]) -> Option<(u64, usize)> {
+pub(crate) fn short_number(bytes: &[u8]) -> Option<(u64, usize)> {
     const EACH: u64 = 0x0101_0101_0101_0101;
     let word = u64::from_le_bytes(*bytes.get(1..)?.first_chunk::<8>()?);
     let return_is_zero = word ^ (EACH * u64::from(b'\r'));

@@ -29,6 +29,9 @@ pub(crate) const COMMAND_BYTES_MAX: u64 = 1 << 30;
 /// most so many microseconds before that of any command before it in the file.
 pub(crate) const DISORDER_MAX_US: u64 = 100_000;
 
+/// The byte of which the stand-ins for values consist.
+pub(crate) const FILLER: u8 = b'x';
+
 /// The first byte of each record.
 mod tag {
     pub(super) const CONTEXT: u8 = 1;

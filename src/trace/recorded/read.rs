@@ -6,8 +6,8 @@ use std::io::{BufRead as _, Read as _};
 
 use super::names::PatternWords;
 use super::{
-    BLOCK_BYTES_MAX, COMMAND_BYTES_MAX, Context, DISORDER_MAX_US, End, HEADER_BYTES_MAX, Header,
-    NAME, VERSION, WORDS_MAX, form, is_trace, tag,
+    BLOCK_BYTES_MAX, COMMAND_BYTES_MAX, Context, DISORDER_MAX_US, End, FILLER, HEADER_BYTES_MAX,
+    Header, NAME, VERSION, WORDS_MAX, form, is_trace, tag,
 };
 use crate::trace::decompress::{Bytes, fill};
 use crate::trace::monitor::expire_after;
@@ -17,8 +17,6 @@ use crate::trace::{Action, ErrorCode, Exchange, Fault, Outcome, Reader, Reply, R
 const WAITING_BYTES_MAX: usize = 64 << 20;
 /// A buffer that has grown beyond this size in bytes is not used again, so that one large command does not keep its memory.
 const KEPT_BYTES_MAX: usize = 4096;
-/// The byte of which the stand-ins for values consist.
-const FILLER: u8 = b'x';
 
 /// A record does not follow the format.
 struct Invalid;

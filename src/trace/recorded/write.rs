@@ -61,7 +61,7 @@ pub(crate) enum Word<'a> {
 }
 
 impl Word<'_> {
-    #[inline]
+    #[inline(always)]
     pub(crate) fn append_to(self, out: &mut Vec<u8>) {
         let mut head = |length: usize, form: u64| put((length as u64) << 2 | form, out);
         match self {
