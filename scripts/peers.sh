@@ -10,6 +10,8 @@
 #   target/peers/bin/redis8-server               Redis 8.8 from conda-forge
 #   target/peers/bin/python-redis                a Python interpreter with redis-py
 #   target/peers/bin/node-ioredis                Node.js with ioredis, if Node.js and npm are installed
+#   target/peers/bin/python-applications         a Python interpreter with Django and RQ
+#   target/peers/bin/node-bullmq                 Node.js with BullMQ, if Node.js and npm are installed
 #
 # Apart from packages of the system, everything is installed in target/peers. The script can be run again at any time. If a program
 # cannot be installed, a line `SKIPPED: ...` gives the reason, and the script still succeeds.
@@ -186,6 +188,40 @@ ioredis() {
     wrap node-ioredis env "NODE_PATH=$modules" node
 }
 
+# Tests record the traffic of these applications.
+python_applications() {
+    local folder=$peers/applications packages=(Django==5.2.20 redis==8.2.1 rq==3.1.0)
+    if [ "$(cat "$folder/packages" 2>/dev/null)" != "${packages[*]}" ]; then
+        if ! python3 -m venv --clear "$folder" >>"$log" 2>&1 ||
+            ! twice "$folder/bin/python" -m pip install --quiet --retries 1 --timeout 30 "${packages[@]}"; then
+            echo "SKIPPED: Django and RQ: pip could not install them, see ${log#"$PWD"/}"
+            return
+        fi
+        echo "${packages[*]}" >"$folder/packages"
+        echo "installed Django and RQ in ${peers#"$PWD"/}"
+    fi
+    wrap python-applications "$folder/bin/python"
+}
+
+bullmq() {
+    local folder=$peers/bullmq packages=(bullmq@6.9.0 ioredis@6.2.0)
+    if ! has node || ! has npm; then
+        echo "SKIPPED: BullMQ: install Node.js 20 or later with npm first (https://nodejs.org)"
+        return
+    fi
+    if [ "$(cat "$folder/packages" 2>/dev/null)" != "${packages[*]}" ]; then
+        mkdir -p "$folder"
+        echo '{}' >"$folder/package.json"
+        if ! twice npm install --prefix "$folder" --no-audit --no-fund --fetch-retries 1 --fetch-timeout 60000 "${packages[@]}"; then
+            echo "SKIPPED: BullMQ: npm could not install it, see ${log#"$PWD"/}"
+            return
+        fi
+        echo "${packages[*]}" >"$folder/packages"
+        echo "installed BullMQ in ${peers#"$PWD"/}"
+    fi
+    wrap node-bullmq env "NODE_PATH=$folder/node_modules" node
+}
+
 # Writes the script target/peers/bin/NAME, which runs the given command. It uses `exec`, so that signals and CPU times are those of the
 # command and not of a shell.
 wrap() {
@@ -203,3 +239,5 @@ conda_server valkey valkey-server=9.1 valkey-server valkey-server valkey-benchma
 conda_server redis8 redis-server=8.8 redis8-server redis-server
 redis_py
 ioredis
+python_applications
+bullmq

@@ -7,7 +7,6 @@ use serde::Serialize;
 
 use super::exit_code::BadInput;
 use super::output_format::Format;
-use super::trace_args::plan_if_trace;
 use super::workload_args::WorkloadArgs;
 use super::{Exit, exit_code, resources, run, terminal};
 use crate::runner::look;
@@ -60,10 +59,9 @@ struct Finding {
 pub(super) fn run(arguments: &Arguments) -> anyhow::Result<Exit> {
     let (mut worst, mut findings) = (Exit::Done, Vec::new());
     for (index, file) in arguments.files.iter().enumerate() {
-        let plan = arguments.changes.load(file);
-        let of_trace = plan.is_err().then(|| plan_if_trace(file)).flatten();
-        let is_trace = of_trace.is_some();
-        let loaded = of_trace.unwrap_or(plan).and_then(with_traces);
+        let plan = arguments.changes.load_any(file);
+        let is_trace = matches!(plan, Ok((_, true)));
+        let loaded = plan.and_then(|(plan, _)| with_traces(plan));
         if !arguments.format.is_json() {
             print_result(index, &loaded, is_trace)?;
         }

@@ -46,6 +46,7 @@ mod steady_workload;
 mod terminal;
 mod time_left;
 mod trace_args;
+mod trace_workload;
 mod trend;
 mod workload_args;
 mod workload_source;

@@ -29,8 +29,8 @@ pub(super) const REPORTS_FOLDER: &str = "reports";
 
 #[derive(Debug, clap::Args)]
 pub(super) struct Arguments {
-    /// The workload file, or the name of an example; `cachebench examples` lists them
-    #[arg(value_name = "WORKLOAD.yaml")]
+    /// The workload file, a trace, or the name of an example; `cachebench examples` lists them
+    #[arg(value_name = "WORKLOAD.yaml|TRACE")]
     workload: PathBuf,
     #[command(flatten)]
     changes: WorkloadArgs,

@@ -99,7 +99,11 @@ fn save_and_print(recording: &Recording, arguments: &Arguments) -> anyhow::Resul
     let memory_note = report::whose_bytes::note(recording);
     let report = match is_workload(&arguments.source) {
         true => report::describe(recording, &Figures::of(recording), None),
-        false => simulation.describe(&answer, memory_note),
+        false => {
+            let mut report = simulation.describe(&answer, memory_note);
+            (report.sections).push(report::replayed_log::section(recording));
+            report
+        }
     };
     let written = super::report::describe_files(folder, &files);
     let output = SimulationOutput {

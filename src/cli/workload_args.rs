@@ -5,6 +5,7 @@ use std::path::{Path, PathBuf};
 
 use super::exit_code::BadInput;
 use super::password::PasswordArgs;
+use super::trace_workload::ReplayArgs;
 use super::workload_source::WorkloadSource;
 use crate::input::read_text;
 use crate::targets;
@@ -36,6 +37,8 @@ pub(super) struct WorkloadArgs {
     /// Change a setting of the workload file, for example keys.count=1M or phases.mix.rate=10k/s; may be repeated
     #[arg(long, value_name = "PATH=VALUE")]
     set: Vec<String>,
+    #[command(flatten)]
+    replay: ReplayArgs,
 }
 
 fn clients(text: &str) -> Result<u32, String> {
@@ -46,19 +49,37 @@ fn clients(text: &str) -> Result<u32, String> {
 }
 
 impl WorkloadArgs {
-    /// Reads the workload in `file`, applies the overrides and validates it.
+    /// Reads the workload in `file`, or makes one if `file` is a trace, applies the overrides and validates it.
     ///
     /// # Errors
     ///
     /// [`BadInput`] when the file cannot be read, and [`Problems`](crate::workload::Problems) when the workload is
     /// invalid.
     pub(super) fn load(&self, file: &Path) -> anyhow::Result<Plan> {
-        let plan = self.with_password(read_plan(file, &self.overrides())?);
+        Ok(self.load_any(file)?.0)
+    }
+
+    /// Like [`Self::load`]. The result also says whether `file` is a trace.
+    pub(super) fn load_any(&self, file: &Path) -> anyhow::Result<(Plan, bool)> {
+        let (plan, is_trace) = self.read(file, &self.overrides())?;
         if self.password.variable().is_some() && !plan.target.is_external() {
             let message = "--password-env applies only to a server that is already running; add --target redis://HOST:PORT, or remove it";
             return Err(BadInput(message.to_owned()).into());
         }
-        Ok(plan)
+        Ok((plan, is_trace))
+    }
+
+    fn read(&self, file: &Path, overrides: &Overrides) -> anyhow::Result<(Plan, bool)> {
+        match read_plan(file, overrides) {
+            Ok(plan) => {
+                self.replay.refuse_for(file)?;
+                Ok((self.with_password(plan), false))
+            }
+            Err(_) if self.replay.reading.is_trace(file) => {
+                Ok((self.with_password(self.replay.plan(file, overrides)?), true))
+            }
+            Err(error) => Err(error),
+        }
     }
 
     fn with_password(&self, mut plan: Plan) -> Plan {
@@ -82,7 +103,7 @@ impl WorkloadArgs {
         let mut overrides = self.overrides();
         overrides.target = Some(target.to_owned());
         overrides.set.extend_from_slice(set);
-        Ok(self.with_password(read_plan(file, &overrides)?))
+        Ok(self.read(file, &overrides)?.0)
     }
 
     /// Whether the user has given any override on the command line.
@@ -93,6 +114,7 @@ impl WorkloadArgs {
             || self.seed.is_some()
             || !self.set.is_empty()
             || !self.allow.is_empty()
+            || self.replay.is_any()
     }
 
     fn overrides(&self) -> Overrides {

@@ -3,7 +3,9 @@
 use super::exact::SIMULATED;
 use crate::recording::model::{Recording, Repetition, VariantRecord};
 use crate::recording::provenance::{BEHAVIOUR, Provenance};
-use crate::workload::plan::{Capacity, Choice, Database, Effect, Load, Operation, Plan, Ttl};
+use crate::workload::plan::{
+    Capacity, Choice, Database, Effect, Load, Operation, Plan, TraceFormat, Ttl,
+};
 
 /// A variant of a recording.
 #[derive(Clone, Copy)]
@@ -46,7 +48,7 @@ pub(crate) struct Change {
     concerns: fn(Measured<'_>, Measured<'_>) -> bool,
 }
 
-static CHANGES: [Change; 6] = [
+static CHANGES: &[Change] = &[
     Change {
         since: 2,
         before: "its embedded server counted memory in another way",
@@ -99,6 +101,26 @@ static CHANGES: [Change; 6] = [
         concerns: |old, _| {
             let application = old.recording.plan.application.as_deref();
             application.is_some_and(|one| matches!(one.origin.database, Database::Postgres { .. }))
+        },
+    },
+    Change {
+        since: 4,
+        before: "it left out more commands of a log, and counted its hits in another way",
+        is_only_memory: false,
+        concerns: |old, _| {
+            let mut traces = old.recording.plan.loads().flat_map(|load| &load.recorded);
+            traces.any(|trace| trace.format == TraceFormat::Monitor)
+        },
+    },
+    Change {
+        since: 4,
+        before: "it did not count the hits of commands such as HGET and TTL as servers do",
+        is_only_memory: false,
+        concerns: |old, _| {
+            old.recording
+                .plan
+                .operations()
+                .any(|one| one.special_lookups().is_some())
         },
     },
 ];

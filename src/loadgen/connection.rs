@@ -8,12 +8,16 @@ use std::task::{Context, Poll, Waker, ready};
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 
 use super::connect::open_connection;
+use super::engine::Purpose;
 use super::error::LoadError;
 use super::pubsub::Publication;
 use super::resp::scan::Scanner;
 use super::server_address::Access;
 use super::transport::Stream;
 use crate::traffic::value_checksum::Verifier;
+
+/// The operation of a command that is sent only for the sake of a request, and is in no count.
+pub(super) const UNCOUNTED: u16 = u16::MAX;
 
 /// A request that was sent and is not answered yet.
 #[derive(Debug, Clone, Copy)]
@@ -39,6 +43,10 @@ pub(super) struct Connection {
     /// Data of pending reads from a trace, in the order of the requests. It contains what is needed to write the key if
     /// the read misses.
     pub(super) asked: VecDeque<u8>,
+    /// For each pending request, why it was sent. Empty unless the phase replays a log of commands.
+    pub(super) purposes: VecDeque<Purpose>,
+    /// Tells the connections of a worker apart once they have sent a command of a log; 0 before.
+    pub(super) number: u64,
     /// The last message that was published on this connection, by its number.
     pub(super) publication: Publication,
     /// Received bytes of an incomplete reply. They are scanned again together with the next bytes.
@@ -62,12 +70,20 @@ impl Connection {
             pending: VecDeque::with_capacity(pipeline),
             further_keys: VecDeque::new(),
             asked: VecDeque::new(),
+            purposes: VecDeque::new(),
+            number: 0,
             publication: Publication::default(),
             kept: Vec::new(),
             unsent: Vec::new(),
             taken: 0,
             reader: None,
         })
+    }
+
+    /// Returns the pending requests that the phase counts.
+    pub(super) fn pending_requests(&self) -> impl Iterator<Item = &Sent> {
+        let pending = self.pending.iter();
+        pending.filter(|sent| sent.operation != UNCOUNTED)
     }
 
     /// Wakes the task that reads replies from this connection, so that it polls the connection again.

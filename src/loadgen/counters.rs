@@ -61,6 +61,31 @@ impl Counts {
     }
 }
 
+/// What replies have shown about the fields and members of collections.
+#[derive(Debug, Clone, Default)]
+pub(crate) struct Fields {
+    /// Number of fields that were not found in keys that exist.
+    pub(crate) missing: u64,
+    /// Number of replies that were counted without showing whether their keys exist.
+    pub(crate) unclear: u64,
+    /// The part of `unclear` for each key space. Empty if the keys are not divided into key spaces.
+    pub(crate) unclear_by_space: Vec<u64>,
+    /// Number of fields that would be missing if all those keys existed.
+    pub(crate) if_found: u64,
+}
+
+impl Fields {
+    fn add(&mut self, other: &Self) {
+        self.missing += other.missing;
+        self.unclear += other.unclear;
+        self.if_found += other.if_found;
+        let spaces = self.unclear_by_space.iter_mut();
+        spaces
+            .zip(&other.unclear_by_space)
+            .for_each(|(mine, theirs)| *mine += theirs);
+    }
+}
+
 /// A latency histogram in nanoseconds. It is fast for consecutive latencies in the same bucket, which are common
 /// because the requests of a batch were sent at the same time.
 #[derive(Debug)]
@@ -116,6 +141,7 @@ impl Latencies {
 #[derive(Debug)]
 pub struct WorkerCounters {
     counts: Counts,
+    pub(super) fields: Fields,
     /// The replies and latencies of each operation, in the order of the load's operations.
     by_operation: Vec<Kind>,
     errors: Vec<(Box<[u8]>, u64)>,
@@ -179,6 +205,7 @@ impl WorkerCounters {
         };
         Ok(Self {
             counts: Counts::default(),
+            fields: Fields::default(),
             by_operation: operations.iter().map(kind).collect::<Result<_, _>>()?,
             errors: Vec::new(),
             unspecific: None,
@@ -255,10 +282,26 @@ impl WorkerCounters {
         self.counts.misses += u64::from(!found);
     }
 
+    pub(super) fn reads(&mut self, hits: u64, misses: u64) {
+        self.counts.hits += hits;
+        self.counts.misses += misses;
+    }
+
+    /// Counts a reply that does not show whether `key` exists. If it does, `missing_fields` fields are missing in it.
+    pub(super) fn unclear(&mut self, key: u64, missing_fields: u64) {
+        self.fields.unclear += 1;
+        self.fields.if_found += missing_fields;
+        let place = self.spaces.partition_point(|(end, _)| *end <= key);
+        if let Some(count) = self.fields.unclear_by_space.get_mut(place) {
+            *count += 1;
+        }
+    }
+
     /// Enables separate counts of hits and misses for each key space in `keys`.
     pub fn count_by_key_space(&mut self, keys: &KeySpace) {
         let ends = keys.spaces.iter().map(|space| space.keys.end);
         self.spaces = ends.map(|end| (end, Reads::default())).collect();
+        self.fields.unclear_by_space = vec![0; self.spaces.len()];
     }
 
     /// Counts a hit or a miss for the key space of `key`, but not for the phase as a whole.
@@ -386,6 +429,7 @@ impl WorkerCounters {
         Measured {
             intervals: self.timeline.finish(now_ns, &self.counts),
             counts: self.counts,
+            fields: self.fields,
             by_operation: self.by_operation.into_iter().map(measured).collect(),
             errors: self.errors,
             unspecific: self.unspecific,
@@ -421,6 +465,7 @@ pub struct Measured {
     pub by_operation: Vec<MeasuredKind>,
     errors: Vec<(Box<[u8]>, u64)>,
     unspecific: Option<Box<[u8]>>,
+    pub(crate) fields: Fields,
     /// Hits and misses of each key space. Empty if the keys are not divided into key spaces.
     pub reads_by_space: Vec<Reads>,
     /// Number of values whose checksums were verified, and of damaged ones among them; `None` if values were not
@@ -458,6 +503,7 @@ impl Measured {
     /// Adds the results of another worker in the same phase.
     pub fn merge(&mut self, other: Self) {
         self.counts = self.counts.plus(&other.counts);
+        self.fields.add(&other.fields);
         for (mine, theirs) in self.by_operation.iter_mut().zip(&other.by_operation) {
             mine.answered += theirs.answered;
             add(&mut mine.latency, &theirs.latency);

@@ -3,11 +3,16 @@
 //!
 //! An engine belongs to one worker. It gets the current time from its caller and does not use sockets.
 
+mod log;
+
+pub(super) use log::{LogInFlight, Purpose};
+
 use super::acked_writes;
 use super::connection::{Connection, Sent};
 use super::counters::WorkerCounters;
 use super::error::LoadError;
 use super::key_history::KeyHistory;
+use super::lookups::{Answer, Found, integer};
 use super::phase_traffic::Source;
 use super::pubsub::publisher::Publisher;
 use super::reply_rules::{Rule, WriteEffect};
@@ -15,6 +20,7 @@ use super::resp::encode::RequestKeys;
 use super::resp::scan::{Reply, Step};
 use super::schedule::Schedule;
 use super::virtual_clock::TimeTeller;
+use crate::workload::command_table::Lookup;
 use crate::workload::plan::Effect;
 
 /// The name under which requests without a reply within the time limit are counted as errors.
@@ -45,6 +51,7 @@ pub(super) struct Engine {
     pub(super) number: u64,
     /// For each operation of the load, the rule for interpreting its replies.
     pub(super) rules: Vec<Rule>,
+    pub(super) log: LogInFlight,
     /// Requests that are being written to a connection.
     pub(super) batch: Vec<Sent>,
     /// The second and further keys of the requests in `batch`, in the same order.
@@ -86,15 +93,20 @@ impl Engine {
             };
             match step {
                 Step::Reply(used, reply) => {
+                    let (line, behind) = rest.split_at_checked(used).unwrap_or_default();
+                    rest = behind;
                     if self.known.applied_writes.is_some() {
-                        self.number = integer(rest.get(..used).unwrap_or_default()).unwrap_or(0);
+                        self.number = integer(line).unwrap_or(0);
                     }
-                    rest = rest.get(used..).unwrap_or_default();
                     let sent = connection
                         .pending
                         .pop_front()
                         .ok_or(LoadError::UnexpectedReply)?;
-                    self.count(connection, sent, reply, now_ns, out);
+                    let reply = (reply, line);
+                    match connection.purposes.pop_front() {
+                        None => self.count(connection, sent, reply, now_ns, out),
+                        Some(why) => self.count_logged(connection, (sent, why), reply, now_ns, out),
+                    }
                 }
                 Step::More(used) => {
                     connection.keep(rest.get(used..).unwrap_or_default());
@@ -131,8 +143,10 @@ impl Engine {
             .pipeline
             .saturating_sub(connection.pending.len())
             .min(limit);
-        if self.schedule.replay().is_some() {
-            return self.fill_pipeline_from_trace(connection, free, now_ns, out);
+        match self.schedule.replay().map(|replay| replay.is_log()) {
+            Some(true) => return self.fill_pipeline_from_log(connection, free, now_ns, out),
+            Some(false) => return self.fill_pipeline_from_trace(connection, free, now_ns, out),
+            None => {}
         }
         self.take_batch(free, now_ns);
         self.draw_batch();
@@ -230,7 +244,8 @@ impl Engine {
     /// old count as timeouts, the others as disconnected.
     pub(super) fn fail_pending(&mut self, connection: &Connection, timed_out_ns: u64, now_ns: u64) {
         self.tally.begin_batch(now_ns);
-        for sent in &connection.pending {
+        self.release_lost(connection);
+        for sent in connection.pending_requests() {
             self.tally.unanswered(*sent, now_ns);
             if self.rule(sent.operation).is_some_and(|rule| rule.inserts) {
                 self.source.settle(sent.key);
@@ -289,9 +304,15 @@ impl Engine {
         let due_ns = self.schedule.take(now_ns);
         match due_ns {
             Some(due_ns) => self.tally.sent(due_ns, self.full_since_ns, now_ns),
-            None => self.has_room |= self.full_since_ns.take().is_some(),
+            None => self.note_room(),
         }
         due_ns
+    }
+
+    /// Records that no request waits for a free connection.
+    #[inline]
+    fn note_room(&mut self) {
+        self.has_room |= self.full_since_ns.take().is_some();
     }
 
     /// Records that requests are waiting for a free connection at `now_ns`.
@@ -360,7 +381,7 @@ impl Engine {
         &mut self,
         connection: &mut Connection,
         sent: Sent,
-        reply: Reply,
+        (reply, line): (Reply, &[u8]),
         now_ns: u64,
         out: &mut Vec<u8>,
     ) {
@@ -399,9 +420,46 @@ impl Engine {
                 out,
             );
         } else {
-            let absent = rule.is_absent(reply);
+            let scanner = &connection.scanner;
+            let absent = match rule.lookups {
+                Some(lookups) => self.count_lookups(
+                    lookups,
+                    sent,
+                    Answer {
+                        reply,
+                        line,
+                        scanner,
+                    },
+                ),
+                None => rule.is_absent(reply),
+            };
             self.learn_many(connection, rule, (sent, absent), now_ns, out);
         }
+    }
+
+    /// Counts the hits and misses of a request that looks up `keys` keys. Returns whether the reply is that for a missing key.
+    fn count_lookups(
+        &mut self,
+        (lookup, keys): (Lookup, u64),
+        sent: Sent,
+        answer: Answer<'_>,
+    ) -> bool {
+        let (is_empty, missing_fields) = (answer.is_empty(lookup), answer.missing_fields(lookup));
+        let hits = match answer.found(lookup) {
+            Found::Count(hits) => hits.min(keys),
+            Found::None => 0,
+            Found::All | Found::NotNil => {
+                self.tally.fields.missing += missing_fields;
+                keys
+            }
+            Found::Unknown => {
+                self.tally.unclear(sent.key, missing_fields);
+                if is_empty { 0 } else { keys }
+            }
+        };
+        self.tally
+            .reads(hits * lookup.times(), (keys - hits) * lookup.times());
+        is_empty
     }
 
     /// Processes what the reply to a request says about one of its keys: counts a hit or a miss, and records the access
@@ -410,18 +468,17 @@ impl Engine {
     fn learn(&mut self, rule: Rule, sent: Sent, absent: bool, now_ns: u64) {
         let key = sent.key;
         self.mark(rule, key, sent.sent_ns, Some(now_ns));
+        if rule.effect.may_miss() && rule.lookups.is_none() {
+            self.tally.read(!absent);
+        }
         match rule.effect {
-            Effect::Read | Effect::Search | Effect::ReadMany => {
-                self.tally.read(!absent);
-                if !absent {
-                    self.record_access(rule, key, now_ns, false);
-                }
+            Effect::Read | Effect::Search | Effect::ReadMany if !absent => {
+                self.record_access(rule, key, now_ns, false);
             }
-            Effect::Exists => self.tally.read(!absent),
             Effect::Write => self.record_access(rule, key, now_ns, true),
             Effect::Alter if !absent => self.record_access(rule, key, now_ns, true),
             Effect::Delete if !absent => self.record_deletion(rule, key, now_ns),
-            Effect::Alter | Effect::Delete | Effect::Other => {}
+            _ => {}
         }
     }
 
@@ -435,19 +492,6 @@ impl Engine {
         now_ns: u64,
         out: &mut Vec<u8>,
     ) {
-        if sent.key == RECORDED_KEY && rule.effect == Effect::ReadMany {
-            for place in 0..connection.scanner.elements() {
-                let is_absent = connection.scanner.is_nil(place);
-                self.tally.read(!is_absent);
-                if rule.follow.is_some() {
-                    if let Some(replay) = self.schedule.replay() {
-                        replay.next_key();
-                    }
-                    self.follow_up(connection, rule, sent.key, is_absent, now_ns, out);
-                }
-            }
-            return;
-        }
         if let Some(publisher) = &self.publisher {
             self.tally.published(sent.key, publisher.reached());
         }
@@ -457,7 +501,7 @@ impl Engine {
             };
             let absent =
                 is_absent || rule.effect == Effect::ReadMany && connection.scanner.is_nil(place);
-            if rule.effect.may_miss() {
+            if rule.effect.may_miss() || rule.lookups.is_some() {
                 self.tally.read_of(key, !absent);
             }
             self.learn(rule, Sent { key, ..sent }, absent, now_ns);
@@ -554,12 +598,6 @@ impl Engine {
             accesses.record_deletion(key, now_ns);
         }
     }
-}
-
-/// Returns the number in a reply such as `:12`, or `None` for other replies.
-fn integer(reply: &[u8]) -> Option<u64> {
-    let digits = reply.strip_prefix(b":")?.trim_ascii_end();
-    std::str::from_utf8(digits).ok()?.parse().ok()
 }
 
 /// Returns the key at position `place` in the request that is being answered. The first key is given as `first`. The

@@ -20,6 +20,7 @@ mod job;
 mod key_history;
 pub mod last_access;
 pub mod latency_buckets;
+mod lookups;
 mod phase_traffic;
 mod progress;
 mod pubsub;

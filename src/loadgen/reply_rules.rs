@@ -1,6 +1,7 @@
 //! Defines how to interpret the replies to an operation, and which request follows a reply.
 
 use super::resp::scan::Reply;
+use crate::workload::command_table::Lookup;
 use crate::workload::plan::{CountingKey, Effect, FollowUpCondition, KeyChoice, Operation};
 
 /// The rule for interpreting the replies to one operation.
@@ -18,6 +19,8 @@ pub(super) struct Rule {
     /// Whether replies can be processed on the simple path: each request has one key, and the load has neither several
     /// key spaces nor pub/sub channels.
     pub(super) is_plain: bool,
+    /// The lookups of a request and the number of its keys that are looked up, if `effect` does not say how they are counted.
+    pub(super) lookups: Option<(Lookup, u64)>,
     /// Whether the load generator records the accesses of the operation to its keys.
     pub(super) is_remembered: bool,
     /// How the operation affects the value that its keys must have after the run.
@@ -61,14 +64,18 @@ impl Rule {
             let place = u16::try_from(follow.operation).ok()?;
             Some((follow.when, place))
         });
+        let lookups = operation.special_lookups();
         Self {
+            lookups,
             effect: operation.effect,
             inserts: operation.key == KeyChoice::New,
             space: operation.space.and_then(|space| u16::try_from(space).ok()),
             reads_value: operation.reads_value(),
             keys: operation.keys(),
-            // The number of keys of a recorded MGET is only known from its reply.
-            is_plain: operation.keys() == 1 && is_plain && operation.effect != Effect::ReadMany,
+            is_plain: operation.keys() == 1
+                && is_plain
+                && lookups.is_none()
+                && operation.effect != Effect::ReadMany,
             is_remembered: operation.names_its_keys(),
             mark: WriteEffect::of(operation),
             follow,

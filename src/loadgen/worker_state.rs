@@ -8,7 +8,7 @@ use super::backoff::LONGEST;
 use super::connection::Connection;
 use super::counters::WorkerCounters;
 use super::cpu_time::ThreadUsage;
-use super::engine::Engine;
+use super::engine::{Engine, LogInFlight};
 use super::error::LoadError;
 use super::job::{Job, Limits};
 use super::key_history::KeyHistory;
@@ -81,6 +81,7 @@ impl State {
             verifies,
             number: 0,
             rules: job.traffic.rules(),
+            log: LogInFlight::default(),
             batch: Vec::new(),
             drawn: Vec::new(),
             follow_ups: 0,
@@ -315,7 +316,7 @@ impl State {
             .connections
             .iter()
             .flatten()
-            .flat_map(|connection| &connection.pending)
+            .flat_map(Connection::pending_requests)
         {
             tally.unanswered(*sent, now_ns);
             in_flight += 1;

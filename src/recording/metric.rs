@@ -257,6 +257,10 @@ fn of_requests(scope: Scope<'_>, measure: PhaseMeasure, repetition: &Repetition)
         PhaseMeasure::Hits => Some(hits()? as f64),
         PhaseMeasure::Misses => Some(misses()? as f64),
         PhaseMeasure::MissingFields => sum(&|phase| Some(phase.missing_fields())),
+        PhaseMeasure::LeftOut => {
+            let all = sum(&|phase| Some(phase.left_out()?.1)).filter(|all| *all > 0.0)?;
+            Some(sum(&|phase| Some(phase.left_out()?.0))? / all)
+        }
         PhaseMeasure::HitRatio => {
             let (hits, misses) = (hits()?, misses()?);
             Reads { hits, misses }.hit_ratio()

@@ -410,7 +410,8 @@ pub struct PhaseRecord {
     /// Number of reads that did not find their key.
     pub misses: u64,
     /// Hits and misses by key space; none if there is only one key space. The misses of the entry `(fields)` are the fields and
-    /// members that reads did not find in keys that exist.
+    /// members that reads did not find in keys that exist. Those of `(log)` are the commands of a replayed log that were left out, and
+    /// its hits the others.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub reads_by_space: BTreeMap<String, Reads>,
     /// The result of checking read values against their checksums; absent if values were not verified.
@@ -515,8 +516,9 @@ const WITHOUT_REPLY: [&str; 5] = [
     "request_timeout",
 ];
 
-/// The entry of `reads_by_space` with the missing fields. No key space can have this name.
+/// Entries of `reads_by_space` for counts that came after the fields of [`PhaseRecord`] were fixed. No key space can have these names.
 const FIELDS: &str = "(fields)";
+const LOG: &str = "(log)";
 
 impl PhaseRecord {
     /// Returns the number of fields and members that reads did not find in keys that exist.
@@ -526,7 +528,6 @@ impl PhaseRecord {
             .map_or(0, |reads| reads.misses)
     }
 
-    #[allow(dead_code)]
     pub(crate) fn set_missing_fields(&mut self, misses: u64) {
         if misses > 0 {
             let reads = Reads { hits: 0, misses };
@@ -534,9 +535,23 @@ impl PhaseRecord {
         }
     }
 
+    /// Returns how many commands of a replayed log were left out, and how many it has; `None` for other phases.
+    pub(crate) fn left_out(&self) -> Option<(u64, u64)> {
+        let log = self.reads_by_space.get(LOG)?;
+        Some((log.misses, log.hits.saturating_add(log.misses)))
+    }
+
+    pub(crate) fn set_left_out(&mut self, counts: Option<(u64, u64)>) {
+        if let Some((misses, all)) = counts {
+            let hits = all.saturating_sub(misses);
+            (self.reads_by_space).insert(LOG.to_owned(), Reads { hits, misses });
+        }
+    }
+
     /// Returns the names of the key spaces that were counted separately.
     pub(crate) fn spaces(&self) -> impl Iterator<Item = &String> {
-        self.reads_by_space.keys().filter(|name| *name != FIELDS)
+        let names = self.reads_by_space.keys();
+        names.filter(|name| ![FIELDS, LOG].contains(&name.as_str()))
     }
 
     /// Returns the number of failed requests, with or without an error reply.

@@ -10,7 +10,7 @@ use crate::workload::plan::{ClockKind, Target};
 
 /// The behaviour of this program. Raise it when the same workload and seed give other exact results by design, and say in
 /// `gate::behaviour` which.
-pub(crate) const BEHAVIOUR: u32 = 3;
+pub(crate) const BEHAVIOUR: u32 = 4;
 
 /// The number of digits of a commit in reports.
 const SHORT_COMMIT: usize = 12;

@@ -36,6 +36,7 @@ mod phase_rows;
 #[doc(hidden)]
 pub mod plan;
 mod pubsub;
+pub(crate) mod replayed_log;
 mod sampled_lru;
 #[doc(hidden)]
 pub mod simulation;
@@ -88,6 +89,7 @@ pub(crate) fn describe(
         clients::section(recording),
         survival::section(recording, variants).folded_if(!is_about(&[Topic::Survival])),
         load::section(variants, &headline.phases).folded_if(!is_load),
+        replayed_log::section(recording),
         pubsub::section(variants)
             .detail_if(is_summed_up)
             .folded_if(is_summed_up),

@@ -85,6 +85,7 @@ fn phase(k: u64) -> PhaseRecord {
         misses: 100,
         reads_by_space: [
             ("users".to_owned(), Reads { hits: k, misses: 3 }),
+            ("(log)".to_owned(), Reads { hits: 3, misses: 1 }),
             (
                 "(fields)".to_owned(),
                 Reads {
@@ -237,6 +238,7 @@ fn truth() -> BTreeMap<String, f64> {
         ("mix.cache_memory", 5300.0),
         ("mix.cache_errors", 21.0),
         ("mix.missing_fields", 33.0),
+        ("mix.left_out", 0.25),
         ("mix.delivered", 3000.0),
         ("mix.lost", 6.0),
         ("mix.undetermined", 24.0),

@@ -9,7 +9,7 @@ use xxhash_rust::xxh3::Xxh3;
 use super::traces::{self, open};
 use crate::loadgen::replay::KeyUse;
 use crate::trace;
-use crate::workload::plan::{Action, Load, Plan, RecordedTrace, Speed, TraceContent};
+use crate::workload::plan::{Action, Choice, Load, Plan, RecordedTrace, Speed, TraceContent};
 use crate::workload::{limits, words};
 
 /// Maximum number of requests that are read from each trace for the check.
@@ -28,6 +28,8 @@ pub struct Look {
     pub remarks: Vec<String>,
     /// Size and checksum of each trace, in the order of the phases that replay them.
     contents: Vec<TraceContent>,
+    /// Whether a trace has no replies, and so lacks the sizes of values that are only read.
+    lacks_replies: bool,
 }
 
 /// Opens every trace of `plan` and reads its first requests.
@@ -45,6 +47,7 @@ pub fn look(plan: &Plan) -> Result<Look, String> {
             continue;
         };
         look.remarks.extend(read(recorded, load)?);
+        look.lacks_replies |= !open(recorded)?.is_recorded();
         let content = content(recorded);
         look.contents.push(content.map_err(|error| {
             let file = recorded.file.display();
@@ -60,6 +63,10 @@ impl Look {
     /// Adds the size and checksum of each trace to the plan.
     #[must_use]
     pub fn within(self, mut plan: Plan) -> Plan {
+        if !self.lacks_replies && !self.contents.is_empty() && !plan.has(Choice::TracesWithReplies)
+        {
+            plan.choose(Choice::TracesWithReplies);
+        }
         let recorded = plan
             .phases
             .iter_mut()

@@ -1,6 +1,7 @@
 //! Finds the `maxmemory` setting with which a given number of keys fits.
 
 use std::collections::HashSet;
+use std::ops::ControlFlow;
 
 use super::{repetition, traces, warnings};
 use crate::loadgen::StopFlag;
@@ -81,23 +82,22 @@ fn stored_keys(load: &Load, wanted: u64) -> Option<Stored> {
     let most = load.until.count().unwrap_or(u64::MAX).min(SCANNED_MAX);
     let mut trace = traces::open(recorded).ok()?;
     let (mut keys, mut requests, mut enough) = (HashSet::new(), 0, None);
-    while requests < most
-        && (keys.len() as u64) < wanted.saturating_mul(2)
-        && let Ok(Some(request)) = trace.next()
-    {
-        let mut is_sent = false;
-        key_uses(&request, &mut |one| {
-            is_sent = true;
+    // If the trace is damaged, the run says so.
+    let _ = trace.for_each_replayed(|request| {
+        if requests >= most || keys.len() as u64 >= wanted.saturating_mul(2) {
+            return ControlFlow::Break(());
+        }
+        key_uses(request, &mut |one| {
             if one.used == Some(Use::Write) || one.used == Some(Use::Read) && fills {
                 keys.insert(one.id);
             }
         });
-        // Commands of the trace that the replay leaves out are not counted.
-        requests += u64::from(is_sent);
+        requests += 1;
         if keys.len() as u64 >= wanted {
             enough.get_or_insert(requests);
         }
-    }
+        ControlFlow::Continue(())
+    });
     (!keys.is_empty()).then(|| Stored {
         keys: keys.len() as u64,
         requests,

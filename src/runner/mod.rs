@@ -26,6 +26,7 @@ mod to_recording;
 pub(crate) mod trace_summary;
 #[doc(hidden)]
 pub mod traces;
+mod unclear_reads;
 mod warm_up;
 mod warnings;
 mod written_keys;
@@ -111,10 +112,12 @@ pub fn run_part(
             parts.fail(&format!("{}: {error}", parts.own_name()));
         }
     })?;
+    let remarks = look.remarks.clone();
+    let plan = &look.within(plan.clone());
     let started_at = jiff::Timestamp::now().to_string();
     let mut run = Run::new(plan, observer, interrupt);
     run.parts = parts;
-    run.warn(look.remarks.iter().cloned());
+    run.warn(remarks);
     let outcome = run.run_all_variants();
     let outcome = run.part(outcome);
     let expectations = match run.is_first() {
@@ -143,7 +146,7 @@ pub fn run_part(
         started_at,
         command,
         outcome,
-        plan: look.within(plan.clone()),
+        plan: plan.clone(),
         server,
         machine: host::machine(),
         expectations,

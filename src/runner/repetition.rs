@@ -2,6 +2,8 @@
 
 mod in_parts;
 
+use std::collections::VecDeque;
+use std::sync::{Arc, Mutex};
 use std::thread;
 use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 
@@ -15,6 +17,7 @@ use super::slot_load::SlotLoad;
 use super::threads::threads;
 use super::to_recording::{Counters, Seen};
 use super::traces;
+use super::unclear_reads::ServerReads;
 use super::written_keys::written_keys;
 use super::{
     Event, PhaseLength, Progress, Run, RunEnd, RunError, assumed_rate, detect_cluster, free_memory,
@@ -24,6 +27,7 @@ use crate::application::Application;
 use crate::loadgen::acked_writes::AckedWrites;
 use crate::loadgen::applied_writes::AppliedWrites;
 use crate::loadgen::last_access::AccessTimes;
+use crate::loadgen::replay::Databases;
 use crate::loadgen::server_address::Peer;
 use crate::loadgen::{
     Job, KeyHistory, Limits, LoadError, PhaseProgress, PhaseResult, PhaseTraffic, Share,
@@ -40,7 +44,7 @@ use crate::traffic::{KeyNames, slot};
 use crate::workload::POLICY;
 use crate::workload::plan::{
     Action, Capacity, Client, CountingKey, Directive, KeySpace, Load, Operation, Phase, PhaseEnd,
-    Plan,
+    Plan, Threads, TraceFormat,
 };
 
 /// Makes the seed of the embedded server differ from that of the load, so that their random choices are independent.
@@ -66,6 +70,10 @@ pub(super) struct RepetitionState {
     /// The start of the repetition, from which all recorded times are counted.
     pub(super) origin: Instant,
     known: KeyHistory,
+    /// The keys that replays of logs have written.
+    databases: Arc<Mutex<Databases>>,
+    /// For each of the current phases, how many commands of its log were left out, and how many it has.
+    left_out: VecDeque<Option<(u64, u64)>>,
     /// Whether the server may evict keys, because it has a memory limit.
     may_evict: bool,
     /// For each phase, the number of requests that each worker has sent.
@@ -233,6 +241,8 @@ impl Run<'_> {
             application: None,
             origin,
             known,
+            databases: Arc::default(),
+            left_out: VecDeque::new(),
             may_evict: true,
             taken: Vec::new(),
             has_uncounted: false,
@@ -373,6 +383,7 @@ impl Run<'_> {
             // server that does not answer is reported by the phase.
             let _ = state.server.control().ask::<()>(&["PING"]);
         }
+        let reads = ServerReads::for_phases(phases, &mut state.server);
         let before = Counters::of(&mut state.server);
         state.start = self.meet(start_of(index))?;
         let parts = self.parts.as_ref().zip(state.start);
@@ -393,10 +404,22 @@ impl Run<'_> {
             state.known = std::mem::take(&mut first.known);
         }
         state.has_uncounted = driven.iter().any(|one| one.fault.is_some());
+        let fields: Vec<_> = driven
+            .iter()
+            .map(|one| one.measured.fields.clone())
+            .collect();
         let mut end = Ok(());
         for (index, (phase, driven)) in (index..).zip(phases.iter().zip(driven)) {
             let ended = self.keep_phase(state, index, phase, driven, seen.clone());
             end = end.and(ended);
+        }
+        if let Some(reads) = reads {
+            let phases = (&mut state.repetition, index);
+            let told = reads.correct(&mut state.server, phases, (&fields, &self.plan.keys));
+            self.warn(warnings::about_keys(
+                &self.label(state.variant),
+                told.into_iter().collect(),
+            ));
         }
         self.note_other_subscribers(state, index);
         end.and(self.hand_in(state))
@@ -414,7 +437,8 @@ impl Run<'_> {
         let Action::Load(load) = &phase.action else {
             return Ok(());
         };
-        let record = to_recording::phase(&phase.name, load, &self.plan.keys, &driven, seen);
+        let mut record = to_recording::phase(&phase.name, load, &self.plan.keys, &driven, seen);
+        record.set_left_out(state.left_out.pop_front().flatten());
         let intervals = &driven.measured.intervals;
         state.repetition.timeline.extend(to_recording::timeline(
             index,
@@ -457,6 +481,7 @@ impl Run<'_> {
         let (known, mut slot_load) = (std::mem::take(&mut state.known), state.slot_load.take());
         let mut jobs = jobs(self.plan, state, index, phases);
         let replays = jobs.iter().map(replaying).collect::<Result<Vec<_>, _>>()?;
+        (replays.iter().flatten()).for_each(|replay| replay.share(&state.databases));
         let mut untimed = read_traces(&mut jobs, &replays, self.plan.nominal_rate);
         let (is_first, key_traffic) = (self.is_first(), self.plan.key_traffic());
         let publishes = phases.iter().any(Phase::publishes);
@@ -503,11 +528,21 @@ impl Run<'_> {
         state.start = start.or(state.start);
         state.repetition.events.extend(done);
         state.missed_events.extend(missed);
-        for replay in replays.iter().flatten() {
-            self.warn(warnings::left_out(&replay.left_out()));
-        }
+        self.note_left_out(state, &replays);
         self.warn(untimed);
         driven
+    }
+
+    fn note_left_out(&mut self, state: &mut RepetitionState, replays: &[Option<TraceReplay>]) {
+        for replay in replays {
+            let coverage = replay
+                .as_ref()
+                .map(TraceReplay::coverage)
+                .unwrap_or_default();
+            state.left_out.push_back(coverage.counts());
+            self.warn(coverage.sentence());
+            self.warn(replay.as_ref().and_then(TraceReplay::gaps));
+        }
     }
 
     /// Computes for every phase how its requests were distributed over keys, and the optimal hit ratio.
@@ -902,9 +937,15 @@ pub(super) fn job<'a>(
     index: usize,
     load: &'a Load,
 ) -> Job<'a> {
+    // Only one thread can keep the order of commands with several keys.
+    let is_log = (load.recorded.as_ref()).is_some_and(|trace| trace.format == TraceFormat::Monitor);
+    let workers = match is_log && plan.threads == Threads::Auto && state.own_workers.is_none() {
+        true => 1,
+        false => state.workers,
+    };
     Job {
         access: state.server.access(),
-        traffic: PhaseTraffic::of(plan, load, index, u64::from(state.number), state.workers),
+        traffic: PhaseTraffic::of(plan, load, index, u64::from(state.number), workers),
         replay: None,
         library: None,
         limits: Limits::of(&plan.timeouts),

@@ -86,7 +86,7 @@ pub(super) fn phase(
 ) -> PhaseRecord {
     let measured = &driven.measured;
     let elapsed_s = driven.ended_ns.saturating_sub(driven.began_ns) as f64 * SECONDS_PER_NS;
-    PhaseRecord {
+    let mut record = PhaseRecord {
         name: name.to_owned(),
         started_s: driven.began_ns as f64 * SECONDS_PER_NS,
         elapsed_s,
@@ -129,7 +129,9 @@ pub(super) fn phase(
         cluster: seen.cluster,
         server_cpu_s: seen.server_cpu_s,
         drawn: None,
-    }
+    };
+    record.set_missing_fields(measured.fields.missing);
+    record
 }
 
 /// Computes `figure` for every operation that got replies. The keys of the result are the names of the operations.

@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, HashSet};
 use std::fmt;
+use std::ops::ControlFlow;
 
 use schemars::JsonSchema;
 use serde::Serialize;
@@ -9,15 +10,10 @@ use serde::Serialize;
 use super::traces::open;
 use crate::loadgen::replay::key_uses;
 use crate::stats::format;
-use crate::trace::{Action, Request};
 use crate::workload::plan::{Plan, RecordedTrace, TraceFormat};
 
 /// Reading so many requests takes about a second.
 const REQUESTS_MAX: u64 = 2_000_000;
-/// Further commands that are left out are counted together.
-const NAMES_MAX: usize = 32;
-/// No command has a longer name.
-const NAME_BYTES_MAX: usize = 32;
 
 /// How a trace is read.
 #[derive(Debug, Default, Serialize, JsonSchema)]
@@ -40,6 +36,10 @@ pub(crate) struct TraceSummary {
     requests_per_s: Option<f64>,
     /// How often each command occurs that is not replayed.
     left_out_commands: BTreeMap<String, u64>,
+    /// Those of `left_out_commands` that use no keys, so that nothing is missing without them.
+    without_keys: Vec<String>,
+    /// The share of all commands that are left out although they may use keys.
+    left_out_share: f64,
     /// Number of lines that are no requests, such as messages of redis-cli, or rows that the workload skips.
     left_out_lines: u64,
     /// The headings of the columns that are not used.
@@ -59,24 +59,19 @@ impl TraceSummary {
     fn of(recorded: &RecordedTrace, limit: u64) -> Result<Self, String> {
         let mut trace = open(recorded)?;
         let (mut summary, mut keys, mut latest_ns) = (Self::default(), HashSet::new(), 0);
-        for _ in 0..REQUESTS_MAX {
-            let next = trace.next().map_err(|error| error.to_string())?;
-            if let Some(request) = &next {
-                let mut is_replayed = false;
-                key_uses(request, &mut |key| {
-                    is_replayed = true;
-                    keys.insert(key.id);
-                });
-                match is_replayed {
-                    true => (summary.requests, latest_ns) = (summary.requests + 1, request.at_ns),
-                    false => summary.leave_out(request),
-                }
+        summary.is_complete = true;
+        let coverage = trace.for_each_replayed(|request| {
+            key_uses(request, &mut |key| _ = keys.insert(key.id));
+            (summary.requests, latest_ns) = (summary.requests + 1, request.at_ns);
+            summary.is_complete = summary.requests < REQUESTS_MAX || summary.requests == limit;
+            match summary.requests < limit.min(REQUESTS_MAX) {
+                true => ControlFlow::Continue(()),
+                false => ControlFlow::Break(()),
             }
-            summary.is_complete = next.is_none() || summary.requests == limit;
-            if summary.is_complete {
-                break;
-            }
-        }
+        });
+        let coverage = coverage.map_err(|error| error.to_string())?;
+        summary.left_out_commands = coverage.left_out();
+        summary.left_out_commands.extend(coverage.ignored().clone());
         let duration_s = (latest_ns > 0).then_some(latest_ns as f64 / 1e9);
         let columns = trace.unused_columns().into_iter();
         Ok(Self {
@@ -86,34 +81,32 @@ impl TraceSummary {
             keys: keys.len() as u64,
             duration_s,
             requests_per_s: duration_s.map(|duration_s| summary.requests as f64 / duration_s),
+            left_out_share: coverage.left_out_share(),
+            without_keys: coverage.ignored().keys().cloned().collect(),
             left_out_lines: trace.skipped_lines(),
             left_out_columns: columns.collect(),
             ..summary
         })
     }
 
-    fn leave_out(&mut self, request: &Request<'_>) {
-        let Action::Command([name, ..]) = request.action else {
-            return;
-        };
-        let name = name.get(..NAME_BYTES_MAX).unwrap_or(name);
-        let mut name = name.to_ascii_uppercase().escape_ascii().to_string();
-        let known = &mut self.left_out_commands;
-        if known.len() >= NAMES_MAX && !known.contains_key(&name) {
-            name = "other".to_owned();
-        }
-        *known.entry(name).or_default() += 1;
+    /// Returns the commands that are not replayed and use no keys, or the others.
+    fn commands(&self, are_without_keys: bool) -> impl Iterator<Item = String> {
+        let all = self.left_out_commands.iter();
+        all.filter(move |(name, _)| self.without_keys.contains(name) == are_without_keys)
+            .map(|(name, count)| format!("{} {name}", format::count(*count)))
     }
 
     fn left_out(&self) -> Vec<String> {
-        let commands = self.left_out_commands.iter();
-        let commands = commands.map(|(name, count)| format!("{} {name}", format::count(*count)));
+        let commands = self.commands(false).collect::<Vec<_>>().join(", ");
+        let share = format::percent(self.left_out_share);
+        let commands =
+            (!commands.is_empty()).then(|| format!("{share} of the commands ({commands})"));
         let lines = (self.left_out_lines > 0).then(|| counted(self.left_out_lines, "other line"));
         let columns = self
             .left_out_columns
             .iter()
             .map(|name| format!("column `{name}`"));
-        commands.chain(lines).chain(columns).collect()
+        commands.into_iter().chain(lines).chain(columns).collect()
     }
 }
 
@@ -154,6 +147,10 @@ impl fmt::Display for TraceSummary {
                 format::short(rate)
             )?,
             None => f.write_str("not recorded")?,
+        }
+        if !self.without_keys.is_empty() {
+            let commands: Vec<_> = self.commands(true).collect();
+            write!(f, "\n  no keys   {}", commands.join(", "))?;
         }
         match self.left_out() {
             all if all.is_empty() => f.write_str("\n  left out  nothing"),

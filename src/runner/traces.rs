@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, HashMap};
 use std::fs::{self, File};
 use std::io::{self, Read, Seek as _, Write as _};
-use std::ops::Range;
+use std::ops::{ControlFlow, Range};
 use std::path::{Path, PathBuf};
 use std::sync::{Mutex, PoisonError};
 use std::time::SystemTime;
@@ -180,16 +180,18 @@ pub(super) fn uses(recorded: &RecordedTrace, requests: u64) -> Option<TraceReque
     let mut trace = open(recorded).ok()?;
     let (mut numbers, mut list) = (HashMap::new(), Vec::new());
     let mut sent = 0;
-    while sent < requests
-        && let Ok(Some(request)) = trace.next()
-    {
-        let before = list.len();
-        key_uses(&request, &mut |one| {
+    // If the trace is damaged, the run has said so, and has sent the requests before that.
+    let _ = trace.for_each_replayed(|request| {
+        if sent == requests {
+            return ControlFlow::Break(());
+        }
+        sent += 1;
+        key_uses(request, &mut |one| {
             let fresh = u32::try_from(numbers.len()).unwrap_or(u32::MAX);
             list.push((*numbers.entry(one.id).or_insert(fresh), one.used));
         });
-        sent += u64::from(list.len() > before);
-    }
+        ControlFlow::Continue(())
+    });
     let keys = numbers.len();
     Some(TraceRequests { list, keys })
 }

@@ -1,7 +1,6 @@
 //! Texts of warnings about unreliable results. Each says what the user can do about the cause.
 
 use std::cmp::Reverse;
-use std::collections::BTreeMap;
 use std::time::Duration;
 
 use super::maxmemory;
@@ -18,25 +17,6 @@ pub(super) fn counters_reset(variant: &str) -> String {
         "`{variant}`: the server's counters started again at 0 during the run, so the numbers of evicted and expired keys are too \
          low. Run the workload again, and do not restart the server or send CONFIG RESETSTAT meanwhile"
     )
-}
-
-/// Warns about commands in a trace that were not replayed.
-pub(super) fn left_out(commands: &BTreeMap<String, u64>) -> Option<String> {
-    // Every log has the commands with which clients connect, and nothing is missing without them.
-    let is_traffic = |(name, _): &(&String, &u64)| !["HELLO", "AUTH"].contains(&name.as_str());
-    let commands = || commands.iter().filter(is_traffic);
-    let total: u64 = commands().map(|(_, count)| count).sum();
-    let named: Vec<String> = commands()
-        .map(|(name, count)| format!("{name} {count}"))
-        .collect();
-    (total > 0).then(|| {
-        format!(
-            "{total} commands of the trace were not replayed, because they could block, or change the server or the connection, or \
-             because cachebench does not know which of their arguments are keys ({}). To avoid this warning, remove these commands \
-             from the trace",
-            named.join(", ")
-        )
-    })
 }
 
 /// Warns about a trace in which all requests have the same timestamp.
@@ -297,10 +277,18 @@ fn lateness_advice(record: &PhaseRecord) -> String {
 
 fn queued(place: &str, record: &PhaseRecord) -> Option<String> {
     let share = record.queued as f64 / record.due.max(1) as f64;
+    let (cause, cure) = match record.left_out() {
+        Some(_) => (
+            ", or behind a command with the same key",
+            "; a lower `speed` helps with both",
+        ),
+        None => ("", ""),
+    };
     (share > OFF).then(|| {
         format!(
-            "{place}: {} of {} requests ({:.0} %) had to wait for a free connection. This wait is included in the latency, but not \
-             in `service_time` in recording.json. If your real clients do not wait for each other, raise `clients` or `pipeline`",
+            "{place}: {} of {} requests ({:.0} %) had to wait for a free connection{cause}. This wait is included in the latency, but \
+             not in `service_time` in recording.json. If your real clients do not wait for each other, raise `clients` or \
+             `pipeline`{cure}",
             format::count(record.queued),
             format::count(record.due),
             share * 100.0

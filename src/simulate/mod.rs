@@ -183,13 +183,12 @@ pub fn simulate(
         to_recording::recording(plan, settings, share, &phases, &caches, look, command);
     recording.warnings.extend(processed.sizes.warning());
     recording.warnings.extend(processed.warnings);
-    let left_out = processed
-        .coverage
-        .iter()
-        .filter(|(_, one)| one.left_out_share() > 0.0);
-    recording
-        .warnings
-        .extend(left_out.filter_map(|(_, one)| one.sentence()));
+    for (phase, coverage) in &processed.coverage {
+        recording.warnings.extend(coverage.sentence());
+        let repetitions = (recording.variants.iter_mut()).flat_map(|one| &mut one.repetitions);
+        let records = repetitions.filter_map(|one| one.phases.get_mut(*phase));
+        records.for_each(|record| record.set_left_out(coverage.counts()));
+    }
     let keys = processed.keys;
     let variants = plan.variants.iter().zip(settings);
     let doubts = variants.filter_map(|(variant, one)| sampling.doubt(variant, *one, keys));

@@ -18,7 +18,6 @@ mod operation;
 mod oracle_general;
 mod recognize;
 pub(crate) mod recorded;
-#[allow(dead_code, unused_imports)]
 pub(crate) mod replayed;
 mod text;
 mod time;
@@ -259,7 +258,6 @@ impl Trace {
     }
 
     /// Whether `cachebench record` has written the trace.
-    #[allow(dead_code)]
     pub(crate) fn is_recorded(&self) -> bool {
         matches!(self.records, Records::Recorded(_))
     }
@@ -325,7 +323,6 @@ impl Trace {
     }
 
     /// Like [`next`](Self::next), with what a log of commands knows about the request.
-    #[allow(dead_code)]
     pub(crate) fn next_exchange(
         &mut self,
     ) -> Result<Option<(Request<'_>, Exchange<'_>)>, TraceError> {

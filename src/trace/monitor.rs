@@ -350,10 +350,12 @@ pub(super) fn expire_after(words: &mut Vec<Vec<u8>>, time_ns: u128) {
         return;
     }
     let left_ms = date.saturating_mul(unit_ms.into()) - (time_ns / 1_000_000) as i128;
-    // SET and similar commands reject a TTL of 0 or less, so they get 1 ms. EXPIRE accepts an expired TTL.
-    let left_ms = match after {
-        "PX" | "RESTORE" => left_ms.max(1),
-        _ => left_ms,
+    // Only PEXPIRE accepts a negative TTL. SET rejects 0 too, but accepts a date that has passed for every server.
+    let (after, left_ms) = match after {
+        "PX" if left_ms <= 0 => ("PXAT", 1),
+        "RESTORE" => (after, left_ms.max(1)),
+        "HPEXPIRE" => (after, left_ms.max(0)),
+        _ => (after, left_ms),
     };
     if let Some(word) = words.get_mut(unit) {
         *word = after.into();

@@ -6,17 +6,19 @@
 mod blocking;
 mod coverage;
 mod fill;
+mod purpose;
 mod transactions;
 mod ttl;
 
 use std::ops::ControlFlow;
 
 pub(crate) use coverage::{Coverage, Reason};
-pub(crate) use fill::Fill;
+pub(crate) use fill::{COUNTER_DIGITS, Fill};
+pub(crate) use purpose::is_of_a_cache;
 pub(crate) use ttl::{recorded_ttl_ms, shorten_ttls};
 
 use super::exchange::Exchange;
-use super::{Action, Request, Trace, TraceError};
+use super::{Action, Reply, Request, Trace, TraceError};
 use crate::workload::command_table::{Command, Flag, Lookup, NoField};
 use blocking::WaitingPops;
 use transactions::Transactions;
@@ -36,7 +38,11 @@ pub(crate) enum Treatment {
 impl Treatment {
     pub(crate) fn of(words: &[Vec<u8>]) -> Self {
         let Some(command) = Command::of(words) else {
-            return Self::LeaveOut(Reason::Unknown);
+            // Client libraries try subcommands of CLIENT that only some servers have.
+            return match words.first().and_then(Command::named) {
+                Some(command) if command.name == "client" => Self::Ignore(command),
+                _ => Self::LeaveOut(Reason::Unknown),
+            };
         };
         let uses_keys = command.has(Flag::Write) || command.has(Flag::Readonly);
         if command.has(Flag::Scripting) {
@@ -119,6 +125,21 @@ pub(crate) fn missing_fields(no_field: NoField, reply: &[u8]) -> u64 {
     missing
 }
 
+/// Whether the server has answered with an error such as NOSCRIPT or MOVED instead of executing the command. The client mostly sends
+/// it again.
+fn was_rejected(reply: Reply) -> bool {
+    let of_execution = [
+        "",
+        "ERR",
+        "WRONGTYPE",
+        "NOGROUP",
+        "BUSYGROUP",
+        "BUSYKEY",
+        "OTHER",
+    ];
+    !of_execution.contains(&reply.error.as_str())
+}
+
 /// Parses an argument that is a number.
 pub(crate) fn number<T: std::str::FromStr>(word: &[u8]) -> Option<T> {
     std::str::from_utf8(word).ok()?.trim_end().parse().ok()
@@ -157,6 +178,9 @@ impl Commands {
             self.serve_waiting(request.at_ns, Some(exchange.connection), execute);
         }
         self.now_ns = request.at_ns;
+        if exchange.reply.is_some_and(was_rejected) {
+            return self.coverage.count_rejected();
+        }
         let treatment = Treatment::of(words);
         self.coverage.count(words, treatment, exchange);
         match treatment {

@@ -6,7 +6,6 @@
 //! permissive. `tests/` compares this part with the installed servers, and prints the lines that are missing. After the `;` is what
 //! cachebench adds: further [`Flag`]s, and the fields of [`Command`] that name their word.
 
-#[allow(dead_code)]
 mod lookup;
 
 use std::sync::LazyLock;
@@ -17,7 +16,6 @@ use super::plan::Effect;
 use super::words::counted;
 
 pub(crate) use super::command_keys::FirstKey;
-#[allow(unused_imports)]
 pub(crate) use lookup::{KeyType, Lookup, Miss, NoField};
 
 const TEXT: &str = include_str!("command_table.txt");
@@ -293,6 +291,9 @@ impl Command {
                 Some(("ttl_option", index)) => command.ttl_option = Some(index.parse().ok()?),
                 Some((name, value)) => command.lookup.set(name, value)?,
             }
+        }
+        if command.has(Flag::Readonly) {
+            command.effect = command.effect.or(command.lookup.effect());
         }
         Some(command)
     }

@@ -6,7 +6,7 @@ use std::time::Duration;
 use super::command_table::Command;
 use super::directives::NO_EVICTION;
 use super::plan::{
-    Action, Capacity, ClockKind, Directive, Load, Metric, Operand, Operation, Phase, Plan,
+    Action, Capacity, Choice, ClockKind, Directive, Load, Metric, Operand, Operation, Phase, Plan,
     SizeDistribution, Target, TraceFormat, Values, Variant,
 };
 use super::{commands, ttl, words};
@@ -144,10 +144,11 @@ fn sizes_are_unknown(plan: &Plan) -> Option<String> {
         .variants
         .iter()
         .any(|variant| is_limited(plan, variant));
+    let is_default = is_default && !plan.has(Choice::TracesWithReplies);
     (is_default && in_bytes && is_limited && plan.loads().any(lacks_sizes)).then(|| {
         format!(
             "the trace does not contain the sizes of values that are only read, so they get {DEFAULT_BYTES} bytes each, and the hit \
-             ratio may be wrong; write their usual size, as in values: {{ fixed: 10kb }}"
+             ratio may be wrong; write their usual size, as in values: {{ fixed: 10kb }}, or without a workload --values 10kb"
         )
     })
 }

@@ -41,3 +41,4 @@ mod secrets;
 mod serve;
 mod simulation;
 mod tool;
+mod trace_as_workload;

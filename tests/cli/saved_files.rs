@@ -60,7 +60,8 @@ fn check_shows_how_a_trace_is_read() {
         "monitor: 2 logs, merged by time",
         "20 requests for 2 keys",
         "19 s, at 1.05 requests/s",
-        "1 HELLO, 1 other line",
+        "no keys   1 HELLO",
+        "left out  1 other line",
     ] {
         assert!(text.contains(line), "{text}");
     }
@@ -85,11 +86,11 @@ fn the_commands_with_which_clients_connect_cause_no_warning() {
         "phases: [ replay: { file: a.txt, format: monitor, speed: as_fast_as_possible } ]",
     );
     let others =
-        ["HELLO", "AUTH", "FLUSHALL"].map(|name| format!("1700000020.0 [0 c] \"{name}\"\n"));
+        ["HELLO", "AUTH", "SHUTDOWN"].map(|name| format!("1700000020.0 [0 c] \"{name}\"\n"));
     save(&place, "a.txt", log(0, "a") + &others.concat());
     Ending::of(&mut place.run()).must_be(0, &[]);
     let warnings = place.recording().warnings.concat();
-    assert!(warnings.contains("(FLUSHALL 1)"), "{warnings}");
+    assert!(warnings.contains("(SHUTDOWN 1)"), "{warnings}");
 }
 
 /// One after the other, the logs would miss twice. Merged, their keys alternate, and never hit in a cache for one key.

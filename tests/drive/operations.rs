@@ -51,8 +51,7 @@ fn assert_counted(server: &Server, phases: &[PhaseRecord]) {
     }
 }
 
-/// For each data type: an operation that writes half of the keys, operations that read keys (a miss must mean that the
-/// key does not exist), and other operations.
+/// For each data type: an operation that writes half of the keys, operations that read keys, and other operations.
 const TYPES: [(&str, &str, &str); 8] = [
     (
         "mset: { keys: 5 }",
@@ -69,16 +68,15 @@ const TYPES: [(&str, &str, &str); 8] = [
     ("rpush: {}", "lrange llen", "lpush rpush lpop rpop"),
     (
         "\"SADD {key} member-0\": {}",
-        "smembers scard",
-        "sadd srem spop sismember",
+        "smembers scard sismember",
+        "sadd srem spop",
     ),
     (
         "\"ZADD {key} 1000001 member-0\": {}",
-        "zrange zcard zrangebyscore",
-        "zadd zincrby zrem zscore zrank",
+        "zrange zcard zrangebyscore zscore zrank",
+        "zadd zincrby zrem",
     ),
-    // XREAD is not among the operations whose hits are compared, since Redis counts two lookups for it.
-    ("xadd: {}", "xrange", "xadd xread"),
+    ("xadd: {}", "xrange xread", "xadd"),
 ];
 
 #[test]
@@ -106,6 +104,39 @@ fn every_named_operation_is_counted_as_the_server_counts_it() {
             let yaml = format!("{}{}", filled(fill), mix("others", others));
             assert_counted(&server, phases(&drive(&server, &yaml)));
         }
+    }
+}
+
+#[test]
+fn commands_of_a_workload_are_counted_as_the_server_counts_them() {
+    let Some(server) = Server::start(Kind::Redis, &[]) else {
+        return;
+    };
+    // For each command, the missing fields of each hit.
+    for (command, fields) in [
+        ("HMGET {key} field0 other another", 2),
+        ("HGET {key} other", 1),
+        ("TTL {key}", 0),
+        ("EXISTS {keys}", 0),
+        ("HSCAN {key} 0", 0),
+    ] {
+        reset(&server);
+        let yaml = format!(
+            "{}  - mix: {{ count: 300, keys: uniform, pipeline: 10, operations: {{ \"{command}\": 1 }} }}\n",
+            filled("\"HSET {key} {fields:2}\": {}")
+        );
+        let recording = drive(&server, &yaml);
+        let reads = &phases(&recording)[1];
+        let own = calls(&server).get("get").copied().unwrap_or_default();
+        let lookups = (server.info("keyspace_hits"), server.info("keyspace_misses"));
+        assert_eq!((reads.hits + own, reads.misses), lookups, "{command}");
+        let missing = reads
+            .reads_by_space
+            .get("(fields)")
+            .map_or(0, |fields| fields.misses);
+        assert_eq!(missing, fields * reads.hits, "{command}");
+        let timeline = recording.variants[0].repetitions[0].timeline.iter();
+        assert_eq!(timeline.map(|one| one.hits).sum::<u64>(), reads.hits);
     }
 }
 

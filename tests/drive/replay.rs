@@ -9,6 +9,7 @@ use cachebench::runner::{Event, RunError, StopFlag};
 use cachebench::workload::{Overrides, load};
 use tempfile::TempDir;
 
+use crate::common::{Kind, Server};
 use crate::{Each, assert_closed, phases, run};
 
 /// Creates a folder that contains a trace file.
@@ -215,14 +216,14 @@ fn a_monitor_log_is_replayed_without_dangerous_commands() {
         (kinds["reads"], kinds["writes"], kinds["deletes"]),
         (2, 2, 1)
     );
-    assert_eq!((phase.hits, phase.misses, phase.errors.len()), (1, 1, 0));
+    assert_eq!((phase.hits, phase.misses, phase.errors.len()), (0, 2, 0));
     let warning = recording
         .warnings
         .iter()
         .find(|text| text.contains("were not replayed"));
     let warning = warning.expect("it is told");
     assert!(
-        warning.contains("FLUSHALL 1") && warning.contains("SHUTDOWN 1"),
+        warning.starts_with("25.0% of the log") && warning.contains("(CONFIG 1, SHUTDOWN 1)"),
         "{warning}"
     );
 }
@@ -332,9 +333,90 @@ fn misses_in_a_monitor_log_are_followed_by_writes_if_enabled() {
     let recording = recorded(&log, settings);
     let phase = only(&recording);
     let kinds = &phase.operations_by_kind;
-    // A miss of a string is followed by SET, but a miss of a hash is not.
     assert_eq!((phase.hits, phase.misses), (2 + 1 + 3 + 1, 3 + 2 + 1));
-    assert_eq!((kinds["get"], kinds["set"], kinds["reads"]), (4, 5, 1));
+    assert_eq!((kinds["get"], kinds["set"], kinds["reads"]), (4, 6, 1));
+}
+
+/// Returns a log of `commands`, which are separated by commas.
+fn logged(commands: &str) -> TempDir {
+    let quoted = |command: &str| format!("\"{}\"", command.replace(' ', "\" \""));
+    let commands: Vec<String> = commands.split(", ").map(quoted).collect();
+    monitored(
+        &commands
+            .iter()
+            .map(|one| (0, one.as_str()))
+            .collect::<Vec<_>>(),
+    )
+}
+
+/// Replays the log in `folder` with `settings` on `target`, which has no memory limit.
+fn on_target(folder: &TempDir, target: &str, settings: &[&str]) -> Recording {
+    let phase = |settings| {
+        format!(
+            "replay: {{ file: trace, format: monitor, speed: as_fast_as_possible, {settings} }}"
+        )
+    };
+    let phases: Vec<String> = settings.iter().map(phase).collect();
+    let yaml = format!("target: {target}\nphases: [ {} ]\n", phases.join(", "));
+    let file = folder.path().join("workload.yaml").display().to_string();
+    let plan = load(&file, &yaml, &Overrides::default()).unwrap_or_else(|error| panic!("{error}"));
+    run(&plan, |_| ()).expect("a recording")
+}
+
+#[test]
+fn a_miss_of_any_type_is_followed_by_a_write_of_that_type() {
+    let reads = "HGETALL a, HMGET b x y, LRANGE c 0 9, SISMEMBER d x, ZSCORE e x, XLEN f, PFCOUNT g, STRLEN h, SUNION i j";
+    let log = logged(&format!(
+        "{reads}, {reads}, HGET b z, MGET a k, HLEN a, EXISTS l, TTL l"
+    ));
+    let recording = on_target(&log, "embedded", &["on_miss: set, ttl: 1h, clients: 4"]);
+    let phase = only(&recording);
+    assert_eq!(
+        (phase.hits, phase.misses, phase.errors.len()),
+        (10 + 3, 10 + 3, 0)
+    );
+    assert_eq!(phase.operations_by_kind["set"], 10 + 1);
+    assert_eq!(phase.reads_by_space["(fields)"].misses, 1);
+}
+
+#[test]
+fn all_keys_of_a_long_mget_are_counted_and_written() {
+    let keys: Vec<String> = (0..1500).map(|number| format!("k{number}")).collect();
+    let log = logged(&format!("SET k1400 1, MGET {0}, MGET {0}", keys.join(" ")));
+    for (on_miss, hits) in [("on_miss: nothing", 2), ("on_miss: set", 1501)] {
+        let recording = on_target(&log, "embedded", &[on_miss]);
+        assert_eq!(
+            (only(&recording).hits, only(&recording).misses),
+            (hits, 3000 - hits)
+        );
+    }
+}
+
+#[test]
+fn flushdb_deletes_the_keys_of_an_earlier_replay_in_a_cluster() {
+    let pairs: Vec<String> = (0..600).map(|number| format!("k{number} 1")).collect();
+    let log = logged(&format!(
+        "FLUSHDB, EXISTS k0 k599 k99, MSET {}, EXISTS k0 k599",
+        pairs.join(" ")
+    ));
+    let recording = on_target(&log, "embedded-cluster", &["name: first", "name: second"]);
+    assert_eq!(phases(&recording).len(), 2);
+    for phase in phases(&recording) {
+        assert_closed(phase);
+        assert_eq!((phase.hits, phase.misses, phase.operations), (2, 3, 4));
+    }
+}
+
+#[test]
+fn a_server_that_forbids_memory_usage_is_probed_with_exists() {
+    let Some(server) = Server::start(Kind::Redis, &["--rename-command", "MEMORY", ""]) else {
+        return;
+    };
+    let log = logged("SADD s 1, SUNIONSTORE t s u, SISMEMBER s 2, SISMEMBER u 2, KEYS *");
+    let recording = on_target(&log, &server.url(), &["clients: 1"]);
+    let phase = only(&recording);
+    assert_eq!((phase.hits, phase.misses, phase.errors.len()), (2, 2, 0));
+    assert_eq!(phase.reads_by_space["(log)"].misses, 1, "KEYS is left out");
 }
 
 /// The expected hits after each write command of memcached, according to its protocol: only set and add create a

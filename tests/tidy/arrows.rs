@@ -68,7 +68,6 @@ const ROOT: &[Arrows] = &[
             "trace",
             "traffic",
             "workload::command_table",
-            "workload::commands",
             "workload::permission",
             "workload::plan",
         ],

@@ -1,11 +1,12 @@
 //! Converts recorded requests to what they mean for a cache: which keys they read, write or delete, and when these expire.
 
 use super::number;
-use super::replayable::{recorded_ttl_ms, replayable};
+use crate::trace::replayed::recorded_ttl_ms;
 use crate::trace::{Access, Action, Key, Kind, Request};
 use crate::traffic::belady::Use;
 use crate::traffic::rng::mix;
-use crate::workload::command_table::{Command, Flag};
+use crate::workload::command_table::{Command, Flag, Miss};
+use crate::workload::permission::keys_to_replay;
 use crate::workload::plan::Effect;
 
 /// How a recorded request uses one of its keys.
@@ -28,6 +29,17 @@ pub struct KeyUse<'a> {
 }
 
 impl<'a> KeyUse<'a> {
+    /// The lookup with which a command such as GETDEL begins.
+    fn as_read(self) -> Self {
+        Self {
+            used: Some(Use::Read),
+            adds: false,
+            value_bytes: None,
+            ttl_ms: None,
+            ..self
+        }
+    }
+
     /// Converts an operation on a single key.
     #[inline(always)]
     #[must_use]
@@ -54,25 +66,19 @@ pub fn key_uses(request: &Request<'_>, tell: &mut impl FnMut(KeyUse<'_>)) {
     match request.action {
         Action::Access(access) => tell(KeyUse::of(access)),
         Action::Command(words) => {
-            if let Some((effect, keys)) = replayable(words) {
-                of_command(request.database, words, effect, &keys, tell);
+            if let Some(keys) = keys_to_replay(words) {
+                of_command(request.database, words, &keys, tell);
             }
         }
     }
 }
 
-fn of_command(
-    database: u32,
-    words: &[Vec<u8>],
-    effect: Effect,
-    keys: &[usize],
-    tell: &mut impl FnMut(KeyUse<'_>),
-) {
-    let Some(command) = words.first().and_then(Command::named) else {
+fn of_command(database: u32, words: &[Vec<u8>], keys: &[usize], tell: &mut impl FnMut(KeyUse<'_>)) {
+    let Some(command) = Command::of(words) else {
         return;
     };
     let is = |name: &str| command.name == name;
-    let used = match effect {
+    let used = match command.effect.unwrap_or(Effect::Other) {
         Effect::Read | Effect::Search | Effect::ReadMany | Effect::Exists => Some(Use::Read),
         Effect::Write => Some(Use::Write),
         Effect::Other if command.has(Flag::Write) && !is("persist") => Some(Use::Write),
@@ -102,7 +108,13 @@ fn of_command(
         _ if used == Some(Use::Read) => (used, None),
         ttl => (used, ttl),
     };
-    for name in keys.iter().filter_map(|place| words.get(*place)) {
+    let lookup = command
+        .lookup(words)
+        .filter(|one| one.miss != Miss::Emptied);
+    for (place, name) in keys
+        .iter()
+        .filter_map(|place| Some((place, words.get(*place)?)))
+    {
         let one = KeyUse {
             key: Key::Name(name),
             id: number(name) ^ database,
@@ -111,6 +123,11 @@ fn of_command(
             value_bytes,
             ttl_ms,
         };
+        let looked_up = lookup.filter(|lookup| lookup.among(keys).binary_search(place).is_ok());
+        let reads = looked_up.map_or(0, |lookup| lookup.times());
+        for _ in u64::from(used == Some(Use::Read))..reads {
+            tell(one.as_read());
+        }
         tell(one);
         if is("getex") && (ttl.is_some() || has_option("persist")) {
             tell(KeyUse {

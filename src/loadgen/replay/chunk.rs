@@ -1,21 +1,23 @@
 //! A group of requests from a trace, stored in two buffers that are reused.
 
+use super::logged::Logged;
+
 /// Number of bytes in keys and commands after which a chunk of requests is full.
 const BYTES: usize = 4 << 20;
 
 /// A request from a trace, without its key.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) struct Recorded {
+pub(in crate::loadgen) struct Recorded {
     /// Time of the request in nanoseconds since the first request of the trace.
     pub(super) at_ns: u64,
     /// Index of the request's operation among the operations of the load.
-    pub(super) operation: u16,
+    pub(in crate::loadgen) operation: u16,
     /// Condition under which a write is executed, such as that the key exists.
     pub(super) condition: Condition,
     /// Size of the value in bytes, if the trace contains it.
     pub(super) size: Option<u32>,
     /// TTL of the written key in milliseconds; 0 for none.
-    pub(super) ttl_ms: u64,
+    pub(in crate::loadgen) ttl_ms: u64,
 }
 
 /// The condition of a recorded write, and what happens to an existing TTL.
@@ -63,6 +65,8 @@ pub(super) struct Chunk {
     requests: Vec<(Recorded, usize)>,
     /// For each request its key or, if the trace contains commands, the complete command.
     bytes: Vec<u8>,
+    /// For each request what else is known about it, if the trace is a log of commands.
+    pub(super) logged: Vec<Logged>,
     /// Why no more requests are read from the trace, if this is the last chunk.
     pub(super) end: Option<End>,
 }
@@ -71,6 +75,7 @@ impl Chunk {
     pub(super) fn clear(&mut self) {
         self.requests.clear();
         self.bytes.clear();
+        self.logged.clear();
         self.end = None;
     }
 

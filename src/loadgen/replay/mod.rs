@@ -5,25 +5,29 @@
 
 mod cache_requests;
 mod chunk;
+mod logged;
+mod order;
 mod reader;
-mod replayable;
 
 use std::collections::VecDeque;
-use std::ops::Range;
 use std::sync::mpsc::{Receiver, Sender, TryRecvError};
 
 use super::resp::encode::append_number;
+use crate::trace::replayed::{COUNTER_DIGITS, Fill};
 use crate::traffic::ValueGenerator;
 use crate::workload::plan::Effect;
 use chunk::{Chunk, Condition, End, Recorded};
 
 pub use cache_requests::{KeyUse, key_uses};
+pub(crate) use logged::Databases;
+pub(super) use logged::{Logged, LookedUp};
+pub(super) use order::{Holder, Order, Turn};
 pub use reader::TraceReplay;
 
 /// Indices of the operations under which a replay counts its requests. The first ones are for traces that contain only
 /// keys, the others for traces that contain complete commands.
 pub(super) const READ: u16 = 0;
-const WRITE: u16 = 1;
+pub(super) const WRITE: u16 = 1;
 const DELETE: u16 = 2;
 const INCREMENT: u16 = 3;
 const READ_MANY: u16 = 9;
@@ -58,6 +62,8 @@ pub(super) struct Replay {
     values: ValueGenerator,
     /// Whether a recorded read that finds no key is followed by a write of that key.
     fills: bool,
+    /// Whether the trace is a log of commands.
+    is_log: bool,
     asked: Asked,
 }
 
@@ -65,10 +71,7 @@ pub(super) struct Replay {
 #[derive(Debug)]
 struct Asked {
     request: Recorded,
-    /// The key of the answered read, or the complete command if the read has several keys.
-    bytes: Vec<u8>,
-    /// Position in `bytes` of the key whose reply is being processed.
-    key: Range<usize>,
+    key: Vec<u8>,
 }
 
 impl Replay {
@@ -176,7 +179,7 @@ impl Replay {
             INCREMENT => append_short(b"*2\r\n$4\r\nINCR", bytes, out),
             _ => out.extend_from_slice(bytes),
         }
-        if self.fills && [READ, READ_MANY, READ_ALIVE].contains(&request.operation) {
+        if self.fills && request.operation == READ {
             remember(request, bytes, asked);
         }
         Some(request.operation)
@@ -189,20 +192,43 @@ impl Replay {
         self.asked.take_oldest_read(asked);
     }
 
-    /// Moves to the next key of an answered read with several keys, such as MGET.
-    pub(super) fn next_key(&mut self) {
-        self.asked.next_key();
-    }
-
     /// Encodes the write of the missing key that follows a recorded read without a hit.
     pub(super) fn append_follower(&self, out: &mut Vec<u8>) {
-        let key = self.asked.bytes.get(self.asked.key.clone());
-        append_set(
-            &self.values,
-            self.asked.request,
-            key.unwrap_or_default(),
-            out,
-        );
+        append_set(&self.values, self.asked.request, &self.asked.key, out);
+    }
+
+    pub(super) fn is_log(&self) -> bool {
+        self.is_log
+    }
+
+    /// Returns the next command of a log with its recorded time, or `None` if it has not been read yet.
+    pub(super) fn next_logged(&mut self) -> Option<(u64, &Logged)> {
+        self.next_chunk();
+        Some((self.recorded_ns()?, self.chunk.logged.get(self.next)?))
+    }
+
+    /// Returns the next command of a log with its bytes, and moves to the one after it.
+    pub(super) fn take_logged(&mut self) -> Option<(Recorded, Logged, &[u8])> {
+        let logged = std::mem::take(self.chunk.logged.get_mut(self.next)?);
+        let (request, bytes) = self.chunk.get(self.next)?;
+        self.next += 1;
+        Some((request, logged, bytes))
+    }
+
+    /// Calls `send` with each command that writes a key of a log after a miss. `number` selects its value.
+    pub(super) fn fill(
+        &self,
+        fill: &Fill,
+        (key, number): (&[u8], u64),
+        ttl_ms: u64,
+        send: &mut impl FnMut(&[&[u8]]),
+    ) {
+        let value = |length| {
+            let mut value = Vec::with_capacity(length);
+            self.values.append_of_length(number, length, &mut value);
+            value
+        };
+        fill.commands(key, (self.values.length(number), ttl_ms), value, send);
     }
 }
 
@@ -218,10 +244,6 @@ fn append_bulk(bytes: &[u8], out: &mut Vec<u8>) {
     out.extend_from_slice(b"\r\n");
     out.extend_from_slice(bytes);
 }
-
-/// Maximum length of a value that consists only of digits, so that INCR accepts it. A longer value could exceed the
-/// range of INCR.
-const COUNTER_DIGITS: usize = 18;
 
 fn append_set(values: &ValueGenerator, request: Recorded, key: &[u8], out: &mut Vec<u8>) {
     // If the recorded write keeps the TTL of the key (KEEPTTL), SET must not contain another TTL.
@@ -269,11 +291,9 @@ pub fn number(key: &[u8]) -> u64 {
     })
 }
 
-/// Adds the data of a read to the queue `asked` of its connection: operation, length of the key or command, size and
-/// TTL of the value, and the key or command itself.
+/// Adds the data of a read to the queue `asked` of its connection: length of the key, size and TTL of the value, and the key.
 fn remember(request: Recorded, key: &[u8], asked: &mut VecDeque<u8>) {
     let size = request.size.unwrap_or(u32::MAX);
-    asked.extend(request.operation.to_le_bytes());
     asked.extend((key.len() as u32).to_le_bytes());
     asked.extend(size.to_le_bytes());
     asked.extend(request.ttl_ms.to_le_bytes());
@@ -283,39 +303,12 @@ fn remember(request: Recorded, key: &[u8], asked: &mut VecDeque<u8>) {
 impl Asked {
     /// Moves the data of the oldest pending read from the queue `asked` to this object, for a write that may follow.
     fn take_oldest_read(&mut self, asked: &mut VecDeque<u8>) {
-        self.request.operation = u16::from_le_bytes(taken(asked));
         let length = u32::from_le_bytes(taken(asked)) as usize;
         let size = u32::from_le_bytes(taken(asked));
         self.request.size = (size < u32::MAX).then_some(size);
         self.request.ttl_ms = u64::from_le_bytes(taken(asked));
-        self.bytes.clear();
-        self.bytes.extend(asked.drain(..length.min(asked.len())));
-        self.key = 0..self.bytes.len();
-        if self.request.operation != READ {
-            // In an encoded command, the keys come after the number of arguments and the command's name.
-            self.key = 0..self.line_end(0).saturating_sub(2);
-            self.next_key();
-        }
-        if self.request.operation == READ_ALIVE {
-            self.next_key();
-        }
-    }
-
-    /// Moves to the next argument of the encoded command, such as `$3\r\nabc\r\n`, which contains the next key.
-    fn next_key(&mut self) {
-        let head = self.key.end + 2;
-        let begin = self.line_end(head);
-        let digits = self.bytes.get(head + 1..begin.saturating_sub(2));
-        let digits = digits.and_then(|digits| std::str::from_utf8(digits).ok());
-        let length = digits.and_then(|digits| digits.parse().ok()).unwrap_or(0);
-        self.key = begin..begin.saturating_add(length);
-    }
-
-    /// Returns the end of the line that starts at `from` in the encoded command, after its line break.
-    fn line_end(&self, from: usize) -> usize {
-        let line = self.bytes.get(from..).unwrap_or_default();
-        let end = line.iter().position(|byte| *byte == b'\n');
-        end.map_or(self.bytes.len(), |end| from + end + 1)
+        self.key.clear();
+        self.key.extend(asked.drain(..length.min(asked.len())));
     }
 }
 
@@ -343,18 +336,11 @@ mod tests {
         };
         remember(request(Some(7), 0), b"one", &mut asked);
         remember(request(None, 1000), b"", &mut asked);
-        let many = Recorded {
-            operation: READ_MANY,
-            ..request(None, 0)
-        };
-        let command = b"*3\r\n$4\r\nMGET\r\n$3\r\na\r\n\r\n$0\r\n\r\n";
-        remember(many, command, &mut asked);
         let mut found = Asked {
             request: request(None, 9),
-            bytes: Vec::new(),
-            key: 0..0,
+            key: Vec::new(),
         };
-        let key = |found: &Asked| found.bytes[found.key.clone()].to_vec();
+        let key = |found: &Asked| found.key.clone();
         found.take_oldest_read(&mut asked);
         assert_eq!(
             (found.request, key(&found)),
@@ -365,10 +351,6 @@ mod tests {
             (found.request, key(&found)),
             (request(None, 1000), Vec::new())
         );
-        found.take_oldest_read(&mut asked);
-        found.next_key();
-        assert_eq!((found.request, key(&found)), (many, b"a\r\n".to_vec()));
-        found.next_key();
-        assert!(key(&found).is_empty() && asked.is_empty());
+        assert!(asked.is_empty());
     }
 }

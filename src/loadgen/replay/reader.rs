@@ -4,15 +4,16 @@ use std::collections::BTreeMap;
 use std::hash::{BuildHasher, BuildHasherDefault, DefaultHasher};
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::mpsc::{Receiver, Sender, SyncSender, channel, sync_channel};
-use std::sync::{Mutex, PoisonError};
+use std::sync::{Arc, Mutex, OnceLock, PoisonError};
 
 use super::chunk::{Chunk, Condition, End, Recorded};
-use super::replayable::{recorded_ttl_ms, replayable, shorten_ttls};
+use super::logged::{Databases, Sending};
 use super::{Asked, DELETE, INCREMENT, READ, READ_ALIVE, Replay, WRITE, place_of};
 use crate::loadgen::job::Job;
 use crate::loadgen::resp::encode::append_command;
+use crate::trace::replayed::{Commands, Coverage, Reason, Replayed, recorded_ttl_ms};
 use crate::trace::timestamps::spread;
-use crate::trace::{Access, Action, Key, Kind, Request, Trace};
+use crate::trace::{Access, Action, Format, Key, Kind, Trace};
 use crate::traffic::{NumberedText, ValueGenerator};
 use crate::workload::plan::{Effect, Load, RecordedTrace, Speed, Ttl};
 
@@ -21,16 +22,15 @@ const CHUNKS: usize = 3;
 /// Minimum and maximum number of requests in a group. All requests of a group are read from the trace before they are
 /// distributed to the workers. The last group may be smaller.
 const ROUND: std::ops::Range<usize> = 2048..65_536;
-/// Maximum number of different command names for which skipped commands are counted separately.
-const LEFT_OUT_MAX: usize = 32;
 
 /// A trace that is being replayed, with the Rust channels to the workers.
 #[derive(Debug)]
 pub struct TraceReplay {
     reader: Mutex<Option<Reader>>,
     workers: Mutex<Vec<Option<Replay>>>,
-    /// For each name of a command that cannot be replayed, how often the command was skipped.
-    left_out: Mutex<BTreeMap<String, u64>>,
+    coverage: Mutex<Coverage>,
+    /// The warning about commands that `cachebench record` could not store.
+    gaps: OnceLock<String>,
     clock: Clock,
     /// Whether keys got TTLs that are too long for the speed of the replay.
     has_unscaled_ttls: AtomicBool,
@@ -39,30 +39,33 @@ pub struct TraceReplay {
 #[derive(Debug)]
 struct Reader {
     trace: Trace,
-    /// Number of requests that the phase still needs from the trace.
-    left: u64,
-    names: NumberedText,
-    prefix: Vec<u8>,
-    ttl_ms: u64,
-    /// Factor by which TTLs are shortened: the speed of the replay relative to the recording. It is 1 if the server has
-    /// a virtual clock, or if requests are not sent at their recorded times.
-    speedup: f64,
+    commands: Commands,
+    databases: Arc<Mutex<Databases>>,
+    round: Round,
     clock: Clock,
-    /// Whether a recorded read that finds no key is followed by a write of that key.
-    fills: bool,
-    queues: Vec<WorkerQueue>,
     /// Minimum number of requests in a group, except for the last group.
     round_min: usize,
     empty: Receiver<Chunk>,
-    /// The requests of the current group: for each its recorded time, the index of its worker, and its index in that
-    /// worker's chunk.
-    round: Vec<(u64, usize, usize)>,
     times: Vec<u64>,
     floor_ns: u64,
     /// Number of requests that were read in earlier groups.
     read: u64,
-    /// Whether a request had a TTL that cannot be shortened to match the speed of the replay.
-    has_unscaled_ttls: bool,
+}
+
+/// Converts recorded requests to those of the replay, and collects a group of them.
+#[derive(Debug)]
+struct Round {
+    /// Number of requests that the phase still needs from the trace.
+    left: u64,
+    names: NumberedText,
+    sending: Sending,
+    ttl_ms: u64,
+    queues: Vec<WorkerQueue>,
+    /// The requests of the group: for each its recorded time, the index of its worker, and its index in that worker's chunk.
+    requests: Vec<(u64, usize, usize)>,
+    /// Whether a request so far can have given a key a TTL.
+    has_ttls: bool,
+    encoded: Vec<u8>,
 }
 
 /// How the replay uses the recorded times of requests.
@@ -114,37 +117,57 @@ impl TraceReplay {
             let values = ValueGenerator::new(job.traffic.values, job.traffic.seed);
             workers.push(Some(worker(fed, back.clone(), recording, load, values)));
         }
-        let reader = Reader {
-            trace,
+        let round = Round {
             left: load.until.count().unwrap_or(u64::MAX),
             names: NumberedText::new(&job.traffic.keys.name),
-            prefix: recording.prefix.clone().into_bytes(),
+            sending: Sending {
+                prefix: recording.prefix.clone().into_bytes(),
+                is_ours: job.access.is_ours && recording.prefix.is_empty(),
+                is_cluster: job.access.cluster.is_some(),
+                fills: fills(load),
+                awaits_fills: job.virtual_time.is_some(),
+                speedup: match (recording.speed, job.virtual_time) {
+                    (Speed::Times(speed), None) => speed,
+                    _ => 1.0,
+                },
+            },
             ttl_ms: match load.ttl {
                 Ttl::After(time) => u64::try_from(time.as_millis()).unwrap_or(u64::MAX).max(1),
                 _ => 0,
             },
-            speedup: match (recording.speed, job.virtual_time) {
-                (Speed::Times(speed), None) => speed,
-                _ => 1.0,
-            },
-            clock: Clock::of(job, recording, has_times),
-            fills: fills(load),
             queues,
+            requests: Vec::new(),
+            has_ttls: matches!(load.ttl, Ttl::After(_)),
+            encoded: Vec::new(),
+        };
+        let reader = Reader {
+            trace,
+            commands: Commands::default(),
+            databases: Arc::default(),
+            round,
+            clock: Clock::of(job, recording, has_times),
             round_min: ROUND.start,
             empty,
-            round: Vec::new(),
             times: Vec::new(),
             floor_ns: 0,
             read: 0,
-            has_unscaled_ttls: false,
         };
         let clock = reader.clock;
         Self {
             reader: Mutex::new(Some(reader)),
             workers: Mutex::new(workers),
-            left_out: Mutex::default(),
+            coverage: Mutex::default(),
+            gaps: OnceLock::new(),
             clock,
             has_unscaled_ttls: AtomicBool::new(false),
+        }
+    }
+
+    /// Lets a FLUSHDB in the log also delete the keys that other replays with these `databases` have written.
+    pub(crate) fn share(&self, databases: &Arc<Mutex<Databases>>) {
+        let mut reader = self.reader.lock().unwrap_or_else(PoisonError::into_inner);
+        if let Some(reader) = reader.as_mut() {
+            reader.databases = Arc::clone(databases);
         }
     }
 
@@ -175,10 +198,8 @@ impl TraceReplay {
             return false;
         };
         reader.round_min = requests.clamp(1, ROUND.end);
-        let mut left_out = self.left_out.lock().unwrap_or_else(PoisonError::into_inner);
-        let more = reader.distribute_group(&mut left_out);
-        self.has_unscaled_ttls
-            .fetch_or(reader.has_unscaled_ttls, Ordering::Relaxed);
+        let more = reader.distribute_group();
+        self.note(reader);
         if !more {
             *place = None;
         }
@@ -218,21 +239,35 @@ impl TraceReplay {
             .take();
         if let Some(mut reader) = reader {
             reader.round_min = ROUND.start;
-            let mut left_out = self.left_out();
-            while reader.distribute_group(&mut left_out) {}
-            self.has_unscaled_ttls
-                .fetch_or(reader.has_unscaled_ttls, Ordering::Relaxed);
-            *self.left_out.lock().unwrap_or_else(PoisonError::into_inner) = left_out;
+            while reader.distribute_group() {}
+            self.note(&reader);
         }
+    }
+
+    fn note(&self, reader: &Reader) {
+        let is_unscaled = reader.clock == Clock::Unread && reader.round.has_ttls;
+        (self.has_unscaled_ttls).fetch_or(is_unscaled, Ordering::Relaxed);
+        let mut coverage = self.coverage.lock().unwrap_or_else(PoisonError::into_inner);
+        coverage.clone_from(reader.commands.coverage());
+        if let Some(gaps) = reader.trace.gaps() {
+            self.gaps.get_or_init(|| gaps);
+        }
+    }
+
+    pub(crate) fn gaps(&self) -> Option<String> {
+        self.gaps.get().cloned()
+    }
+
+    /// Returns what was done with the records that were read so far.
+    pub(crate) fn coverage(&self) -> Coverage {
+        let coverage = self.coverage.lock();
+        coverage.unwrap_or_else(PoisonError::into_inner).clone()
     }
 
     /// Returns for each name of a command that cannot be replayed how often the command was skipped.
     #[must_use]
     pub fn left_out(&self) -> BTreeMap<String, u64> {
-        self.left_out
-            .lock()
-            .unwrap_or_else(PoisonError::into_inner)
-            .clone()
+        self.coverage().left_out()
     }
 }
 
@@ -256,6 +291,7 @@ fn worker(
         },
         values,
         fills: fills(load),
+        is_log: recording.format == Format::Monitor,
         asked: Asked {
             request: Recorded {
                 at_ns: 0,
@@ -264,8 +300,7 @@ fn worker(
                 size: None,
                 ttl_ms: 0,
             },
-            bytes: Vec::new(),
-            key: 0..0,
+            key: Vec::new(),
         },
     }
 }
@@ -278,11 +313,13 @@ fn fills(load: &Load) -> bool {
 
 impl Reader {
     /// Reads one group of requests and distributes them to the workers. Returns false after the last group.
-    fn distribute_group(&mut self, left_out: &mut BTreeMap<String, u64>) -> bool {
-        let end = self.read_round(left_out);
+    fn distribute_group(&mut self) -> bool {
+        let end = self.read_round();
+        let Round {
+            requests, queues, ..
+        } = &mut self.round;
         self.times.clear();
-        self.times
-            .extend(self.round.iter().map(|(at_ns, ..)| *at_ns));
+        self.times.extend(requests.iter().map(|(at_ns, ..)| *at_ns));
         match self.clock {
             Clock::Spread => spread(&mut self.times, self.floor_ns),
             Clock::Counted(interval_ns) => {
@@ -294,52 +331,55 @@ impl Reader {
         }
         self.read += self.times.len() as u64;
         self.floor_ns = self.times.last().copied().unwrap_or(self.floor_ns);
-        for ((_, queue, place), at_ns) in self.round.iter().zip(&self.times) {
-            if let Some(queue) = self.queues.get_mut(*queue) {
-                queue.chunk.set_time(*place, *at_ns);
+        for ((_, queue, place), at_ns) in requests.drain(..).zip(&self.times) {
+            if let Some(queue) = queues.get_mut(queue) {
+                queue.chunk.set_time(place, *at_ns);
             }
         }
-        self.round.clear();
-        for queue in &mut self.queues {
+        for queue in queues.iter_mut() {
             queue.chunk.end.clone_from(&end);
             if queue.chunk.len() > 0 || end.is_some() {
                 queue.send(self.empty.try_recv().unwrap_or_default());
             }
         }
-        end.is_none() && self.queues.iter().any(|queue| queue.feed.is_some())
+        end.is_none() && queues.iter().any(|queue| queue.feed.is_some())
     }
 
     /// Reads a group of requests from the trace. If requests are scheduled at their recorded times, a group ends with a
     /// complete second, unless it becomes too large. If the trace ends, returns the reason.
-    fn read_round(&mut self, left_out: &mut BTreeMap<String, u64>) -> Option<End> {
-        while self.left > 0 {
-            let before = self.round.last().map(|(at_ns, ..)| *at_ns);
-            let request = match self.trace.next() {
-                Ok(Some(request)) => request,
-                Ok(None) => return Some(End::Reached),
+    fn read_round(&mut self) -> Option<End> {
+        let mut databases = (self.databases.lock()).unwrap_or_else(PoisonError::into_inner);
+        let (round, mut left_out) = (&mut self.round, Vec::new());
+        while round.left > 0 {
+            let before = round.requests.last().map(|(at_ns, ..)| *at_ns);
+            let next = match self.trace.next_exchange() {
+                Ok(next) => next,
                 Err(error) => return Some(End::Damaged(error.to_string())),
             };
-            let at_ns = request.at_ns;
-            if self.clock == Clock::Unread && !self.has_unscaled_ttls {
-                self.has_unscaled_ttls = self.ttl_ms > 0 || has_ttl(&request);
-            }
-            let spelling = KeyFormat {
-                names: &self.names,
-                prefix: &self.prefix,
-                ttl_ms: self.ttl_ms,
-                speedup: self.speedup,
-                fills: self.fills,
-            };
-            match spelling.distribute(request, &mut self.queues) {
-                Ok((queue, place)) => {
-                    self.left -= 1;
-                    self.round.push((at_ns, queue, place));
+            if let Some((request, _)) = next
+                && let Action::Access(access) = request.action
+            {
+                round.access(request.at_ns, access);
+            } else {
+                let mut execute = |one: &Replayed<'_>| {
+                    if let Err(reason) = round.command(one, &mut databases) {
+                        left_out.push((one.command.name, reason));
+                    }
+                };
+                match &next {
+                    Some((request, exchange)) => {
+                        self.commands.accept(request, exchange, &mut execute)
+                    }
+                    None => self.commands.finish(&mut execute),
                 }
-                Err(name) => count(left_out, name),
+                for (name, reason) in left_out.drain(..) {
+                    self.commands.leave_out(name.as_bytes(), reason);
+                }
             }
-            let is_complete = self.clock != Clock::Spread || before != Some(at_ns);
-            let is_full = self.queues.iter().any(|queue| queue.chunk.is_full());
-            let read = self.round.len();
+            let Some((request, _)) = next else { break };
+            let is_complete = self.clock != Clock::Spread || before != Some(request.at_ns);
+            let is_full = round.queues.iter().any(|queue| queue.chunk.is_full());
+            let read = round.requests.len();
             if is_full || read >= ROUND.end || (is_complete && read >= self.round_min) {
                 return None;
             }
@@ -362,103 +402,65 @@ impl WorkerQueue {
     }
 }
 
-/// Whether a recorded request sets a TTL that counts from the time of the request, such as `EX 10`.
-fn has_ttl(request: &Request<'_>) -> bool {
-    match request.action {
-        Action::Access(access) => access.ttl_s.is_some_and(|ttl_s| ttl_s > 0),
-        Action::Command(words) => recorded_ttl_ms(words).is_some(),
-    }
-}
-
-/// Converts the keys and TTLs of recorded requests to those of the replay.
-struct KeyFormat<'a> {
-    names: &'a NumberedText,
-    prefix: &'a [u8],
-    ttl_ms: u64,
-    speedup: f64,
-    fills: bool,
-}
-
-impl KeyFormat<'_> {
-    /// Adds a request to the chunk of the worker that is responsible for its key. Returns the index of the worker and
-    /// the index in the chunk, or the name of a skipped command as an error.
-    fn distribute(
-        &self,
-        request: Request<'_>,
-        queues: &mut [WorkerQueue],
-    ) -> Result<(usize, usize), String> {
-        match request.action {
-            Action::Access(access) => Ok(self.access(request.at_ns, access, queues)),
-            Action::Command(words) => self.command(&request, words, queues),
-        }
-    }
-
-    fn access(&self, at_ns: u64, access: Access<'_>, queues: &mut [WorkerQueue]) -> (usize, usize) {
-        let queue = queue_of(&access.key, queues.len());
+impl Round {
+    /// Adds an operation on a single key to the chunk of the worker that is responsible for the key.
+    fn access(&mut self, at_ns: u64, access: Access<'_>) {
+        self.has_ttls |= access.ttl_s.is_some_and(|ttl_s| ttl_s > 0);
+        let queue = queue_of(&access.key, self.queues.len());
         let recorded = self.recorded(at_ns, access);
-        if access.kind != Kind::Expire {
-            return put(queues, queue, recorded, |out| {
-                self.append_key(access.key, out);
-            });
+        self.encoded.clear();
+        match access.key {
+            Key::Id(number) => self.names.append(number, &mut self.encoded),
+            Key::Name(name) => {
+                self.encoded.extend_from_slice(&self.sending.prefix);
+                self.encoded.extend_from_slice(name);
+            }
         }
-        let mut key = Vec::new();
-        self.append_key(access.key, &mut key);
-        let ttl_ms = recorded.ttl_ms.to_string();
-        let words = [&b"PEXPIRE"[..], &key, ttl_ms.as_bytes()];
-        put(queues, queue, recorded, |out| append_command(&words, out))
+        if access.kind == Kind::Expire {
+            let (key, ttl_ms) = (
+                std::mem::take(&mut self.encoded),
+                recorded.ttl_ms.to_string(),
+            );
+            append_command(&[b"PEXPIRE", &key, ttl_ms.as_bytes()], &mut self.encoded);
+        }
+        self.put(queue, recorded);
     }
 
-    fn command(
-        &self,
-        request: &Request<'_>,
-        words: &[Vec<u8>],
-        queues: &mut [WorkerQueue],
-    ) -> Result<(usize, usize), String> {
-        let name = words.first().map_or(&[][..], Vec::as_slice);
-        let shown = || String::from_utf8_lossy(name.get(..32).unwrap_or(name)).to_uppercase();
-        let (effect, keys) = replayable(words).ok_or_else(shown)?;
-        let first_key = keys.first().and_then(|place| words.get(*place));
-        let queue = queue_of(&first_key, queues.len());
-        // All databases are replayed in one, so the number of the database becomes a part of the key.
-        let database = match request.database {
-            0 => String::new(),
-            number => format!("db{number}:"),
-        };
-        let before = [self.prefix, database.as_bytes()].concat();
-        let mut recorded = Recorded {
-            at_ns: request.at_ns,
-            operation: place_of(effect),
+    /// Adds a command of a log to the chunk of the worker that is responsible for its first key.
+    fn command(&mut self, one: &Replayed<'_>, databases: &mut Databases) -> Result<(), Reason> {
+        if self.left == 0 {
+            return Ok(());
+        }
+        self.encoded.clear();
+        let mut logged = self.sending.encode(one, databases, &mut self.encoded)?;
+        self.has_ttls = self.has_ttls || recorded_ttl_ms(one.words).is_some();
+        logged.may_expire = self.has_ttls;
+        let first_key = one.keys.first().and_then(|place| one.words.get(*place));
+        let queue = queue_of(&first_key, self.queues.len());
+        let recorded = Recorded {
+            at_ns: one.at_ns,
+            operation: match one.command.name {
+                "get" if self.sending.fills => READ,
+                "getex" if self.sending.fills => READ_ALIVE,
+                _ => place_of(one.command.effect.unwrap_or(Effect::Other)),
+            },
             condition: Condition::None,
             size: None,
-            ttl_ms: self.shortened_ttl(self.ttl_ms),
+            ttl_ms: self.sending.shortened_ttl(self.ttl_ms),
         };
-        if let ([_, key], true) = (words, self.fills && name.eq_ignore_ascii_case(b"get")) {
-            recorded.operation = READ;
-            return Ok(put(queues, queue, recorded, |out| {
-                out.extend_from_slice(&before);
-                out.extend_from_slice(key);
-            }));
+        if let Some(chunk) = self.put(queue, recorded) {
+            chunk.logged.push(logged);
         }
-        if self.fills && name.eq_ignore_ascii_case(b"getex") {
-            recorded.operation = READ_ALIVE;
-        }
-        let mut spelt: Vec<Vec<u8>> = (0..)
-            .zip(words)
-            .map(|(place, word)| {
-                if keys.binary_search(&place).is_ok() {
-                    [&before, word.as_slice()].concat()
-                } else {
-                    word.clone()
-                }
-            })
-            .collect();
-        if self.speedup != 1.0 {
-            shorten_ttls(&mut spelt, |ttl_ms| self.shortened_ttl(ttl_ms));
-        }
-        let spelt: Vec<&[u8]> = spelt.iter().map(Vec::as_slice).collect();
-        Ok(put(queues, queue, recorded, |out| {
-            append_command(&spelt, out)
-        }))
+        Ok(())
+    }
+
+    /// Adds the request in `encoded` to the chunk of the worker with the index `queue`, and returns that chunk.
+    fn put(&mut self, queue: usize, recorded: Recorded) -> Option<&mut Chunk> {
+        let chunk = &mut self.queues.get_mut(queue)?.chunk;
+        self.left -= 1;
+        self.requests.push((recorded.at_ns, queue, chunk.len()));
+        chunk.push(recorded, |out| out.extend_from_slice(&self.encoded));
+        Some(chunk)
     }
 
     fn recorded(&self, at_ns: u64, access: Access<'_>) -> Recorded {
@@ -478,29 +480,11 @@ impl KeyFormat<'_> {
             operation,
             condition,
             size: access.size,
-            ttl_ms: self.shortened_ttl(
+            ttl_ms: self.sending.shortened_ttl(
                 access
                     .ttl_s
                     .map_or(self.ttl_ms, |ttl_s| u64::from(ttl_s) * 1000),
             ),
-        }
-    }
-
-    /// Shortens a TTL according to the speed of the replay. 0 means no TTL and stays 0.
-    fn shortened_ttl(&self, ttl_ms: u64) -> u64 {
-        if ttl_ms == 0 {
-            return 0;
-        }
-        ((ttl_ms as f64 / self.speedup).round() as u64).max(1)
-    }
-
-    fn append_key(&self, key: Key<'_>, out: &mut Vec<u8>) {
-        match key {
-            Key::Id(number) => self.names.append(number, out),
-            Key::Name(name) => {
-                out.extend_from_slice(self.prefix);
-                out.extend_from_slice(name);
-            }
         }
     }
 }
@@ -511,26 +495,4 @@ fn queue_of(key: &impl std::hash::Hash, queues: usize) -> usize {
     }
     let hash = BuildHasherDefault::<DefaultHasher>::new().hash_one(key);
     (hash % queues as u64) as usize
-}
-
-fn put(
-    queues: &mut [WorkerQueue],
-    queue: usize,
-    recorded: Recorded,
-    write: impl FnOnce(&mut Vec<u8>),
-) -> (usize, usize) {
-    let Some(found) = queues.get_mut(queue) else {
-        return (queue, 0);
-    };
-    found.chunk.push(recorded, write);
-    (queue, found.chunk.len() - 1)
-}
-
-/// Counts a skipped command under its name. When there are already too many names, commands with new names are counted
-/// as `other`.
-fn count(left_out: &mut BTreeMap<String, u64>, name: String) {
-    let is_known = left_out.contains_key(&name) || left_out.len() < LEFT_OUT_MAX;
-    *left_out
-        .entry(if is_known { name } else { "other".to_owned() })
-        .or_default() += 1;
 }

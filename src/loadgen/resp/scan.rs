@@ -66,6 +66,8 @@ pub struct Scanner {
     nils: [u64; NILS_LIMIT / 64],
     /// Number of scanned elements in the current or last aggregate.
     seen: usize,
+    /// How many of them were nil, and how many were 0 or empty.
+    empty: (u64, u64),
 }
 
 /// The first line of a RESP value, such as `$5` or `:17`, split into its parts.
@@ -150,9 +152,17 @@ impl Scanner {
         self.seen.min(NILS_LIMIT) as u32
     }
 
-    /// Records whether the next element of the current aggregate is nil.
+    /// Returns the number of elements in the last aggregate, how many were nil, and how many were 0 or empty.
+    pub(crate) fn tally(&self) -> (u64, u64, u64) {
+        (self.seen as u64, self.empty.0, self.empty.1)
+    }
+
+    /// Records the meaning of the next element of the current aggregate.
     #[inline]
-    fn note(&mut self, is_nil: bool) {
+    fn note(&mut self, element: Reply) {
+        let is_nil = element == Reply::Nil;
+        self.empty.0 += u64::from(is_nil);
+        self.empty.1 += u64::from(element == Reply::Zero);
         if let Some(word) = self.nils.get_mut(self.seen / 64) {
             *word |= u64::from(is_nil) << (self.seen % 64);
         }
@@ -178,7 +188,7 @@ impl Scanner {
                 && self.aside == 0
                 && let Some((length, reply)) = whole(rest)
             {
-                self.note(reply == Reply::Nil);
+                self.note(reply);
                 self.open -= 1;
                 used += length;
                 continue;
@@ -220,12 +230,12 @@ impl Scanner {
         match (between, own) {
             (true, true) => {
                 (self.said, self.open) = (Some(says(head)), elements);
-                (self.nils, self.seen) = ([0; NILS_LIMIT / 64], 0);
+                (self.nils, self.seen, self.empty) = ([0; NILS_LIMIT / 64], 0, (0, 0));
             }
             (true, false) => self.aside = elements,
             (false, _) if self.aside > 0 => self.aside = self.aside + elements - u64::from(own),
             (false, _) => {
-                self.note(says(head) == Reply::Nil);
+                self.note(says(head));
                 self.open = self.open + elements - u64::from(own);
             }
         }

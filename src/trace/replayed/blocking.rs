@@ -6,7 +6,7 @@
 
 use std::collections::{HashMap, VecDeque};
 
-use xxhash_rust::xxh3::xxh3_64_with_seed;
+use xxhash_rust::xxh3::xxh3_64;
 
 use super::{Held, Replayed, number};
 use crate::workload::command_table::{Command, Flag};
@@ -180,5 +180,5 @@ impl WaitingPops {
 }
 
 fn id(database: u32, name: &[u8]) -> u64 {
-    xxh3_64_with_seed(name, u64::from(database))
+    xxh3_64(name) ^ xxh3_64(&database.to_le_bytes())
 }

@@ -55,6 +55,11 @@ impl Coverage {
         self.records += 1;
     }
 
+    pub(super) fn count_rejected(&mut self) {
+        self.records += 1;
+        self.has_commands = true;
+    }
+
     pub(super) fn count(&mut self, words: &[Vec<u8>], treatment: Treatment, exchange: &Exchange) {
         self.records += 1;
         self.has_commands = true;
@@ -91,23 +96,21 @@ impl Coverage {
         &self.ignored
     }
 
-    /// The share of the records that were left out, from 0 to 1.
-    pub(crate) fn left_out_share(&self) -> f64 {
-        self.left_out().values().sum::<u64>() as f64 / self.records.max(1) as f64
+    /// How many commands were left out, and how many the log has. The result is none for a trace without commands, of which nothing
+    /// is ever left out.
+    pub(crate) fn counts(&self) -> Option<(u64, u64)> {
+        (self.has_commands).then(|| (self.left_out().values().sum(), self.records))
     }
 
-    /// The sentence for a result. It is a warning if [`Self::left_out_share`] is above 0. There is none for a trace without commands,
-    /// of which nothing is ever left out.
+    /// The share of the records that were left out, from 0 to 1.
+    pub(crate) fn left_out_share(&self) -> f64 {
+        let share = |(count, records)| count as f64 / records as f64;
+        self.counts().map_or(0.0, share)
+    }
+
+    /// The warning for a result, if commands were left out.
     pub(crate) fn sentence(&self) -> Option<String> {
-        if !self.has_commands {
-            return None;
-        }
-        let (records, count) = (self.records, self.left_out().values().sum::<u64>());
-        if count == 0 {
-            return Some(format!(
-                "0% of the log was left out: of its {records} commands, all that use keys were replayed"
-            ));
-        }
+        let (count, records) = self.counts().filter(|(count, _)| *count > 0)?;
         let reasons = self.by_reason().map(|(reason, names)| {
             let names = names.iter().map(|(name, count)| format!("{name} {count}"));
             let names = names.collect::<Vec<_>>().join(", ");

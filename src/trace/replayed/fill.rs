@@ -1,12 +1,16 @@
 //! The write that follows a miss with `on_miss: set`. It stands for an application that loads the key from its database.
 
 use super::Replayed;
-use crate::workload::command_table::KeyType;
+use crate::trace::{Outcome, Reply, SIZE_MAX};
+use crate::workload::command_table::{KeyType, Miss};
 
 /// Values up to this length consist of digits, because they may be counters. A longer one could exceed the range of INCR.
 pub(crate) const COUNTER_DIGITS: usize = 18;
 /// A collection gets no more elements, however many a recorded reply had.
 const ELEMENTS_MAX: usize = 100_000;
+
+/// The protocol adds about so many bytes to each element of a reply.
+const FRAME_BYTES: usize = 7;
 
 /// How a missing key is written.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -22,19 +26,53 @@ pub(crate) struct Fill {
 
 impl Replayed<'_> {
     /// How the key with the index `key` among [`Self::looked_up`] is written after a miss. The result is none if nothing is written,
-    /// because the command does not ask for a value, as EXISTS and TTL, or changes the key itself, as GETDEL.
-    pub(crate) fn fill(&self, _key: usize) -> Option<Fill> {
+    /// because the command does not ask for a value, as EXISTS and TTL, or changes the key itself, as GETDEL. If the
+    /// log has replies, only keys are written that the recorded read has found.
+    pub(crate) fn fill(&self, key: usize) -> Option<Fill> {
         let lookup = self.lookup()?;
         let names = match self.command.name {
             "hget" | "zrank" | "zrevrank" | "hstrlen" => self.words.get(2..3),
             _ => lookup.no_field.and(self.words.get(2..)),
         };
-        Some(Fill {
+        let fill = Fill {
             key_type: lookup.fill?,
             names: names.unwrap_or_default().to_vec(),
             elements: 1,
             bytes: None,
-        })
+        };
+        match self.exchange.reply {
+            None => Some(fill),
+            Some(reply) if reply.outcome != Outcome::Value => None,
+            Some(reply) => self.as_recorded(fill, lookup.miss, key, reply),
+        }
+    }
+
+    /// Gives `fill` the sizes in the recorded `reply`. The result is none unless the reply shows that the key existed.
+    fn as_recorded(&self, mut fill: Fill, miss: Miss, key: usize, reply: Reply) -> Option<Fill> {
+        let (name, sizes) = (self.command.name, self.exchange.sizes);
+        let number = reply.number.and_then(|number| usize::try_from(number).ok());
+        match (miss, name) {
+            (Miss::Nil | Miss::EachNil, _) => fill.bytes = Some((*sizes.get(key)?)? as usize),
+            (_, "hget" | "hmget" | "zmscore") => {
+                let mut found = sizes.iter().map(Option::is_some);
+                fill.names.retain(|_| found.next().unwrap_or(false));
+                fill.names.first()?;
+                let bytes = sizes.iter().flatten().map(|size| *size as usize).sum();
+                fill.bytes = (fill.key_type == KeyType::Hash).then_some(bytes);
+            }
+            (Miss::Hidden | Miss::MaybeAllEmpty, _) => return None,
+            (_, "strlen") => fill.bytes = number,
+            (_, "hlen" | "llen" | "scard" | "zcard") => fill.elements = number.unwrap_or(1),
+            _ if miss == Miss::Empty || name.contains("range") => {
+                let number = number.unwrap_or(1);
+                fill.elements = number / if name == "hgetall" { 2 } else { 1 };
+                let bytes = usize::try_from(reply.bytes).unwrap_or(usize::MAX);
+                fill.bytes = Some(bytes.saturating_sub(number.saturating_mul(FRAME_BYTES)));
+            }
+            _ => {}
+        }
+        fill.bytes = fill.bytes.map(|bytes| bytes.min(SIZE_MAX as usize));
+        Some(fill)
     }
 }
 
@@ -68,7 +106,7 @@ impl Fill {
             let words: [&[u8]; 5] = [b"SET", key, &value, b"PX", ttl.as_bytes()];
             return execute(&words[..if ttl_ms > 0 { 5 } else { 3 }]);
         }
-        let members = self.members(count, &value);
+        let members = self.members(count, value.len());
         let mut words: Vec<&[u8]> = match self.key_type {
             KeyType::String | KeyType::HyperLogLog => vec![b"PFADD", key],
             KeyType::Hash => vec![b"HSET", key],
@@ -91,15 +129,17 @@ impl Fill {
         }
     }
 
-    /// The fields of a hash or stream, or else the elements, which then hold the bytes of `value` themselves.
-    fn members(&self, count: usize, value: &[u8]) -> Vec<Vec<u8>> {
+    /// The fields of a hash or stream, or else the elements, which then have `length` bytes themselves. Their content decides the
+    /// results of commands such as SINTER, so it is the same in a run and a simulation.
+    fn members(&self, count: usize, length: usize) -> Vec<Vec<u8>> {
         let has_fields = matches!(self.key_type, KeyType::Hash | KeyType::Stream);
         let numbered = |number: usize| {
             let mut member = number.to_string().into_bytes();
-            match has_fields {
-                true => _ = member.splice(..0, *b"field"),
-                false => member.extend(value.get(member.len()..).unwrap_or_default()),
-            }
+            let before = match has_fields {
+                true => b"field".to_vec(),
+                false => vec![b'0'; length.saturating_sub(member.len())],
+            };
+            member.splice(..0, before);
             member
         };
         // The members of a set that a read names are too small to stand for the key, so others are added.

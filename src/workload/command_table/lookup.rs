@@ -7,6 +7,8 @@ use serde::Deserialize;
 use serde::de::value::{Error, StrDeserializer};
 
 use super::{Command, Flag};
+use crate::workload::command_keys::{KnownArgument, known_arguments};
+use crate::workload::plan::{Effect, Operation};
 
 /// The lookups of a command.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
@@ -38,8 +40,12 @@ pub(crate) enum Miss {
     Count,
     /// The reply has a nil for the key, as it has for a key that is no string (MGET).
     EachNil,
-    /// The reply is nil, 0 or empty, or consists of these, as it can be for a key that exists (HGET, HMGET, LRANGE).
+    /// The reply is nil, 0 or empty, as it can be for a key that exists (HGET, LRANGE).
     MaybeEmpty,
+    /// All elements of the reply are nil or 0, as they can be for a key that exists (HMGET).
+    MaybeAllEmpty,
+    /// The reply is an error (XREADGROUP).
+    Error,
     /// The reply does not show it (HSCAN, SUNION).
     Hidden,
     /// There are no misses, and a hit is counted only if the command removes the whole key (SPOP with a count).
@@ -99,6 +105,21 @@ impl Lookup {
         Some(())
     }
 
+    /// The effect of a command that only reads, if its line has none.
+    pub(super) fn effect(self) -> Option<Effect> {
+        match self.miss {
+            Miss::Uncounted => None,
+            Miss::Marker => Some(Effect::Exists),
+            _ => Some(Effect::Search),
+        }
+    }
+
+    /// Whether a reply can leave open whether the keys exist.
+    pub(crate) fn may_be_unclear(self) -> bool {
+        use Miss::{Count, EachNil, Empty, Marker, Nil};
+        !matches!(self.miss, Nil | Empty | Marker | Count | EachNil)
+    }
+
     /// The keys that are looked up, out of all `keys` of the command.
     pub(crate) fn among<T>(self, keys: &[T]) -> &[T] {
         match self.keys {
@@ -132,5 +153,43 @@ impl Command {
                 _ => true,
             };
         is_counted.then_some(self.lookup)
+    }
+}
+
+impl Operation {
+    /// The lookups of a request, and how many keys it looks up. The result is none if the table knows of none, or if the workload has
+    /// given a read another effect.
+    pub(crate) fn lookups(&self) -> Option<(Lookup, u64)> {
+        let arguments = known_arguments(&self.words);
+        let command = Command::find(&arguments)?;
+        let texts = arguments.iter().map(|argument| match argument {
+            KnownArgument::Text(text) => *text,
+            KnownArgument::Key | KnownArgument::Other => "",
+        });
+        let lookup = command.lookup(&texts.collect::<Vec<_>>())?;
+        let keys = lookup.among(&command.keys(&arguments).ok()?).len() as u64;
+        let is_read = self.effect.may_miss()
+            || command.has(Flag::Write)
+            || command.name.contains('|')
+            || self.keys() > 1;
+        (is_read && lookup.miss != Miss::Emptied).then_some((lookup, keys))
+    }
+
+    /// The result of [`Self::lookups`], unless the effect of the operation already says how the server counts it.
+    pub(crate) fn special_lookups(&self) -> Option<(Lookup, u64)> {
+        self.lookups().filter(|(lookup, keys)| {
+            !matches!(
+                (lookup.miss, self.effect, keys),
+                (Miss::Nil, Effect::Read, _)
+                    | (Miss::Empty, Effect::Search, _)
+                    | (Miss::Count, Effect::Exists | Effect::Search, 1)
+                    | (Miss::EachNil, ..)
+            )
+        })
+    }
+
+    pub(crate) fn has_unclear_misses(&self) -> bool {
+        self.lookups()
+            .is_some_and(|(lookup, _)| lookup.may_be_unclear())
     }
 }

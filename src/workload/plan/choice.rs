@@ -20,12 +20,15 @@ pub(crate) enum Choice {
     AllowEvict,
     /// The setting `nominal_rate`, which cachebench assumes otherwise.
     NominalRate,
+    /// Only traces of `cachebench record`, which have the sizes of all values.
+    TracesWithReplies,
 }
 
 impl Choice {
     fn note(self) -> &'static str {
         match self {
             Self::AllowEvict => "the run has the permission `evict`",
+            Self::TracesWithReplies => "the workload sets `file` to traces with replies",
             Self::NominalRate => "the workload sets `nominal_rate`",
         }
     }

@@ -159,7 +159,7 @@ impl Load {
     #[must_use]
     pub fn reads(&self) -> bool {
         let mut operations = self.operations.iter();
-        operations.any(|operation| operation.effect.may_miss())
+        operations.any(|operation| operation.effect.may_miss() || operation.lookups().is_some())
     }
 
     /// Whether the load reads whole values that cachebench generated, so that they can be verified.

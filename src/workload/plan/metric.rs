@@ -225,6 +225,8 @@ catalogue! {
         "cache_errors" => CacheErrors, Count, Lower, Mean, Errors, Application;
         /// The number of fields and members that reads did not find in keys that exist. These reads are hits.
         "missing_fields" as "missing fields" => MissingFields, Count, Lower, Mean, Keys, Reads;
+        /// The share of the commands in a replayed log that may use keys, but were not replayed.
+        "left_out" as "left out of the log" => LeftOut, Share, Lower, Mean, Keys, Requests;
     }
 }
 

@@ -2,6 +2,7 @@
 //!
 //! If a program is not installed, its test prints `SKIPPED: …`. `scripts/peers.sh` installs them.
 
+mod agreement;
 mod client_libraries;
 mod clients;
 mod commands;
