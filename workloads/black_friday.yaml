@@ -15,7 +15,7 @@
 name: black_friday
 question: How much cache does a shop need for a sale with six times the traffic?
 seed: 42
-target: { embedded: { maxmemory-policy: allkeys-lru, nominal_rate: 7k/s } }
+target: { embedded: { maxmemory-policy: allkeys-lru, memory-like: redis-8.8, nominal_rate: 7k/s } }
 
 keys:
   sessions: { name: "session:{i}", count: 30k, weight: 40%, values: { lognormal: { median: 800b, sigma: 0.6, max: 16kb } } }

@@ -12,7 +12,7 @@ type Write = fn(&mut Pipeline, &str);
 /// Each type, small and large, with a number of keys that need about 300 KB.
 const CASES: [(&str, usize, Write); 20] = [
     ("integers", 3000, |to, key| set(to, key, "1234567", false)),
-    ("short strings", 2000, |to, key| {
+    ("short strings", 1790, |to, key| {
         set(to, key, &text(30), true)
     }),
     ("long strings", 300, |to, key| {
@@ -155,16 +155,18 @@ impl Measured {
         Self::new(Server::start(Kind::Cachebench, &["--memory-like", model]).expect("a server"))
     }
 
-    /// Returns `used_memory` without the reply buffer of the measuring connection, which a real server resizes at any time.
+    /// Returns `used_memory` without the reply buffer of the measuring connection, which can shrink at any time.
     fn used_bytes(&mut self) -> i64 {
         let mut ask = redis::pipe();
         ask.cmd("CLIENT").arg("LIST").cmd("INFO").arg("memory");
         let mut used = 0;
         wait_until("the other clients have left", || {
             let (clients, info): (String, String) = ask.query(&mut self.connection).expect("INFO");
-            let is_real = self.server.kind != Kind::Cachebench;
-            let buffer = is_real.then(|| number_after(&clients, "rbs="));
-            used = number_after(&info, "used_memory:") - buffer.unwrap_or(0);
+            let buffer = match self.server.kind {
+                Kind::Cachebench => number_after(&info, "mem_clients_normal:"),
+                Kind::Redis | Kind::Valkey => number_after(&clients, "rbs="),
+            };
+            used = number_after(&info, "used_memory:") - buffer;
             clients.lines().count() == 1
         });
         used
@@ -186,6 +188,13 @@ impl Measured {
             some.iter()
                 .for_each(|key| write(&mut commands, &format!("key:{key}")));
             commands.exec(&mut writer).expect("the writes");
+        }
+        // Lookups let a real server finish moving its keys to a larger hash table, and free the previous one.
+        for _ in 0..keys / 100 {
+            let lookups = redis::cmd("EXISTS")
+                .arg(&["missing"; 100])
+                .exec(&mut writer);
+            lookups.expect("EXISTS");
         }
         drop(writer);
         (self.used_bytes() - before) as f64

@@ -10,7 +10,7 @@ use std::ops::Range;
 use super::dict::Dict;
 use super::hash_table::Spot;
 use super::{Entry, Keyspace};
-use crate::memory_model::{History, Key, KeyTable, Model, Rules};
+use crate::memory_model::{History, Key, KeyTables, Model, Rules, TableOf};
 
 /// Number of tables for the keys of one database. A single one would stop the server for long when it grows.
 const SHARDS: usize = 256;
@@ -26,22 +26,20 @@ pub(super) struct ModelledMemory {
     empty_bytes: u64,
 }
 
-#[derive(Default)]
 struct DictMemory {
     /// Empty until the first key is added.
     shards: Vec<HashMap<u64, KeyMemory, BuildHasherDefault<Unhashed>>>,
-    keys: u64,
-    volatile: u64,
     /// The memory of the keys and values in bytes.
     dataset_bytes: u64,
-    /// The hash tables of all keys, and of those with a TTL.
-    tables: [KeyTable; 2],
+    tables: KeyTables,
 }
 
 #[derive(Default)]
 struct KeyMemory {
     bytes: u64,
     has_ttl: bool,
+    /// The hash slot of the key in cluster mode.
+    slot: Option<u16>,
     history: History,
 }
 
@@ -74,35 +72,60 @@ fn shard(hash: u64) -> usize {
 }
 
 impl DictMemory {
-    fn bytes(&self) -> u64 {
-        self.dataset_bytes + self.tables.iter().map(KeyTable::bytes).sum::<u64>()
+    fn new(model: Model) -> Self {
+        Self {
+            shards: Vec::new(),
+            dataset_bytes: 0,
+            tables: KeyTables::new(model),
+        }
     }
 
-    fn write(&mut self, rules: &Rules, hash: u64, entry: Entry<'_>, change: Change) {
+    fn bytes(&self) -> u64 {
+        self.dataset_bytes + self.tables.bytes()
+    }
+
+    /// Counts the key of `dict` with this hash anew. `free_bytes` is the memory that is left below `maxmemory`.
+    fn write(
+        &mut self,
+        rules: &Rules,
+        (dict, hash): (&Dict, u64),
+        change: Change,
+        free_bytes: u64,
+    ) {
+        let Some(entry) = dict.find_hash(hash).and_then(|spot| dict.entry(spot)) else {
+            return;
+        };
         self.shards.resize_with(SHARDS, HashMap::default);
         let memory = self.shards[shard(hash)].entry(hash).or_insert_with(|| {
-            self.keys += 1;
-            KeyMemory::default()
+            let slot = dict.by_slot.as_ref().map(|index| index.slot(entry.key()));
+            self.tables.add(TableOf::Keys, slot, 1, free_bytes);
+            KeyMemory {
+                slot,
+                ..KeyMemory::default()
+            }
         });
         if change == Change::Replaced {
             memory.history = History::default();
         }
         let key = Key {
             name_length: entry.key().len() as u64,
-            value: entry.value(),
+            value: Entry(entry).value(),
             has_ttl: entry.expire_ms().is_some(),
         };
-        let bytes = rules.written_bytes(key, entry.0.edited(), &mut memory.history);
+        let bytes = rules.written_bytes(key, entry.edited(), &mut memory.history);
         self.dataset_bytes = self.dataset_bytes + bytes - memory.bytes;
-        self.volatile = self.volatile + u64::from(key.has_ttl) - u64::from(memory.has_ttl);
+        let volatile = i64::from(key.has_ttl) - i64::from(memory.has_ttl);
+        self.tables
+            .add(TableOf::Expires, memory.slot, volatile, free_bytes);
         (memory.bytes, memory.has_ttl) = (bytes, key.has_ttl);
     }
 
     fn remove(&mut self, hash: u64) {
         let shard = self.shards.get_mut(shard(hash));
         if let Some(memory) = shard.and_then(|shard| shard.remove(&hash)) {
-            self.keys -= 1;
-            self.volatile -= u64::from(memory.has_ttl);
+            self.tables.add(TableOf::Keys, memory.slot, -1, 0);
+            self.tables
+                .add(TableOf::Expires, memory.slot, -i64::from(memory.has_ttl), 0);
             self.dataset_bytes -= memory.bytes;
         }
     }
@@ -130,17 +153,11 @@ impl ModelledMemory {
         })
     }
 
-    /// Counts the key with this hash anew. `entry` is `None` if it no longer exists.
-    fn set(&mut self, number: usize, hash: u64, entry: Option<(Entry<'_>, Change)>, free: u64) {
+    /// Calls `change` with the memory of the dictionary `number`, and updates the sum.
+    fn change(&mut self, number: usize, change: impl FnOnce(&mut DictMemory, &Rules)) {
         let dict = &mut self.dicts[number];
         self.bytes -= dict.bytes();
-        match entry {
-            Some((entry, change)) => dict.write(&self.rules, hash, entry, change),
-            None => dict.remove(hash),
-        }
-        for (table, keys) in dict.tables.iter_mut().zip([dict.keys, dict.volatile]) {
-            table.update(self.rules.model, keys, free);
-        }
+        change(dict, &self.rules);
         self.bytes += dict.bytes();
     }
 }
@@ -160,15 +177,21 @@ impl Keyspace {
             return;
         }
         let mut modelled = ModelledMemory {
+            dicts: self
+                .dicts
+                .iter()
+                .map(|_| DictMemory::new(rules.model))
+                .collect(),
             rules,
-            dicts: self.dicts.iter().map(|_| DictMemory::default()).collect(),
             bytes: 0,
             empty_bytes: 0,
         };
         for (number, dict) in self.dicts.iter().enumerate() {
             dict.for_each(|entry| {
-                let written = Some((Entry(entry), Change::Replaced));
-                modelled.set(number, dict.hash(entry.key()), written, u64::MAX);
+                let key = (dict, dict.hash(entry.key()));
+                modelled.change(number, |memory, rules| {
+                    memory.write(rules, key, Change::Replaced, u64::MAX)
+                });
             });
         }
         self.modelled = Some(Box::new(modelled));
@@ -180,14 +203,14 @@ impl Keyspace {
         self.modelled.as_ref().map(|modelled| modelled.rules.model)
     }
 
-    /// Sets the number of clients and of latency histograms whose memory the model counts.
-    pub(crate) fn set_modelled_overhead(&mut self, clients: u64, histograms: u64) {
+    /// Sets the modelled memory of the server without its keys, in bytes.
+    pub(crate) fn set_modelled_overhead(&mut self, bytes: u64) {
         if let Some(modelled) = &mut self.modelled {
-            modelled.empty_bytes = modelled.rules.model.empty_bytes(clients, histograms);
+            modelled.empty_bytes = bytes;
         }
     }
 
-    /// Updates the modelled memory of the key with this hash, after it was written or removed.
+    /// Updates the modelled memory of the key with this hash, after it was written.
     #[inline]
     pub(super) fn recount(&mut self, number: usize, hash: u64, change: Change) {
         if self.modelled.is_some() {
@@ -201,19 +224,21 @@ impl Keyspace {
             0 => u64::MAX,
             limit => limit.saturating_sub(self.used_memory()),
         };
-        let dict = &self.dicts[number];
-        let entry = dict.find_hash(hash).and_then(|spot| dict.entry(spot));
+        let key = (&self.dicts[number], hash);
         if let Some(modelled) = &mut self.modelled {
-            let written = entry.map(|entry| (Entry(entry), change));
-            modelled.set(number, hash, written, free_bytes);
+            modelled.change(number, |memory, rules| {
+                memory.write(rules, key, change, free_bytes)
+            });
         }
     }
 
     /// Subtracts the modelled memory of all keys of the dictionaries with these numbers.
     pub(super) fn uncount_dicts(&mut self, numbers: Range<usize>) {
         if let Some(modelled) = &mut self.modelled {
-            for dict in &mut modelled.dicts[numbers] {
-                modelled.bytes -= std::mem::take(dict).bytes();
+            for number in numbers {
+                modelled.change(number, |memory, rules| {
+                    *memory = DictMemory::new(rules.model)
+                });
             }
         }
     }
@@ -230,7 +255,7 @@ impl Keyspace {
     fn uncount_by_model(&mut self, number: usize, spot: Spot) {
         let dict = &self.dicts[number];
         if let (Some(modelled), Some(entry)) = (&mut self.modelled, dict.entry(spot)) {
-            modelled.set(number, dict.hash(entry.key()), None, 0);
+            modelled.change(number, |memory, _| memory.remove(dict.hash(entry.key())));
         }
     }
 }

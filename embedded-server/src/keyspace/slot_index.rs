@@ -32,6 +32,11 @@ impl SlotIndex {
         }
     }
 
+    /// Returns the hash slot of a key.
+    pub(super) fn slot(&self, key: &[u8]) -> u16 {
+        (self.slot_of)(key)
+    }
+
     pub(super) fn add(&mut self, key: &[u8], hash: u64) {
         let slot = (self.slot_of)(key);
         if let Some(hashes) = self.hashes.get_mut(usize::from(slot)) {

@@ -5,11 +5,12 @@
 
 mod collection;
 mod elements;
+mod key_tables;
 mod stream;
 mod string;
 mod table;
 
-pub use table::KeyTable;
+pub use key_tables::{KeyTables, TableOf};
 
 use self::collection::Collection;
 use crate::types::{Limits, Value, View};
@@ -98,6 +99,17 @@ impl Model {
             Self::Valkey91 => (927_900, 1_880),
         };
         server + clients * client + commands * HISTOGRAM_BYTES
+    }
+
+    /// Returns the memory in bytes that cluster mode adds to a server without keys.
+    #[must_use]
+    pub fn cluster_bytes(self) -> u64 {
+        match self {
+            Self::Redis70 => 724_000,
+            Self::Redis74 => 1_332_600,
+            Self::Redis82 | Self::Redis88 => 1_553_100,
+            Self::Valkey91 => 1_839_200,
+        }
     }
 
     /// Returns the size that jemalloc allocates for `bytes`. Its smallest sizes are 8 and the multiples of a quantum, and above

@@ -8,7 +8,7 @@ use super::Model;
 /// An entry with pointers to a key, to its value and to the next entry, in bytes.
 pub(super) const ENTRY_BYTES: u64 = 24;
 /// An entry without a value in bytes. Newer versions of Redis need one only for a key that shares its bucket.
-const CHAIN_BYTES: u64 = 16;
+pub(super) const CHAIN_BYTES: u64 = 16;
 /// Number of entries for which a bucket of Valkey has room.
 const BUCKET_ENTRIES: u64 = 7;
 
@@ -41,7 +41,7 @@ impl Buckets {
     }
 
     /// Returns the memory of the array of buckets in bytes.
-    fn array_bytes(self, model: Model) -> u64 {
+    pub(super) fn array_bytes(self, model: Model) -> u64 {
         self.0 * if model == Model::Valkey91 { 64 } else { 8 }
     }
 
@@ -95,7 +95,7 @@ impl Buckets {
 }
 
 /// Returns the expected number of buckets that are not empty.
-fn used_buckets(buckets: f64, entries: f64) -> f64 {
+pub(super) fn used_buckets(buckets: f64, entries: f64) -> f64 {
     buckets * (1.0 - (1.0 - 1.0 / buckets).powf(entries))
 }
 
@@ -126,43 +126,5 @@ impl Model {
     #[must_use]
     pub fn table_bytes(self, keys: u64) -> u64 {
         Buckets::fitting(self, keys).bytes(self, keys, self.has_key_in_object())
-    }
-}
-
-/// A hash table of a database whose keys come and go, in a server with a memory limit.
-#[derive(Debug, Clone, Copy, Default)]
-pub struct KeyTable {
-    buckets: Buckets,
-    /// The number of keys for which `bytes` was computed.
-    keys: u64,
-    bytes: u64,
-}
-
-impl KeyTable {
-    /// Returns the memory of the table in bytes.
-    #[must_use]
-    pub fn bytes(&self) -> u64 {
-        self.bytes
-    }
-
-    /// Follows a change of the number of keys. `free_bytes` is the memory that is left below `maxmemory`: a full table grows only
-    /// if the new one fits, or if it is far too full.
-    #[inline]
-    pub fn update(&mut self, model: Model, keys: u64, free_bytes: u64) {
-        let room = self.buckets.room(model);
-        let percent_max = if model == Model::Valkey91 { 500 } else { 162 };
-        let fitting = || Buckets::fitting(model, keys);
-        let is_resized = match keys > room {
-            true => keys * 100 > room * percent_max || fitting().array_bytes(model) <= free_bytes,
-            false => self.buckets.is_sparse(model, keys),
-        };
-        if is_resized {
-            self.buckets = fitting();
-        }
-        // The chains take long to compute, and change little with one key more or less.
-        if is_resized || keys.abs_diff(self.keys) > self.keys / 1024 {
-            self.keys = keys;
-            self.bytes = self.buckets.bytes(model, keys, model.has_key_in_object());
-        }
     }
 }

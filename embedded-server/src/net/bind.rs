@@ -293,7 +293,10 @@ pub(super) fn accept_client(
     };
     let client = Client::new(endpoints, server.users.first_login().clone(), server.now_ms);
     let slot = server.clients.add(client);
-    server.count_clients();
+    if server.note_new_client(slot) {
+        let shared = Rc::clone(shared);
+        tokio::task::spawn_local(async move { shared.borrow_mut().server.count_overhead() });
+    }
     tokio::task::spawn_local(Connection::new(Rc::clone(shared), stream, slot));
 }
 

@@ -35,6 +35,8 @@ pub struct Reader {
     checksum: u64,
     /// The type byte of the last key.
     kind: u8,
+    /// The hash slot of the following keys, if the file tells it.
+    slot: Option<u16>,
     is_closed: bool,
     is_over: bool,
 }
@@ -45,6 +47,8 @@ enum Part {
     Record(Record),
     /// A key with the type byte of its value.
     Key(Record, u8),
+    /// The hash slot of the following keys.
+    Slot(u16),
     /// A record that this server ignores without losing data.
     Skipped,
     /// Data that this server does not support. Ignoring it would lose data, so loading fails.
@@ -66,6 +70,7 @@ impl Reader {
             needed: 0,
             checksum: 0,
             kind: 0,
+            slot: None,
             is_closed: false,
             is_over: false,
         }
@@ -116,6 +121,12 @@ impl Reader {
     #[must_use]
     pub fn was_compact(&self) -> bool {
         value::is_compact(self.kind)
+    }
+
+    /// Returns the hash slot of the last key if a node of a Redis cluster, version 7.4 or later, has saved the file.
+    #[must_use]
+    pub fn slot(&self) -> Option<u16> {
+        self.slot
     }
 
     /// Reads the next element of the file. Returns `None` if the element has not fully arrived.
@@ -175,6 +186,7 @@ impl Reader {
                 self.kind = kind;
                 return Ok(Some(record));
             }
+            Part::Slot(slot) => self.slot = Some(slot),
             Part::Skipped => {}
             Part::Unsupported(error) => return Err(error),
             Part::Header(version) if !is_read(version) => {
@@ -241,10 +253,12 @@ fn part(input: &mut ByteReader<'_>, version: u16, limits: &Limits) -> Option<Par
         opcode::SLOT_SIZES => {
             // The record consists of the slot number, the number of keys in the slot, and the number of those with a
             // TTL. Redis uses the record to allocate hash tables, and this server does not need it.
-            for _ in 0..3 {
-                input.plain_length()?;
-            }
-            return Some(Part::Skipped);
+            let (slot, _, _) = (
+                input.plain_length()?,
+                input.plain_length()?,
+                input.plain_length()?,
+            );
+            return Some(u16::try_from(slot).map_or(Part::Skipped, Part::Slot));
         }
         opcode::MODULE => return skip::module(input).map(|()| Part::Skipped),
         opcode::SLOT_IMPORT if version == VERSION_OF_VALKEY => {

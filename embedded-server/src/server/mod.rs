@@ -256,8 +256,8 @@ pub struct Server {
     pub(crate) failure: Option<String>,
     /// The memory of clients that the keyspace already takes into account for `maxmemory`; see [`Server::put_back`].
     pub(crate) applied_client_memory: ClientMemory,
-    /// The number of commands with a latency histogram, for `memory-like`.
-    histograms: u64,
+    /// What `memory-like` counts besides the keys.
+    overhead: memory_like::Overhead,
     /// Push messages to clients that are taken out of the registry, such as the one whose command is running. Each
     /// message has the client's slot in the registry, and is sent after that client's reply.
     pub(crate) pushes_to_self: Vec<(usize, Vec<u8>)>,
@@ -339,7 +339,7 @@ impl Server {
             stop: Arc::new(Notify::new()),
             failure: None,
             applied_client_memory: ClientMemory::default(),
-            histograms: 0,
+            overhead: memory_like::Overhead::default(),
             pushes_to_self: Vec::new(),
             pushed_bytes: 0,
             running: None,
@@ -486,6 +486,7 @@ impl Server {
             return false;
         }
         let watch = Stopwatch::start();
+        self.age_overhead();
         let more = self.keyspace.cron(CRON_BUDGET) | self.expire_fields();
         let threshold_ms = self.config.latency_monitor_threshold_ms;
         let elapsed_ns = watch.elapsed_ns();
@@ -644,7 +645,7 @@ impl Server {
         self.running.take_if(|running| running.id == client.id);
         self.clients.subtract_memory(client);
         self.clients.release(client.slot);
-        self.count_clients();
+        self.count_lost_client(client.id);
     }
 }
 

@@ -17,6 +17,9 @@ fn ten_thousand_short_keys_do_not_fit_into_a_megabyte() {
             ("memory-like", model),
         ]);
         let mut client = Client::of(&node);
+        // The buffer of a client shrinks soon after it has connected.
+        client.ask("SET key-0 value-0", "+OK\r\n");
+        node.advance(std::time::Duration::from_secs(1));
         for first in (0..10_000).step_by(100) {
             let set = |key| format!("SET key-{key} value-{key}\r\n");
             client.send((first..first + 100).map(set).collect::<String>());
@@ -25,7 +28,8 @@ fn ten_thousand_short_keys_do_not_fit_into_a_megabyte() {
         info(&mut client, "evicted_keys")
     });
     assert_eq!(evicted[0], 0);
-    assert!((4500..5500).contains(&evicted[1]), "{evicted:?}");
+    // Redis 8.8 evicts 5,400 to 5,750 keys, depending on how long its client keeps a large buffer.
+    assert!((5400..5750).contains(&evicted[1]), "{evicted:?}");
 }
 
 #[test]

@@ -1,6 +1,6 @@
 //! Adds up the memory that the keys of an RDB file needed in the server that saved it.
 
-use embedded_server::memory_model::{Key, Model, Rules, SavedBytes};
+use embedded_server::memory_model::{Key, KeyTables, Model, Rules, SavedBytes, TableOf};
 use embedded_server::rdb::writer::Entry;
 
 /// Number of different commands that a server is assumed to have executed. It keeps a latency histogram for each of them.
@@ -12,6 +12,8 @@ const DOUBT_BYTES_MAX: u64 = 600_000;
 /// A server that has used this much memory in bytes for other things than keys, and a fifth as much as for the keys, gets a remark.
 const REMARKABLE_BYTES: u64 = 4 << 20;
 
+const TABLES: [TableOf; 2] = [TableOf::Keys, TableOf::Expires];
+
 /// The memory of the keys that were read so far.
 pub(super) struct Memory {
     rules: Rules,
@@ -20,8 +22,12 @@ pub(super) struct Memory {
     /// The sums over all keys, without the hash tables.
     usual_bytes: u64,
     least_bytes: u64,
-    /// For each database, the number of its keys and of those with a TTL.
-    databases: Vec<[u64; 2]>,
+    /// The hash slot of the following keys, if a node of a cluster has saved the file.
+    pub(super) slot: Option<u16>,
+    /// The hash tables of the current database.
+    tables: KeyTables,
+    /// For each of [`TABLES`], its memory in the previous databases in bytes, and the number of its keys in all databases.
+    table_sums: [(u64, u64); 2],
 }
 
 /// Converts the estimates for single keys, so that they add up to the memory of all keys.
@@ -44,18 +50,29 @@ impl Memory {
             used_bytes: None,
             usual_bytes: 0,
             least_bytes: 0,
-            databases: vec![[0, 0]],
+            slot: None,
+            tables: KeyTables::new(Model::Redis70),
+            table_sums: [(0, 0); 2],
         }
     }
 
     pub(super) fn set_server(&mut self, name: &str, version: &str) {
         self.rules.model = Model::closest(name, version);
+        self.select();
     }
 
     /// Begins the keys of another database, which has its own hash tables.
     pub(super) fn select(&mut self) {
-        self.databases.retain(|[keys, _]| *keys > 0);
-        self.databases.push([0, 0]);
+        self.table_sums = self.all_tables();
+        self.tables = KeyTables::new(self.rules.model);
+    }
+
+    /// Returns the memory of each of [`TABLES`] in bytes, and the number of its keys.
+    fn all_tables(&self) -> [(u64, u64); 2] {
+        TABLES.map(|table| {
+            let (bytes, keys) = self.table_sums[table as usize];
+            (bytes + self.tables.bytes_of(table), keys)
+        })
     }
 
     /// Adds a key, and returns its memory without the hash tables. `is_compact` tells its encoding in the file.
@@ -70,9 +87,9 @@ impl Memory {
         let bytes = self.rules.saved_bytes(key, is_compact);
         self.usual_bytes += bytes.usual;
         self.least_bytes += bytes.least;
-        if let Some([keys, volatile]) = self.databases.last_mut() {
-            *keys += 1;
-            *volatile += u64::from(key.has_ttl);
+        for table in TABLES.into_iter().take(1 + usize::from(key.has_ttl)) {
+            self.tables.add(table, self.slot, 1, u64::MAX);
+            self.table_sums[table as usize].1 += 1;
         }
         bytes
     }
@@ -81,14 +98,10 @@ impl Memory {
     /// scripts and the replication backlog.
     pub(super) fn total(&self) -> Total {
         let model = self.rules.model;
-        let tables = [0, 1].map(|table| {
-            let counts = self.databases.iter().map(|counts| counts[table]);
-            let bytes: u64 = counts.clone().map(|keys| model.table_bytes(keys)).sum();
-            (bytes, counts.sum::<u64>())
-        });
+        let tables = self.all_tables();
         let [usual, least] =
             [self.usual_bytes, self.least_bytes].map(|bytes| bytes + tables[0].0 + tables[1].0);
-        let empty = model.empty_bytes(1, COMMANDS);
+        let empty = model.empty_bytes(1, COMMANDS) + self.slot.map_or(0, |_| model.cluster_bytes());
         // A far lower figure is that of another kind of server, such as the embedded one.
         let told = self.used_bytes.map(|bytes| bytes.saturating_sub(empty));
         let told = told.filter(|told| *told > usual / 2).unwrap_or(usual);

@@ -94,6 +94,7 @@ pub fn key_sizes(mut file: impl Read) -> Result<KeySample, RdbError> {
     let mut keys = Keys::new();
     while !reader.is_over() {
         while let Some(record) = reader.next() {
+            keys.memory.slot = reader.slot().or(keys.memory.slot);
             keys.accept(record?, reader.was_compact());
         }
         if reader.is_over() {
@@ -141,6 +142,11 @@ impl Keys {
                 match name.as_slice() {
                     b"redis-ver" => self.set_server("redis", &value),
                     b"valkey-ver" => self.set_server("valkey", &value),
+                    // Valkey writes the number of the slot, and those of its keys and of its keys with a TTL.
+                    b"slot-info" => {
+                        self.memory.slot =
+                            value.split(',').next().and_then(|slot| slot.parse().ok())
+                    }
                     b"ctime" => self.saved_at_s = value.parse().unwrap_or(0),
                     b"used-mem" => self.memory.used_bytes = value.parse().ok(),
                     _ => {}
