@@ -1,16 +1,22 @@
 # A gate for pull requests in one step. See docs/gates.md for a workflow that uses it.
 name: cachebench gate
-description: Runs a cache workload, and fails if its results became worse than on the default branch
+description: Runs a cache workload or reads a trace of your tests, and fails if the results became worse than on the default branch
 
 inputs:
   workload:
-    description: The workload file
-    required: true
+    description: The workload file; leave it out to gate a trace
+    default: ""
+  test-command:
+    description: A shell command such as `pytest`, whose traffic to REDIS_URL is recorded into the file `trace`
+    default: ""
+  trace:
+    description: The trace that `test-command` writes, or a trace or MONITOR log from an earlier step
+    default: cachebench.trace
   arguments:
     description: More arguments of `cachebench gate`, such as --objective "hit_ratio >= 92%"
     default: ""
   baseline:
-    description: A committed recording to compare with; by default, that of the default branch in GitHub's cache
+    description: A committed recording or trace to compare with; by default, that of the default branch in GitHub's cache
     default: ""
   missing-baseline:
     description: What a pull request gets if there is no baseline and none can be recorded, `fail` or `warn`
@@ -51,6 +57,14 @@ runs:
         tar --extract --gzip --file "$archive" --directory cachebench --strip-components 1
         echo "$RUNNER_TEMP/cachebench/bin" >> "$GITHUB_PATH"
 
+    - name: Record the tests
+      if: inputs.test-command
+      shell: bash
+      env:
+        TRACE: ${{ inputs.trace }}
+        TEST_COMMAND: ${{ inputs.test-command }}
+      run: cachebench record --out "$TRACE" -- bash -eo pipefail -c "$TEST_COMMAND"
+
     # The folder has a fixed name, because the cache refuses paths with `.` or `..`. An earlier step may have used it for another workload.
     - name: Remove an earlier baseline
       shell: bash
@@ -62,16 +76,16 @@ runs:
       uses: actions/cache/restore@v4
       with:
         path: cachebench-baseline
-        key: cachebench-${{ inputs.workload }}-${{ github.event.pull_request.base.sha || github.event.merge_group.base_sha }}
-        restore-keys: cachebench-${{ inputs.workload }}-
+        key: cachebench-${{ inputs.workload || inputs.trace }}-${{ github.event.pull_request.base.sha || github.event.merge_group.base_sha }}
+        restore-keys: cachebench-${{ inputs.workload || inputs.trace }}-
 
     # GitHub deletes what nobody has read for seven days. The results of the embedded server follow from the files alone, so they can be
     # measured again. Any other server of this job may already contain the change.
     - name: Record a missing baseline
-      if: ${{ (github.event.pull_request || github.event.merge_group) && !inputs.baseline }}
+      if: ${{ (github.event.pull_request || github.event.merge_group) && !inputs.baseline && inputs.workload }}
       shell: bash
       env:
-        WORKLOAD: ${{ inputs.workload }}
+        WORKLOAD: ${{ inputs.workload || inputs.trace }}
         ARGUMENTS: ${{ inputs.arguments }}
         BASE: ${{ github.event.pull_request.base.sha || github.event.merge_group.base_sha }}
       run: |
@@ -104,16 +118,18 @@ runs:
       if: github.event.pull_request || github.event.merge_group
       shell: bash
       env:
-        WORKLOAD: ${{ inputs.workload }}
+        WORKLOAD: ${{ inputs.workload || inputs.trace }}
         ARGUMENTS: ${{ inputs.arguments }}
         BASELINE: ${{ inputs.baseline }}
         MISSING: ${{ inputs.missing-baseline }}
+        IS_TRACE: ${{ !inputs.workload }}
       run: |
         verdict=$RUNNER_TEMP/verdict.md report=cachebench-report/$WORKLOAD caveat=
         tell() { printf '%s\n\n' "$1" | tee -a "${GITHUB_STEP_SUMMARY:-/dev/null}" > "$RUNNER_TEMP/caveat.md"; }
         rm -f "$RUNNER_TEMP/caveat.md" "$verdict"
         words() { xargs -r printf '%s\n' <<< "$ARGUMENTS"; }
         arguments=(--markdown "$verdict" --out "$report")
+        if [ -z "$BASELINE" ] && [ -e cachebench-baseline/main.trace ]; then BASELINE=cachebench-baseline/main.trace; fi
         if [ -n "$BASELINE" ] || [ -e cachebench-baseline/recording.json ]; then
             arguments+=(--baseline "${BASELINE:-cachebench-baseline}")
             while IFS= read -r word; do arguments+=("$word"); done < <(words)
@@ -121,7 +137,7 @@ runs:
             if [ -e "$RUNNER_TEMP/cachebench-new-workload" ]; then
                 caveat="$WORKLOAD is new, so it has no baseline yet."
             else
-                caveat="There is no baseline for $WORKLOAD. Run this workflow on the default branch, and with a schedule at least twice a week, because GitHub deletes the baseline after seven idle days. Or commit a recording, and name it in the input 'baseline'."
+                caveat="There is no baseline for $WORKLOAD. Run this workflow on the default branch, and with a schedule at least twice a week, because GitHub deletes the baseline after seven idle days. Or commit a recording or a trace, and name it in the input 'baseline'."
                 if [ "$MISSING" != warn ]; then
                     echo "::error::$caveat"
                     tell "### ❌ cachebench: no baseline"$'\n\n'"$caveat"
@@ -131,8 +147,8 @@ runs:
             fi
             echo "::warning::$caveat"
             tell "> ⚠️ **Nothing was compared.** Only failures and objectives were checked. $caveat"
-            # A gate needs something to check, and --tolerance needs a baseline.
-            arguments+=(--objective "operations >= 0")
+            # A gate needs something to check, and --tolerance needs a baseline. A trace fails against itself only if it is incomplete.
+            if [ "$IS_TRACE" = true ]; then arguments+=(--baseline "$WORKLOAD"); else arguments+=(--objective "operations >= 0"); fi
             while IFS= read -r word; do arguments+=("$word"); done < <(words | sed '/^--tolerance$/{N;d;}; /^--tolerance=/d')
         fi
         mkdir -p "$report"
@@ -160,8 +176,8 @@ runs:
         GH_TOKEN: ${{ github.token }}
         COMMENTS: repos/${{ github.repository }}/issues/${{ github.event.number }}/comments
         LOG: ${{ github.server_url }}/${{ github.repository }}/actions/runs/${{ github.run_id }}
-        WORKLOAD: ${{ inputs.workload }}
-        MARK: <!-- cachebench ${{ inputs.workload }} -->
+        WORKLOAD: ${{ inputs.workload || inputs.trace }}
+        MARK: <!-- cachebench ${{ inputs.workload || inputs.trace }} -->
         IS_FORK: ${{ github.event.pull_request.head.repo.full_name != github.repository }}
       run: |
         verdict=$RUNNER_TEMP/verdict.md
@@ -184,9 +200,17 @@ runs:
       if: ${{ !github.event.pull_request && !github.event.merge_group && !inputs.baseline }}
       shell: bash
       env:
-        WORKLOAD: ${{ inputs.workload }}
+        WORKLOAD: ${{ inputs.workload || inputs.trace }}
         ARGUMENTS: ${{ inputs.arguments }}
+        IS_TRACE: ${{ !inputs.workload }}
       run: |
+        if [ "$IS_TRACE" = true ]; then
+            # An empty or incomplete trace must not become the baseline.
+            GITHUB_STEP_SUMMARY=/dev/null cachebench gate "$WORKLOAD" --baseline "$WORKLOAD" > /dev/null
+            mkdir -p cachebench-baseline
+            cp "$WORKLOAD" cachebench-baseline/main.trace
+            exit 0
+        fi
         arguments=(--objective "operations >= 0" --out cachebench-baseline)
         words() { xargs -r printf '%s\n' <<< "$ARGUMENTS" | sed '/^--tolerance$/{N;d;}; /^--tolerance=/d'; }
         while IFS= read -r word; do arguments+=("$word"); done < <(words)
@@ -198,4 +222,4 @@ runs:
       uses: actions/cache/save@v4
       with:
         path: cachebench-baseline
-        key: cachebench-${{ inputs.workload }}-${{ github.sha }}-${{ github.run_id }}-${{ github.run_attempt }}
+        key: cachebench-${{ inputs.workload || inputs.trace }}-${{ github.sha }}-${{ github.run_id }}-${{ github.run_attempt }}

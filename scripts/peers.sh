@@ -9,6 +9,7 @@
 #   target/peers/bin/valkey-server, -benchmark   Valkey 9.1 from conda-forge
 #   target/peers/bin/redis8-server               Redis 8.8 from conda-forge
 #   target/peers/bin/python-redis                a Python interpreter with redis-py
+#   target/peers/bin/python-tools                a Python interpreter with redis-py, pytest, ruff and mypy
 #   target/peers/bin/node-ioredis                Node.js with ioredis, if Node.js and npm are installed
 #   target/peers/bin/python-applications         a Python interpreter with Django and RQ
 #   target/peers/bin/node-bullmq                 Node.js with BullMQ, if Node.js and npm are installed
@@ -172,6 +173,20 @@ redis_py() {
     wrap python-redis "$python"
 }
 
+# For examples/shop, and for the lints of all Python files.
+python_tools() {
+    local python=$peers/python-tools/bin/python packages=(redis==8.2.1 pytest==9.2.0 ruff==0.17.8 mypy==2.5.0)
+    if ! "$python" -c "import redis, pytest, ruff, mypy" 2>/dev/null; then
+        if ! python3 -m venv --clear "$peers/python-tools" >>"$log" 2>&1 ||
+            ! twice "$python" -m pip install --quiet --retries 1 --timeout 30 "${packages[@]}"; then
+            echo "SKIPPED: pytest, ruff and mypy: they could not be installed, see ${log#"$PWD"/}"
+            return
+        fi
+        echo "installed pytest, ruff and mypy in ${peers#"$PWD"/}"
+    fi
+    wrap python-tools "$python"
+}
+
 ioredis() {
     local version=6.2.0 modules=$peers/ioredis/node_modules
     if ! has node || ! has npm; then
@@ -238,6 +253,7 @@ conda_server valkey valkey-server=9.1 valkey-server valkey-server valkey-benchma
 # The version is that of src/workload/command_table.txt.
 conda_server redis8 redis-server=8.8 redis8-server redis-server
 redis_py
+python_tools
 ioredis
 python_applications
 bullmq

@@ -41,6 +41,14 @@ else
     skip "cargo fmt: the component is missing; rustup component add rustfmt"
 fi
 
+if command -v python-tools >/dev/null; then
+    python-tools -m ruff check --quiet --no-cache examples tests
+    python-tools -m ruff format --quiet --no-cache --check examples
+    python-tools -m mypy --strict --no-error-summary --cache-dir target/mypy examples/shop/shop.py
+else
+    skip "ruff and mypy: scripts/peers.sh installs them"
+fi
+
 if cargo deny --version >/dev/null 2>&1; then
     cargo deny --offline check licenses bans sources
 else

@@ -83,6 +83,7 @@ pub mod trace;
 #[doc(hidden)]
 pub mod traffic;
 mod url;
+mod usage;
 pub mod workload;
 
 mod old_paths;

@@ -3,6 +3,9 @@
 //! Numbers, hashes, e-mail addresses and other identifiers become `*`. Words stay only if they describe at least [`KEYS_MIN`]
 //! different keys of the sample, since a rare word may be the name of a person. So may one of many words in the same place.
 
+pub(crate) mod of_traces;
+mod random_text;
+
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 

@@ -14,6 +14,7 @@ mod form_cluster;
 mod gate;
 mod health;
 mod init;
+mod key_patterns;
 mod live_lines;
 mod long_step;
 mod merge;

@@ -5,19 +5,20 @@ use std::path::{Path, PathBuf};
 use super::exit_code::BadInput;
 use super::long_step::LongStep;
 use super::output_format::ReportFormat;
-use super::{Exit, terminal};
+use super::{Exit, key_patterns, terminal};
 use crate::recording::model::Recording;
 use crate::recording::read;
 use crate::report;
 use crate::report::metric_values::WithMetrics;
 use crate::report::{Figures, ReportError};
+use crate::usage::table::KeyTable;
 
 #[derive(Debug, clap::Args)]
 pub(super) struct Arguments {
-    /// A recording.json, or the folder that contains it
-    #[arg(value_name = "RECORDING")]
+    /// A recording.json or the folder that contains it; or a trace or a log of MONITOR, for its table by key pattern
+    #[arg(value_name = "RECORDING|TRACE")]
     recording: PathBuf,
-    /// Folder for the report and the plots [default: the recording's folder]
+    /// Folder for the report and the plots [default: the recording's folder; for a trace, reports/NAME-TIME]
     #[arg(long, value_name = "DIR")]
     out: Option<PathBuf>,
     #[command(flatten)]
@@ -33,6 +34,10 @@ pub(super) struct Output {
 
 /// Creates the report again. The recording is read first: if it is invalid, nothing is written.
 pub(super) fn run(arguments: &Arguments) -> anyhow::Result<Exit> {
+    let (source, out) = (&arguments.recording, arguments.out.as_deref());
+    if key_patterns::is_log(source) {
+        return report_of_trace(source, out, arguments.output.format);
+    }
     let mut recording = LongStep::run("reading the recording", false, || {
         read::read(&arguments.recording)
     })
@@ -42,19 +47,37 @@ pub(super) fn run(arguments: &Arguments) -> anyhow::Result<Exit> {
         .out
         .clone()
         .unwrap_or_else(|| folder_of(&arguments.recording));
-    let files = write_report(&recording, &folder, false)?;
-    arguments.output.print(&recording, &folder, &files)?;
+    let tables = key_patterns::stored(&recording, &folder_of(source));
+    let files = write_report(&recording, &tables, &folder, false)?;
+    arguments
+        .output
+        .print(&recording, &tables, &folder, &files)?;
+    Ok(Exit::Done)
+}
+
+fn report_of_trace(file: &Path, out: Option<&Path>, format: ReportFormat) -> anyhow::Result<Exit> {
+    let [usage] = key_patterns::read([file], false)?;
+    let table = KeyTable::of(&usage);
+    let folder = super::run::folder(out, &key_patterns::name(file));
+    let page = report::key_patterns::write(&table, &folder)?;
+    let written = describe_files(&folder, &[page]);
+    format.print(
+        &table,
+        &report::key_patterns::describe(&table),
+        Some(written),
+    )?;
     Ok(Exit::Done)
 }
 
 /// Writes the tables, the plots and the page of `recording`, and shows the progress.
 pub(super) fn write_report(
     recording: &Recording,
+    tables: &[KeyTable],
     folder: &Path,
     is_quiet: bool,
 ) -> Result<Vec<PathBuf>, ReportError> {
     let step = LongStep::begin("writing the report", is_quiet);
-    report::write_with_progress(recording, folder, &mut |share| step.reached(share))
+    report::write_with_progress(recording, tables, folder, &mut |share| step.reached(share))
 }
 
 fn folder_of(recording: &Path) -> PathBuf {
@@ -73,6 +96,7 @@ impl Output {
     pub(super) fn print(
         &self,
         recording: &Recording,
+        tables: &[KeyTable],
         folder: &Path,
         files: &[PathBuf],
     ) -> anyhow::Result<()> {
@@ -80,7 +104,9 @@ impl Output {
         let names = files.iter().map(|file| file.display().to_string());
         figures.files = names.collect();
         let report = report::describe(recording, &figures, None);
-        let json = WithMetrics::of(recording, figures);
+        let report = report::key_patterns::added_to(report, tables);
+        let mut json = WithMetrics::of(recording, figures);
+        json.key_patterns = tables.to_vec();
         self.format
             .print(&json, &report, Some(describe_files(folder, files)))
     }

@@ -177,12 +177,13 @@ pub(super) fn save_and_report(
     };
     let recording = stored.as_ref().unwrap_or(recording);
     drop(saving);
-    let drawn = write_report(recording, folder, is_quiet);
+    let tables = super::key_patterns::save(recording, folder);
+    let drawn = write_report(recording, &tables, folder, is_quiet);
     let files: Vec<PathBuf> = [saved.path.clone()]
         .into_iter()
         .chain(drawn.iter().flatten().cloned())
         .collect();
-    let printed = output.print(recording, folder, &files);
+    let printed = output.print(recording, &tables, folder, &files);
     drawn?;
     exit_code::unless_reader_left(printed)?;
     if let Outcome::Failed(why) = &recording.outcome {

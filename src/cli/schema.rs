@@ -15,6 +15,7 @@ use crate::report::schema_of;
 use crate::report::trend::History;
 use crate::sizing::answer::Answer;
 use crate::sizing::key_sample::KeySample;
+use crate::usage::table::KeyTable;
 use crate::{recording, workload};
 
 #[derive(Debug, clap::Args)]
@@ -34,6 +35,8 @@ enum Of {
     Recording,
     /// JSON output of `cachebench run` and `report`
     Summary,
+    /// JSON output of `cachebench report` for a trace
+    KeyPatterns,
     /// JSON output of `cachebench check`
     Check,
     /// JSON output of `cachebench examples`
@@ -63,6 +66,7 @@ pub(super) fn run(arguments: &Arguments) -> anyhow::Result<Exit> {
         Of::Workload => workload::schema::workload(),
         Of::Recording => recording::schema().to_value(),
         Of::Summary => schema_of::<WithMetrics>().to_value(),
+        Of::KeyPatterns => schema_of::<KeyTable>().to_value(),
         Of::Check => schema_of::<Findings>().to_value(),
         Of::Examples => schema_of::<Examples>().to_value(),
         Of::Init => schema_of::<Copied>().to_value(),

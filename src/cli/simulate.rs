@@ -16,6 +16,7 @@ use crate::report::Figures;
 use crate::report::simulation::Simulation;
 use crate::simulate::{self, CacheSetting, Policy, SimulateError, variants};
 use crate::sizing::server_memory::ServerMemory;
+use crate::usage::table::KeyTable;
 use crate::workload::plan::{Plan, Target};
 use crate::workload::{self, Overrides, words};
 
@@ -36,6 +37,8 @@ pub(super) struct SimulationOutput {
     memory_note: Option<&'static str>,
     #[serde(flatten)]
     simulation: Simulation,
+    /// The table by key pattern of each trace or log of MONITOR that was simulated.
+    key_patterns: Vec<KeyTable>,
 }
 
 #[derive(Debug, clap::Args)]
@@ -92,7 +95,8 @@ fn save_and_print(recording: &Recording, arguments: &Arguments) -> anyhow::Resul
     let folder = run::folder(arguments.out.as_deref(), &recording.plan.name);
     let saved = run::save(recording, &super::provenance::here(), &folder)?;
     let folder = saved.path.parent().unwrap_or(&folder);
-    let files = super::report::write_report(recording, folder, false)?;
+    let key_patterns = super::key_patterns::save(recording, folder);
+    let files = super::report::write_report(recording, &key_patterns, folder, false)?;
     let files: Vec<PathBuf> = [saved.path.clone()].into_iter().chain(files).collect();
     let simulation = Simulation::of(recording, &files);
     let answer = report::headline::of(recording).text();
@@ -105,12 +109,14 @@ fn save_and_print(recording: &Recording, arguments: &Arguments) -> anyhow::Resul
             report
         }
     };
+    let report = report::key_patterns::added_to(report, &key_patterns);
     let written = super::report::describe_files(folder, &files);
     let output = SimulationOutput {
         schema: SCHEMA,
         answer,
         memory_note,
         simulation,
+        key_patterns,
     };
     arguments.format.print(&output, &report, Some(written))?;
     Ok(run::exit_of(recording))

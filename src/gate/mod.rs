@@ -22,6 +22,7 @@ pub(crate) mod figures;
 mod limits;
 pub(crate) mod settings;
 pub mod side_by_side;
+pub(crate) mod traces;
 pub mod unanswered;
 
 pub use ab_result::{AbResult, CacheFigures, Contested, Replayed};

@@ -8,6 +8,7 @@ use serde::Serialize;
 use super::figures::Figures;
 use crate::recording::metric::{Scope, Selector, phase_names};
 use crate::recording::model::{Recording, VariantRecord};
+use crate::usage::table::KeyTable;
 use crate::workload::plan::Plan;
 use crate::workload::plan::metric::{PhaseMeasure, RunMeasure};
 
@@ -23,6 +24,8 @@ pub(crate) struct WithMetrics {
     /// Whose bytes the sizes in bytes are, and how to get those of a real server; absent if they are a real server's.
     #[serde(skip_serializing_if = "Option::is_none")]
     memory_note: Option<&'static str>,
+    /// The table by key pattern of each trace or log of MONITOR that was replayed.
+    pub(crate) key_patterns: Vec<KeyTable>,
 }
 
 impl WithMetrics {
@@ -33,6 +36,7 @@ impl WithMetrics {
             figures,
             metrics: metrics.collect(),
             memory_note: super::whose_bytes::note(recording),
+            key_patterns: Vec::new(),
         }
     }
 }

@@ -25,6 +25,7 @@ pub(crate) mod headline;
 #[doc(hidden)]
 pub mod html;
 mod key_frequency;
+pub(crate) mod key_patterns;
 mod layout;
 mod load;
 mod lost_writes;
@@ -61,6 +62,7 @@ use crate::plot;
 use crate::plot::{Plot, PlotError};
 use crate::recording::model::{Outcome, Recording};
 use crate::recording::write::{WriteError, write_file, write_tables_with_progress};
+use crate::usage::table::KeyTable;
 
 pub use figures::Figures;
 
@@ -174,12 +176,13 @@ pub enum ReportError {
 /// # Errors
 /// When a file cannot be written. Files written before that are kept.
 pub fn write(recording: &Recording, folder: &Path) -> Result<Vec<PathBuf>, ReportError> {
-    write_with_progress(recording, folder, &mut |_| {})
+    write_with_progress(recording, &[], folder, &mut |_| {})
 }
 
-/// Like [`write`](fn@write). `progress` gets the share of the work that is done, if there is much of it.
+/// Like [`write`](fn@write). The page also shows `tables`. `progress` gets the share of the work that is done, if there is much of it.
 pub(crate) fn write_with_progress(
     recording: &Recording,
+    tables: &[KeyTable],
     folder: &Path,
     progress: &mut dyn FnMut(f64),
 ) -> Result<Vec<PathBuf>, ReportError> {
@@ -191,7 +194,8 @@ pub(crate) fn write_with_progress(
             out.write_all(plot::for_file(&plot.svg).as_bytes())
         })?);
     }
-    let page = html::page(recording, &Figures::of(recording), &plots);
+    let page = describe(recording, &Figures::of(recording), Some(&plots));
+    let page = document::html::render(&key_patterns::added_to(page, tables));
     files.push(write_file(&folder.join(PAGE_FILE), |out| {
         out.write_all(page.as_bytes())
     })?);

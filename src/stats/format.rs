@@ -71,6 +71,20 @@ pub fn seconds(value: f64) -> String {
     format!("{} {unit}", three_digits(scaled))
 }
 
+/// Like [`seconds`], for times such as TTLs that can last hours or days: `45 s`, `5 min`, `1.5 h`, `14 d`.
+pub(crate) fn long_seconds(value: f64) -> String {
+    let units = [(86_400.0, "d"), (3600.0, "h"), (60.0, "min")];
+    // 70 s is easier to read than 1.17 min.
+    let fits = |(unit, _): &(f64, &str)| {
+        value >= *unit * 3.0 || value >= *unit && value % (unit / 2.0) == 0.0
+    };
+    match units.into_iter().find(fits) {
+        Some((unit, name)) => format!("{} {name}", three_digits(value / unit)),
+        None if value >= 60.0 => format!("{} s", three_digits(value)),
+        None => seconds(value),
+    }
+}
+
 /// Formats a ratio from 0 to 1 in percent: `68.3%`. Only the exact ratios 0 and 1 are shown as `0%` and `100%`.
 #[must_use]
 pub fn percent(share: f64) -> String {

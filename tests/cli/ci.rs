@@ -218,6 +218,29 @@ fn the_action_gates_a_pull_request() {
 }
 
 #[test]
+fn the_action_gates_a_trace() {
+    let job = Job::new();
+    let run = |step: &str, command: &str, more: (&str, &str)| {
+        let log = format!(
+            "1700000000.000000 [0 127.0.0.1:5000] \"GET\" \"page:1\"\n1700000001.000000 [0 127.0.0.1:5000] {command}\n"
+        );
+        std::fs::write(job.folder.path().join("suite.log"), log).unwrap();
+        job.step(
+            step,
+            &[("WORKLOAD", "suite.log"), ("IS_TRACE", "true"), more],
+        )
+    };
+    let (ping, keys, nothing) = (r#""PING""#, r#""KEYS" "*""#, ("ARGUMENTS", ""));
+    run("Gate", keys, nothing).must_be(1, &[]);
+    run("Gate", keys, ("MISSING", "warn")).must_be(0, &[]);
+    run("Record the baseline", ping, nothing).must_be(0, &[]);
+    run("Gate", ping, nothing).must_be(0, &[]);
+    run("Gate", keys, ("ARGUMENTS", "--accept KEYS")).must_be(0, &[]);
+    run("Gate", keys, nothing).must_be(3, &[]);
+    assert!(job.comment().contains("new: KEYS"));
+}
+
+#[test]
 fn the_path_in_the_cache_does_not_depend_on_the_workload() {
     let action = yaml(Path::new("action.yml"));
     let steps = action["runs"]["steps"].as_array().unwrap().iter();

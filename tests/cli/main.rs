@@ -42,3 +42,4 @@ mod serve;
 mod simulation;
 mod tool;
 mod trace_as_workload;
+mod trace_gates;

@@ -122,6 +122,8 @@ const ROOT: &[Arrows] = &[
             "recording::model",
             "recording::provenance",
             "stats",
+            "usage::histogram",
+            "usage::model",
             "workload",
         ],
     ),
@@ -206,6 +208,16 @@ const ROOT: &[Arrows] = &[
         ],
     ),
     (
+        "usage",
+        &[
+            "capture::key_pattern",
+            "execution",
+            "sizing::server_memory",
+            "trace",
+            "workload::command_table",
+        ],
+    ),
+    (
         "plot",
         &[
             "gate",
@@ -224,6 +236,8 @@ const ROOT: &[Arrows] = &[
             "sizing::answer",
             "sizing::server_memory",
             "stats",
+            "usage::model",
+            "usage::table",
             "workload::plan",
             "workload::tolerance::Allowance",
         ],
@@ -249,6 +263,7 @@ const ROOT: &[Arrows] = &[
             "targets",
             "trace",
             "url",
+            "usage",
             "workload",
         ],
     ),

@@ -2,12 +2,13 @@
 //!
 //! All options are parsed before anything is started. A gate can make three kinds of checks: it compares deterministic
 //! metrics with a stored baseline, it checks objectives, and it compares the speed of two targets in an interleaved A/B
-//! test.
+//! test. A gate of two traces of an application compares them by key pattern instead.
 
 mod ab;
 mod inputs;
 mod link;
 mod output;
+mod traces;
 
 use std::ffi::OsString;
 use std::path::{Path, PathBuf};
@@ -22,6 +23,7 @@ use super::{Exit, password, provenance, run, signals, terminal};
 use crate::gate;
 use crate::gate::comparable;
 use crate::gate::comparable::Aspect;
+use crate::gate::traces::leeway::Leeway;
 use crate::gate::{AbResult, exact, figures};
 use crate::recording::model::{Outcome, Recording};
 use crate::recording::provenance::Provenance;
@@ -34,13 +36,13 @@ use crate::workload::tolerance::Allowance;
 
 #[derive(Debug, clap::Args)]
 pub(super) struct Arguments {
-    /// A workload or example to run, or an existing recording
-    #[arg(value_name = "WORKLOAD.yaml|RECORDING")]
+    /// A workload or example to run, an existing recording, or a trace of your application
+    #[arg(value_name = "WORKLOAD.yaml|RECORDING|TRACE")]
     subject: PathBuf,
     #[command(flatten)]
     changes: WorkloadArgs,
-    /// The recording to compare with; with --candidate, the target to compare with
-    #[arg(long, value_name = "RECORDING|TARGET")]
+    /// The recording or trace to compare with; with --candidate, the target to compare with
+    #[arg(long, value_name = "RECORDING|TRACE|TARGET")]
     baseline: Option<String>,
     /// A target to compare with the baseline in an interleaved A/B test, written as for --target
     ///
@@ -57,15 +59,20 @@ pub(super) struct Arguments {
     #[arg(long, value_name = "EXPRESSION")]
     objective: Vec<String>,
     /// How much worse a metric may be than in the baseline: hit_ratio=0.5% (percentage points), mix.sessions.hit_ratio=2%rel (of the
-    /// baseline's value), evicted_keys=100, bytes_per_key=1%; in an A/B test also throughput=10%, p99=200us, stall=100ms; may be repeated
+    /// baseline's value), evicted_keys=100, bytes_per_key=1%; in an A/B test also throughput=10%, p99=200us, stall=100ms; for two traces
+    /// round_trips=20%, "product:*.bytes=1kb"; may be repeated
     #[arg(long, value_name = "METRIC=AMOUNT")]
     tolerance: Vec<String>,
+    /// Accept an intended change between two traces: of a key pattern ("session:*"), of one of its metrics ("session:*.ttl"), or of a
+    /// command (KEYS); may be repeated
+    #[arg(long, value_name = "NAME")]
+    accept: Vec<String>,
     #[command(flatten)]
     turns: ab::AbArguments,
     /// Exit with 4 instead of 0 if a check is inconclusive
     #[arg(long)]
     strict: bool,
-    /// Folder for the results [default: reports/NAME-TIME; for an existing recording, no files are written]
+    /// Folder for the results [default: reports/NAME-TIME; for an existing recording or two traces, no files are written]
     #[arg(long, value_name = "DIR")]
     out: Option<PathBuf>,
     #[command(flatten)]
@@ -150,6 +157,15 @@ pub(super) fn after_wrong_usage(args: &[OsString]) {
 
 /// Runs the gate. `figures` gets its result, if there is one, also if an error follows.
 fn judge(arguments: &Arguments, figures: &mut Option<GateFigures>) -> anyhow::Result<Exit> {
+    if let (Some(baseline), None) = (&arguments.baseline, &arguments.candidate)
+        && traces::are_meant(&arguments.subject, Path::new(baseline))
+    {
+        return judge_traces(arguments, Path::new(baseline), figures);
+    }
+    if !arguments.accept.is_empty() {
+        let message = "--accept is for two traces, as in `cachebench gate new.trace --baseline main.trace`; use --tolerance instead";
+        return Err(BadInput(message.to_owned()).into());
+    }
     let subject = subject(arguments)?;
     let (baseline, of_baseline) = stored_baseline(arguments)?.unzip();
     let plan = match &subject {
@@ -191,6 +207,21 @@ fn judge(arguments: &Arguments, figures: &mut Option<GateFigures>) -> anyhow::Re
         Err(error) => return Err(error.into()),
     };
     write_verdict(arguments, &result, baseline.as_ref(), &basis, figures)
+}
+
+fn judge_traces(
+    arguments: &Arguments,
+    baseline: &Path,
+    figures: &mut Option<GateFigures>,
+) -> anyhow::Result<Exit> {
+    if arguments.changes.is_any() || !arguments.objective.is_empty() {
+        let message = "two traces are compared as they were recorded, so --objective, --target, --clients, --seed, --set and --allow have \
+                       no effect; leave them out, or check objectives in a second gate without --baseline";
+        return Err(BadInput(message.to_owned()).into());
+    }
+    let leeway = Leeway::parse(&arguments.tolerance, &arguments.accept)?;
+    let verdict = traces::verdict(&arguments.subject, baseline, &leeway, arguments.quiet)?;
+    publish(arguments, verdict, None, arguments.out.as_deref(), figures)
 }
 
 /// Parses the tolerances for the comparison with a recording. An A/B test has its own, and without a baseline they are an error.
@@ -448,12 +479,30 @@ fn write_verdict(
             .to_string_lossy()
             .into_owned();
     }
+    let recording = result.recording.as_ref().zip(Some(&basis.candidate));
+    publish(
+        arguments,
+        verdict,
+        recording,
+        result.folder.as_deref(),
+        figures,
+    )
+}
+
+/// Writes and prints the verdict, and returns the exit code.
+fn publish(
+    arguments: &Arguments,
+    mut verdict: Explained,
+    recording: Option<(&Recording, &Provenance)>,
+    folder: Option<&Path>,
+    figures: &mut Option<GateFigures>,
+) -> anyhow::Result<Exit> {
     let step = LongStep::begin("writing the results", arguments.quiet);
     let subject = arguments.subject.as_path();
     let kept = arguments.output.keep(
         &mut verdict,
-        result.recording.as_ref().zip(Some(&basis.candidate)),
-        result.folder.as_deref(),
+        recording,
+        folder,
         Some(subject)
             .filter(|path| path.is_dir())
             .or(subject.parent()),

@@ -104,7 +104,7 @@ impl Output {
             verdict.context.report = recording.map(|_| report::PAGE_FILE.to_owned());
             kept.folder = Some(keep_gate(&mut kept, verdict, folder));
         }
-        let name = if verdict.figures.contest.is_some() {
+        let name = if verdict.figures.contest.is_some() || verdict.context.traces.is_some() {
             gate::PAGE_FILE
         } else {
             report::PAGE_FILE
@@ -112,7 +112,7 @@ impl Output {
         let page = kept
             .folder
             .as_deref()
-            .or(stored)
+            .or(stored.filter(|_| verdict.context.traces.is_none()))
             .map(|folder| folder.join(name));
         let page = page.filter(|page| page.is_file());
         let found = || page.map(|page| link::to(&page, self.markdown.as_deref()));

@@ -6,6 +6,7 @@ use schemars::JsonSchema;
 use serde::Serialize;
 
 use super::baseline::{self, ByDesign, Row};
+use super::traces::ByPattern;
 use super::{Check, GateFigures, Parts, Passage, SCHEMA, SPEED_NOTE, ab, ab_notes, failures};
 use super::{candidate, incomparable, objective, passage, unchecked};
 use crate::gate::comparable::{Aspect, Difference};
@@ -54,6 +55,8 @@ pub(crate) struct Context {
     pub(crate) report: Option<String>,
     /// The verdicts of the A/B test on all metrics, and what `contest` has no fields for; absent if there was no A/B test.
     pub(super) ab_test: Option<AbResult>,
+    /// The comparison of two traces by key pattern; absent in other gates.
+    pub(crate) traces: Option<ByPattern>,
     #[serde(skip)]
     pub(super) rows: Vec<Row>,
 }

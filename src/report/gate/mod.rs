@@ -12,6 +12,7 @@ mod sections;
 #[cfg(test)]
 mod tests;
 pub mod text;
+mod traces;
 mod unchecked;
 
 use std::io::Write as _;

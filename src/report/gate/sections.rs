@@ -39,15 +39,22 @@ impl GateFigures {
             .iter()
             .filter(|note| Some(*note) != told.as_ref());
         let report = context.report.as_ref().map(|address| Block::Link {
-            text: "Report with all plots",
+            text: match context.traces {
+                Some(_) => "Report",
+                None => "Report with all plots",
+            },
             address: address.clone(),
         });
-        let subject = detail(format!("Workload: {}. Target: ", self.workload));
-        let checks = |kind: Kind| with_checks(Section::headed(kind.name()), self.of_kind(kind));
-        let plot = svg.map(|svg| Block::Plot {
-            id: Some("pairs"),
-            svg,
-        });
+        let subject = match context.traces {
+            Some(_) => detail("Trace: "),
+            None => detail(format!("Workload: {}. Target: ", self.workload)),
+        };
+        let mut sections = match &context.traces {
+            Some(traces) => traces.sections().into(),
+            None => self.results(context, svg),
+        };
+        sections.push(Section::default().with_all(report));
+        sections.push(Section::new("Notes").with(Block::list(Tone::Plain, notes)));
         Document {
             name: format!("{}: gate – cachebench", self.workload),
             title: title.into(),
@@ -58,22 +65,29 @@ impl GateFigures {
                 .other_release
                 .as_ref()
                 .map(|why| Notice::caution("another release", why)),
-            sections: vec![
-                settings(context).with_all(context.other_trace.as_deref().map(document::prose)),
-                match context.rows.as_slice() {
-                    [] => checks(Kind::Exact),
-                    rows => with_table(Section::headed(Kind::Exact.name()), rows),
-                },
-                checks(Kind::Objective),
-                match context.ab_test_of(self) {
-                    Some(result) => self.ab_test(&result).with_all(plot),
-                    None => checks(Kind::Comparison),
-                },
-                Section::default().with_all(report),
-                Section::new("Notes").with(Block::list(Tone::Plain, notes)),
-            ],
+            sections,
             ..Document::default()
         }
+    }
+
+    fn results(&self, context: &Context, svg: Option<String>) -> Vec<Section> {
+        let checks = |kind: Kind| with_checks(Section::headed(kind.name()), self.of_kind(kind));
+        let plot = svg.map(|svg| Block::Plot {
+            id: Some("pairs"),
+            svg,
+        });
+        vec![
+            settings(context).with_all(context.other_trace.as_deref().map(document::prose)),
+            match context.rows.as_slice() {
+                [] => checks(Kind::Exact),
+                rows => with_table(Section::headed(Kind::Exact.name()), rows),
+            },
+            checks(Kind::Objective),
+            match context.ab_test_of(self) {
+                Some(result) => self.ab_test(&result).with_all(plot),
+                None => checks(Kind::Comparison),
+            },
+        ]
     }
 }
 

@@ -1,0 +1,555 @@
+//! Finds the patterns of all keys in one trace, or in two that are compared.
+//!
+//! Unlike the patterns of a sample, these keep rare words, because a test suite may have a single key of a kind. A word becomes `*`
+//! only if it varies as data does: there are many in its place, or each of the two traces has its own.
+
+use std::collections::{BTreeMap, BTreeSet, HashMap};
+
+use super::random_text::without_random_text;
+use super::{COMMON_WORD_IN, NAME_BYTES_MAX, PATTERNS_MAX, WORDS_MAX, first_word, masked};
+
+/// So many keys that differ only in a word, and are used alike, are one kind of key, such as pages with their slugs.
+const SLUGS_MIN: usize = 4;
+/// The same for words with hyphens.
+const HYPHENATED_SLUGS_MIN: usize = 2;
+/// If each trace has so many prefixes of its own, they are random. Fewer have probably been renamed.
+const RANDOM_PREFIXES_MIN: usize = 3;
+/// Words that follow more parts than this are not examined.
+const PARTS_MAX: usize = 16;
+/// Further patterns are shortened to their first word.
+const DETAILED_MAX: usize = 3 * PATTERNS_MAX;
+/// The start of the names that Django gives its keys by default, with the version of the cache.
+const DJANGO: &str = ":*:";
+/// The pattern of the keys that fit no other.
+const ANY: &str = "*";
+
+/// Collects the names of the keys.
+#[derive(Debug, Default)]
+pub(crate) struct KeyNames {
+    keys: HashMap<Box<[u8]>, Key>,
+    shapes: Shapes,
+    django_versions: BTreeSet<Vec<u8>>,
+}
+
+/// The pattern of each key.
+#[derive(Debug)]
+pub(crate) struct Patterns {
+    keys: HashMap<Box<[u8]>, Key>,
+    names: Vec<String>,
+    /// For each pattern, whether most of its keys occur in only one trace.
+    has_random_keys: Vec<bool>,
+}
+
+#[derive(Debug)]
+struct Key {
+    number: usize,
+    /// The index of the key's shape, and later of its pattern.
+    index: usize,
+    /// Which of the traces have the key.
+    traces: [bool; 2],
+}
+
+/// The keys whose names are equal apart from the identifiers that are known so far.
+#[derive(Debug, Clone, Default)]
+struct Shape {
+    /// The first part is [`DJANGO`] or empty. Each other part begins with its separators.
+    parts: Vec<String>,
+    /// The number of keys in each trace.
+    keys: [usize; 2],
+    /// A bit for each command with which a key was first used.
+    commands: u64,
+    /// A bit for each length of a name. Names whose identifiers are numbers have none, because no word is mistaken for them.
+    lengths: u64,
+}
+
+#[derive(Debug, Default)]
+struct Shapes {
+    all: Vec<Shape>,
+    indices: HashMap<Vec<String>, usize>,
+}
+
+impl Shapes {
+    fn add(&mut self, shape: Shape) -> usize {
+        let Some(&index) = self.indices.get(&shape.parts) else {
+            self.indices.insert(shape.parts.clone(), self.all.len());
+            self.all.push(shape);
+            return self.all.len() - 1;
+        };
+        let known = &mut self.all[index];
+        known.keys = [0, 1].map(|trace| known.keys[trace] + shape.keys[trace]);
+        known.commands |= shape.commands;
+        known.lengths |= shape.lengths;
+        index
+    }
+}
+
+impl KeyNames {
+    /// Notes that `command` has used the key `name` in the first or the second trace.
+    pub(crate) fn add(&mut self, name: &[u8], command: &str, is_second: bool) {
+        let trace = usize::from(is_second);
+        if let Some(Key { index, traces, .. }) = self.keys.get_mut(name) {
+            self.shapes.all[*index].keys[trace] += usize::from(!traces[trace]);
+            traces[trace] = true;
+            return;
+        }
+        let (version, rest) = split_django_version(name);
+        let rest = rest.get(..=NAME_BYTES_MAX).unwrap_or(rest);
+        let pattern = match rest.len() > NAME_BYTES_MAX {
+            true => masked(&without_random_text(
+                masked(rest).replace('*', "0").as_bytes(),
+            )),
+            false => masked(&without_random_text(rest)),
+        };
+        let letters = |text: &[u8]| text.iter().filter(|one| one.is_ascii_alphabetic()).count();
+        let has_only_numbers = pattern.ends_with('*')
+            && letters(pattern.as_bytes()) == letters(rest)
+            && !pattern.trim_end_matches('*').ends_with(char::is_alphabetic);
+        if let Some(version) = version.filter(|_| self.django_versions.len() < 2) {
+            self.django_versions.insert(version.to_vec());
+        }
+        let start = version.map_or("", |_| DJANGO).to_owned();
+        let shape = self.shapes.add(Shape {
+            parts: std::iter::once(start).chain(parts(&pattern)).collect(),
+            keys: [usize::from(!is_second), trace],
+            commands: 1 << (xxhash_rust::xxh3::xxh3_64(command.as_bytes()) % 64),
+            lengths: u64::from(!has_only_numbers) << (name.len() % 64),
+        });
+        let key = Key {
+            number: self.keys.len(),
+            index: shape,
+            traces: [!is_second, is_second],
+        };
+        self.keys.insert(name.into(), key);
+    }
+
+    pub(crate) fn patterns(self) -> Patterns {
+        let (mut keys, mut shapes) = (self.keys, self.shapes.all);
+        let mut merged_into: Vec<usize> = (0..shapes.len()).collect();
+        for place in 1..=PARTS_MAX {
+            if !mask_data(&mut shapes, place) {
+                continue;
+            }
+            let mut merged = Shapes::default();
+            let indices: Vec<usize> = shapes.into_iter().map(|one| merged.add(one)).collect();
+            merged_into.iter_mut().for_each(|one| *one = indices[*one]);
+            shapes = merged.all;
+        }
+        let django = match Vec::from_iter(&self.django_versions)[..] {
+            [only] => format!(":{}:", only.escape_ascii()),
+            _ => DJANGO.to_owned(),
+        };
+        let of_shapes = names(&shapes, &django);
+        let all: BTreeSet<&str> = of_shapes.iter().map(String::as_str).chain([ANY]).collect();
+        let names: Vec<String> = all.into_iter().map(str::to_owned).collect();
+        let index = |name: &String| names.binary_search(name).unwrap_or_default();
+        let indices: Vec<usize> = of_shapes.iter().map(index).collect();
+        let mut in_traces = vec![[0_usize; 3]; names.len()];
+        for Key {
+            index,
+            traces: [first, second],
+            ..
+        } in keys.values_mut()
+        {
+            *index = indices[merged_into[*index]];
+            let counts = in_traces[*index].iter_mut();
+            let has_key = [*first, *second, *first && *second];
+            counts
+                .zip(has_key)
+                .for_each(|(count, has)| *count += usize::from(has));
+        }
+        let is_random = |[first, second, both]: [usize; 3]| both * 2 < first.min(second);
+        Patterns {
+            keys,
+            names,
+            has_random_keys: in_traces.into_iter().map(is_random).collect(),
+        }
+    }
+}
+
+impl Patterns {
+    /// The number of the key `name`, and the index of its pattern. Names that were not collected get the number [`Self::keys`].
+    pub(crate) fn of(&self, name: &[u8]) -> (usize, usize) {
+        let any = || self.names.iter().position(|one| one == ANY);
+        match self.keys.get(name) {
+            Some(key) => (key.number, key.index),
+            None => (self.keys(), any().unwrap_or_default()),
+        }
+    }
+
+    pub(crate) fn keys(&self) -> usize {
+        self.keys.len()
+    }
+
+    pub(crate) fn names(&self) -> &[String] {
+        &self.names
+    }
+
+    /// Whether most keys of a pattern occur in only one of the two traces.
+    pub(crate) fn has_random_keys(&self, pattern: usize) -> bool {
+        self.has_random_keys.get(pattern) == Some(&true)
+    }
+}
+
+/// The pattern of an argument of KEYS, in which `*` stays.
+pub(crate) fn of_glob(glob: &[u8]) -> String {
+    let digit_for_star = |byte: &u8| if *byte == b'*' { b'0' } else { *byte };
+    let glob: Vec<u8> = glob
+        .iter()
+        .take(NAME_BYTES_MAX)
+        .map(digit_for_star)
+        .collect();
+    masked(&without_random_text(&glob))
+}
+
+fn split_django_version(name: &[u8]) -> (Option<&[u8]>, &[u8]) {
+    let mut parts = name.splitn(3, |byte| *byte == b':');
+    match (parts.next(), parts.next(), parts.next()) {
+        (Some([]), Some(version), Some(rest))
+            if (1..10).contains(&version.len()) && version.iter().all(u8::is_ascii_digit) =>
+        {
+            (Some(version), rest)
+        }
+        _ => (None, name),
+    }
+}
+
+/// Splits a pattern before its strongest separators. Weaker ones belong to the parts, as the hyphens in `page:about-us`.
+fn parts(pattern: &str) -> Vec<String> {
+    let all = [":|{}", "/", ".", "_", "-"].into_iter();
+    let mut present = all.filter(|separators| pattern.contains(|one| separators.contains(one)));
+    let separators = present.next().unwrap_or_default();
+    let most = if separators == "-" { 2 } else { PARTS_MAX };
+    let mut parts = vec![String::new()];
+    let mut has_text = false;
+    for character in pattern.chars() {
+        let is_separator = separators.contains(character);
+        if is_separator && has_text && parts.len() < most {
+            parts.push(String::new());
+        }
+        has_text = !is_separator;
+        if let Some(part) = parts.last_mut() {
+            part.push(character);
+        }
+    }
+    parts
+}
+
+/// Splits a part into its separators and its text.
+fn split_part(part: &str) -> (&str, &str) {
+    let first = part.chars().next().filter(|one| "/._-".contains(*one));
+    let text = part.trim_start_matches(|one| first.map_or(":|{}".contains(one), |is| is == one));
+    part.split_at(part.len() - text.len())
+}
+
+impl Shape {
+    fn word(&self, place: usize) -> &str {
+        split_part(&self.parts[place]).1
+    }
+
+    /// The key among `ends` to which only the other trace appends something, as in `search:red` and `search:red:17`.
+    fn extends<'a>(&self, ends: &HashMap<&str, &'a Self>, place: usize) -> Option<&'a Self> {
+        let end = *ends.get(self.word(place))?;
+        let is_apart = (0..2).all(|trace| self.keys[trace] == 0 || end.keys[trace] == 0);
+        is_apart.then_some(end)
+    }
+
+    fn most_keys(&self) -> usize {
+        self.keys[0].max(self.keys[1])
+    }
+}
+
+/// Replaces the words at `place` that are data by `*`. Returns whether there were any.
+fn mask_data(shapes: &mut [Shape], place: usize) -> bool {
+    let mut by_start = BTreeMap::<&[String], Vec<usize>>::new();
+    for (index, shape) in shapes.iter().enumerate() {
+        if shape.parts.len() > place && !shape.word(place).is_empty() {
+            let start = &shape.parts[..place];
+            by_start.entry(start).or_default().push(index);
+        }
+    }
+    let data = by_start.values().flat_map(|indices| {
+        let siblings = Siblings::of(shapes, indices, place);
+        let is_data = move |index: &usize| siblings.is_data(&siblings.shapes[*index]);
+        indices.iter().copied().filter(is_data)
+    });
+    let data: Vec<usize> = data.collect();
+    for index in &data {
+        let part = &mut shapes[*index].parts[place];
+        *part = format!("{}*", split_part(part).0);
+    }
+    !data.is_empty()
+}
+
+/// Shapes are alike if they have the same parts after a word. For a single key, those may be random too, so their number and the key's
+/// first command count instead.
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+enum Likeness<'a> {
+    SingleKey { parts: usize, commands: u64 },
+    Rest(&'a [String]),
+}
+
+/// The words of shapes that are alike.
+#[derive(Default)]
+struct Words<'a> {
+    all: BTreeSet<&'a str>,
+    /// How many of them only the first trace has, and only the second.
+    in_one_trace: [usize; 2],
+    has_hyphen: bool,
+}
+
+/// The shapes that are equal up to a place.
+struct Siblings<'a> {
+    shapes: &'a [Shape],
+    place: usize,
+    keys: usize,
+    /// Which traces have each word, and whether it has at most one key of each shape.
+    words: HashMap<&'a str, ([bool; 2], bool)>,
+    /// The single keys that end with their word.
+    ends: HashMap<&'a str, &'a Shape>,
+    alike: BTreeMap<Likeness<'a>, Words<'a>>,
+    /// The shapes with `*` in this place.
+    wildcards: Vec<&'a Shape>,
+    /// Whether the words name kinds of keys, as in `rq:job:*` and `rq:queues`.
+    is_namespace: bool,
+}
+
+impl<'a> Siblings<'a> {
+    fn of(shapes: &'a [Shape], indices: &[usize], place: usize) -> Self {
+        let all = || indices.iter().map(|index| &shapes[*index]);
+        let ends = all().filter(|shape| shape.parts.len() == place + 1 && shape.most_keys() == 1);
+        let ends: HashMap<&str, &Shape> = ends.map(|shape| (shape.word(place), shape)).collect();
+        let is_named =
+            |shape: &&Shape| shape.word(place) != ANY && shape.extends(&ends, place).is_none();
+        let named = || all().filter(is_named);
+        let has_identifier = |shape: &Shape| {
+            let mut later = place + 1..shape.parts.len();
+            later.any(|place| shape.word(place) == ANY) || shape.most_keys() > SLUGS_MIN
+        };
+        let mut siblings = Self {
+            shapes,
+            place,
+            keys: all().map(Shape::most_keys).sum(),
+            words: HashMap::new(),
+            ends: ends.clone(),
+            alike: BTreeMap::new(),
+            wildcards: all().filter(|shape| shape.word(place) == ANY).collect(),
+            is_namespace: named().any(has_identifier),
+        };
+        for shape in named() {
+            let word = siblings.words.entry(shape.word(place));
+            let (traces, is_single) = word.or_insert(([false; 2], true));
+            *traces = [0, 1].map(|trace| traces[trace] || shape.keys[trace] > 0);
+            *is_single &= shape.most_keys() == 1;
+        }
+        for shape in named() {
+            let (word, likeness) = (shape.word(place), siblings.likeness(shape));
+            let only_trace = siblings.only_trace(shape);
+            let words = siblings.alike.entry(likeness).or_default();
+            words.has_hyphen |= word.contains('-');
+            if let (true, Some(trace)) = (words.all.insert(word), only_trace) {
+                words.in_one_trace[trace] += 1;
+            }
+        }
+        siblings
+    }
+
+    fn only_trace(&self, shape: &Shape) -> Option<usize> {
+        let ([first, second], _) = self.words.get(shape.word(self.place))?;
+        (first != second).then_some(usize::from(*second))
+    }
+
+    fn likeness(&self, shape: &'a Shape) -> Likeness<'a> {
+        match self.words.get(shape.word(self.place)) {
+            Some((_, true)) => Likeness::SingleKey {
+                parts: shape.parts.len(),
+                commands: shape.commands,
+            },
+            _ => Likeness::Rest(&shape.parts[self.place + 1..]),
+        }
+    }
+
+    fn is_data(&self, shape: &'a Shape) -> bool {
+        let shape = shape.extends(&self.ends, self.place).unwrap_or(shape);
+        let likeness = self.likeness(shape);
+        let Some(words) = self.alike.get(&likeness) else {
+            return false;
+        };
+        if shape.word(self.place) == ANY {
+            return false;
+        }
+        let (count, is_first) = (words.all.len(), self.place == 1);
+        let random = match self.only_trace(shape) {
+            Some(_) => words.in_one_trace[0].min(words.in_one_trace[1]),
+            None => 0,
+        };
+        if let Likeness::Rest(rest) = likeness {
+            let has_word = rest.iter().any(|part| split_part(part).1 != ANY);
+            let is_rare = shape.most_keys() * COMMON_WORD_IN < self.keys;
+            let most = if has_word { WORDS_MAX } else { PATTERNS_MAX };
+            return count > most && is_rare || random >= RANDOM_PREFIXES_MIN;
+        }
+        let used_alike = |one: &&&Shape| {
+            one.parts.len() == shape.parts.len() && one.commands & shape.commands != 0
+        };
+        let mut wildcards = self.wildcards.iter().filter(used_alike).peekable();
+        let fits_wildcards = self.wildcards.is_empty() || wildcards.peek().is_some();
+        let follows_identifier = (1..self.place).any(|place| shape.word(place) == ANY);
+        let slugs_min = match words.has_hyphen {
+            true => HYPHENATED_SLUGS_MIN,
+            false => SLUGS_MIN,
+        };
+        let may_be_slug = !is_first && !self.is_namespace && !follows_identifier && fits_wildcards;
+        count > WORDS_MAX
+            || may_be_slug && count >= slugs_min
+            || random >= if is_first { RANDOM_PREFIXES_MIN } else { 1 }
+            // A random identifier can look like a word by chance, but has the length of the others.
+            || wildcards.any(|one| one.lengths & shape.lengths != 0)
+    }
+}
+
+/// The pattern of each shape.
+fn names(shapes: &[Shape], django: &str) -> Vec<String> {
+    let name = |shape: &Shape, is_short: bool| {
+        let mut rest = String::new();
+        for (separators, word) in shape.parts.iter().skip(1).map(|part| split_part(part)) {
+            let repeats_wildcard = word == ANY && rest.ends_with('*');
+            if !repeats_wildcard || separators.contains(['{', '}']) {
+                rest.extend([separators, word]);
+            }
+        }
+        let is_django = shape.parts.first().is_some_and(|start| start == DJANGO);
+        let rest = if is_short { first_word(&rest) } else { rest };
+        format!("{}{rest}", if is_django { django } else { "" })
+    };
+    let mut by_keys: Vec<usize> = (0..shapes.len()).collect();
+    by_keys.sort_by_key(|index| std::cmp::Reverse(shapes[*index].most_keys()));
+    let (mut names, mut short) = (vec![String::new(); shapes.len()], BTreeSet::new());
+    for (rank, index) in by_keys.into_iter().enumerate() {
+        let name = name(&shapes[index], rank >= DETAILED_MAX);
+        if rank >= DETAILED_MAX && short.len() < PATTERNS_MAX {
+            short.insert(name.clone());
+        }
+        let has_room = rank < DETAILED_MAX || short.contains(&name);
+        names[index] = if has_room { name } else { ANY.to_owned() };
+    }
+    names
+}
+
+#[cfg(test)]
+mod tests {
+    use base64::Engine as _;
+    use base64::engine::general_purpose::{STANDARD, URL_SAFE_NO_PAD};
+    use rand::rngs::StdRng;
+    use rand::{RngExt as _, SeedableRng as _};
+
+    use super::*;
+
+    /// Each trace is a list of keys, which may have a command before them, as in `llen>queue`.
+    fn found(traces: [&str; 2]) -> Vec<String> {
+        let mut names = KeyNames::default();
+        let mut all = Vec::new();
+        for (trace, keys) in traces.into_iter().enumerate() {
+            for key in keys.split_whitespace() {
+                let (command, key) = key.split_once('>').unwrap_or(("get", key));
+                names.add(key.as_bytes(), command, trace == 1);
+                all.push(key);
+            }
+        }
+        let patterns = names.patterns();
+        let used = all.iter().map(|key| patterns.of(key.as_bytes()).1);
+        let used: BTreeSet<usize> = used.collect();
+        used.iter()
+            .map(|one| patterns.names[*one].clone())
+            .collect()
+    }
+
+    #[test]
+    fn a_few_keys_keep_their_words() {
+        for (keys, expected) in [
+            (
+                "product:1 user:7:cart config",
+                "config product:* user:*:cart",
+            ),
+            (":1:menu :1:product:7 :1:product:8", ":1:menu :1:product:*"),
+            (":1:menu :2:menu", ":*:menu"),
+            ("{user:1}:cart {user:2}:cart", "{user:*}:cart"),
+            ("page:about page:contact page:jobs page:press", "page:*"),
+            ("post:my-first-post post:top-10", "post:*"),
+            (
+                "user:ann:cart user:bob:cart user:eve:cart user:joe:cart",
+                "user:*:cart",
+            ),
+            ("product:1234 product:list", "product:* product:list"),
+            (
+                "memo:getUserById:7 memo:getOrders:7",
+                "memo:getOrders:* memo:getUserById:*",
+            ),
+            (
+                "hmset>bull:mail:17 hmset>bull:mail:meta llen>bull:mail:wait llen>bull:mail:active llen>bull:mail:paused \
+                 llen>bull:mail:other set>bull:mail:17:lock",
+                "bull:mail:* bull:mail:*:lock bull:mail:active bull:mail:meta bull:mail:other bull:mail:paused bull:mail:wait",
+            ),
+            (
+                "rq:job:550e8400-e29b-41d4-a716-446655440000 rq:wip:low rq:failed:low rq:finished:low rq:queue:low",
+                "rq:failed:low rq:finished:low rq:job:* rq:queue:low rq:wip:low",
+            ),
+        ] {
+            assert_eq!(found([keys, ""]).join(" "), expected);
+        }
+    }
+
+    #[test]
+    fn a_renamed_prefix_stays_apart() {
+        let found = found(["product:1 product:2", "item:1 item:2"]);
+        assert_eq!(found, ["item:*", "product:*"]);
+    }
+
+    #[test]
+    fn slugs_keep_their_pattern_when_something_is_appended() {
+        let found = found([
+            "q:red q:blue q:green q:black",
+            "q:red:1 q:red:2 q:blue:3 q:green:4 q:black:5",
+        ]);
+        assert_eq!(found, ["q:*"]);
+    }
+
+    #[test]
+    fn random_identifiers_of_two_small_traces_have_one_pattern() {
+        fn text(rng: &mut StdRng, alphabet: &[u8], length: usize) -> String {
+            let letter = |_| char::from(alphabet[rng.random_range(0..alphabet.len())]);
+            (0..length).map(letter).collect()
+        }
+        const ALL: &[u8] = b"0123456789abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ";
+        let kinds: [fn(&mut StdRng) -> String; 8] = [
+            |rng| text(rng, &ALL[10..36], 8),
+            |rng| text(rng, &ALL[10..36], 16),
+            |rng| text(rng, &ALL[10..], 12),
+            |rng| text(rng, &ALL[..36], 32),
+            |rng| text(rng, &ALL[..16], 8),
+            |rng| text(rng, ALL, 10),
+            |rng| STANDARD.encode(rng.random::<[u8; 16]>()),
+            |rng| URL_SAFE_NO_PAD.encode(rng.random::<[u8; 16]>()),
+        ];
+        let mut rng = StdRng::seed_from_u64(1);
+        for (kind, identifier) in kinds.iter().enumerate() {
+            for count in [1, 2, 3, 10, 30].repeat(10) {
+                let mut keys = || {
+                    let keys = (0..count).map(|_| format!("session:{} ", identifier(&mut rng)));
+                    keys.collect::<String>()
+                };
+                let traces = [keys(), keys()];
+                let found = found([&traces[0], &traces[1]]);
+                assert_eq!(found, ["session:*"], "{kind}: {traces:?}");
+            }
+        }
+    }
+
+    #[test]
+    fn the_number_of_patterns_is_limited() {
+        let word = |number: u32| char::from(b'g' + (number % 18) as u8);
+        let key = |n| format!("{}:{}:{}:7 ", word(n), word(n / 18), word(n / 324));
+        let keys: String = (0..2000).map(key).collect();
+        let keys = keys.clone() + &keys.replace('7', "8");
+        assert_eq!(found([&keys, ""]).len(), DETAILED_MAX + 18);
+    }
+}

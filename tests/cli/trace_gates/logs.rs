@@ -1,0 +1,270 @@
+//! Gates logs of MONITOR that the tests write themselves, each with one change.
+
+use std::fs;
+
+use serde_json::Value;
+
+use super::verdict;
+use crate::tool::Place;
+
+/// Repeats `commands`, which are separated by `;`, with each number in place of `#`. A command of a second connection begins with `>`,
+/// and `~N` is a value of N bytes.
+fn each(numbers: std::ops::Range<u32>, commands: &str) -> String {
+    numbers
+        .map(|number| commands.replace('#', &number.to_string()) + ";")
+        .collect()
+}
+
+fn log(commands: &str) -> String {
+    let commands = commands
+        .split(';')
+        .map(str::trim)
+        .filter(|one| !one.is_empty());
+    let lines = commands.enumerate().map(|(index, command)| {
+        let (port, command) = command
+            .strip_prefix('>')
+            .map_or((5000, command), |rest| (5001, rest));
+        let word = |word: &str| match word.strip_prefix('~') {
+            Some(bytes) => format!(" \"{}\"", "x".repeat(bytes.parse().unwrap())),
+            None => format!(" \"{word}\""),
+        };
+        let words: String = command.split(' ').map(word).collect();
+        format!(
+            "1700000000.{:06} [0 127.0.0.1:{port}]{words}\n",
+            index * 100
+        )
+    });
+    lines.collect()
+}
+
+fn place(before: &str, now: &str) -> Place {
+    let place = Place::with("");
+    fs::write(place.folder().join("main.log"), log(before)).unwrap();
+    fs::write(place.folder().join("new.log"), log(now)).unwrap();
+    place
+}
+
+#[track_caller]
+fn gate(before: &str, now: &str, code: i32, sentences: &[&str]) {
+    let (found_code, found) = verdict(&place(before, now), "new.log --baseline main.log");
+    assert_eq!(found, sentences);
+    assert_eq!(found_code, code);
+}
+
+/// Twenty users are cached, and then read twice with their carts.
+fn suite() -> String {
+    each(
+        0..20,
+        "GET user:#; SET user:# ~100 EX 600; HSET cart:# a 1; EXPIRE cart:# 60",
+    ) + &each(0..20, "GET user:#; HGETALL cart:#").repeat(2)
+}
+
+#[test]
+fn regressions_are_named() {
+    for (old, new, sentence) in [
+        (
+            "; HGETALL cart:#",
+            "; GET user:#; HGETALL cart:#",
+            "`user:*`: an extra round trip: 100 GETs where there were 60",
+        ),
+        (
+            "HGETALL cart:#",
+            "HGETALL cart:#; GET user:#",
+            "`user:*`: an extra round trip: 100 GETs where there were 60",
+        ),
+        (
+            "HGETALL cart:#",
+            "EXISTS cart:#; HGETALL cart:#",
+            "`cart:*`: an extra round trip: 40 EXISTS where there were none",
+        ),
+        (
+            "HGETALL cart:#",
+            "PING; HGETALL cart:#",
+            "an extra round trip: 40 PINGs where there were none",
+        ),
+        (
+            "EX 600",
+            "EX 60",
+            "`user:*` has a shorter TTL: 1 min instead of 10 min",
+        ),
+        ("; EXPIRE cart:# 60", "", "`cart:*` no longer has a TTL"),
+        (
+            "~100",
+            "~130",
+            "`user:*`: larger values, 130 B instead of 100 B",
+        ),
+        (
+            "a 1",
+            "a 1; SET audit:# ~9 EX 60",
+            "`audit:*`: 20 keys are written and never read",
+        ),
+        (
+            "SET user:# ~100 EX 600; ",
+            "",
+            "`user:*`: the hit ratio has fallen from 66.7% to 0%",
+        ),
+    ] {
+        let changed = |numbers, commands: &str| each(numbers, &commands.replace(old, new));
+        let now = changed(
+            0..20,
+            "GET user:#; SET user:# ~100 EX 600; HSET cart:# a 1; EXPIRE cart:# 60",
+        ) + &changed(0..20, "GET user:#; HGETALL cart:#").repeat(2);
+        gate(&suite(), &now, 3, &[sentence]);
+    }
+    let overwritten = suite().replace("GET user:7; HGETALL", "SET user:7 ~100; HGETALL");
+    gate(
+        &suite(),
+        &overwritten,
+        3,
+        &["`user:*` no longer has a TTL on 1 of 20 keys"],
+    );
+    let renamed = suite().replace("user:", "customer:").replace(" EX 600", "");
+    gate(&suite(), &renamed, 3, &["`customer:*` no longer has a TTL"]);
+    gate(&suite(), &(suite() + "FLUSHALL"), 3, &["new: FLUSHALL"]);
+}
+
+#[test]
+fn harmless_changes_pass() {
+    for now in [
+        suite()
+            .replace("user:", "user:99")
+            .replace("cart:", "cart:7"),
+        suite().replace("user:", "customer:"),
+        suite().replace("~100", "~105").replace("EX 600", "EX 3600"),
+        suite().replace("~100", "~20"),
+        suite()
+            + &each(
+                20..90,
+                "GET user:#; SET user:# ~5000 EX 600; GET user:#; GET user:#; DEL user:#",
+            ),
+        suite() + &each(0..20, "GET user:#"),
+        suite() + &each(0..9, "SET lock:# 1 NX EX 5; INCR visits:#; DEL lock:#"),
+        suite().replace("GET user:", ">GET user:"),
+        suite().replace("GET user:19; HGETALL cart:19;", ""),
+    ] {
+        gate(&suite(), &now, 0, &[]);
+    }
+    // Threads that race for a key miss it more or less often.
+    let raced = |keys| each(0..keys, "GET user:#") + &suite() + &each(keys..9, "GET user:#");
+    gate(&raced(0), &raced(4), 0, &[]);
+    let tags = |commands: &str| suite() + &each(0..9, commands);
+    gate(
+        &tags("MULTI; SADD tags:# a; SADD tags:# b; EXEC"),
+        &tags("SADD tags:# a"),
+        0,
+        &[],
+    );
+    let singly = each(0..3, "SET item:# 1") + &each(0..3, "GET item:#").repeat(9);
+    let batched =
+        "MSET item:0 1 item:1 1 item:2 1;".to_owned() + &"MGET item:0 item:1 item:2;".repeat(9);
+    gate(&singly, &batched, 0, &[]);
+    let sentence = "`item:*`: 3 GETs in a row where there was one MGET";
+    gate(&batched, &singly, 3, &[sentence]);
+}
+
+#[test]
+fn the_number_of_polls_does_not_matter() {
+    let jobs = |polls: usize| {
+        let idle = ">HSET worker:1 seen 1; >EXPIRE worker:1 60; >RPOP queue;".repeat(polls);
+        let waiting = "HGET job:# status;".repeat(polls);
+        let job = format!(
+            "{idle} HSET job:# status new; LPUSH queue #; {waiting} >RPOP queue; >HSET job:# status done; HGET job:# status"
+        );
+        each(0..10, &job)
+    };
+    gate(&jobs(1), &jobs(9), 0, &[]);
+    gate(&jobs(9), &jobs(1), 0, &[]);
+}
+
+#[test]
+fn what_other_tests_would_explain_is_inconclusive() {
+    let without_carts =
+        each(0..20, "GET user:#; SET user:# ~100 EX 600") + &each(0..20, "GET user:#").repeat(2);
+    let sentence = "`cart:*` is no longer used: either its tests are gone, or its reads now go to the database";
+    gate(&suite(), &without_carts, 4, &[sentence]);
+    let more = suite() + &each(0..20, "GET user:#").repeat(5);
+    let sentence = "`user:*`: 160 GETs where there were 60, for the same keys; only more tests should cause this";
+    gate(&suite(), &more, 4, &[sentence]);
+    let sentence = "the trace is less than half as long as the baseline, so tests may be missing";
+    let start = each(
+        0..2,
+        "GET user:#; SET user:# ~100 EX 600; GET user:#; HSET cart:# a 1; EXPIRE cart:# 60; HGETALL cart:#",
+    );
+    gate(&suite(), &start, 4, &[sentence]);
+}
+
+#[test]
+fn intended_changes_can_be_accepted_and_all_outputs_have_the_cause() {
+    let place = place(&suite(), &suite().replace("~100", "~200"));
+    for (options, code) in [
+        ("--accept user:*", 0),
+        ("--accept user:*.bytes", 0),
+        ("--accept cart:* --accept user:*.ttl", 3),
+        ("--tolerance bytes=100%", 0),
+        ("--tolerance bytes=100% --tolerance user:*.bytes=99b", 3),
+        ("--tolerance throughput=1%", 2),
+        ("--junit main.log", 2),
+    ] {
+        place.must_end(code, &format!("gate new.log --baseline main.log {options}"));
+    }
+    let ending = place.must_end(
+        3,
+        "gate new.log --baseline main.log --out out --junit junit.xml --markdown verdict.md",
+    );
+    let files =
+        ["junit.xml", "verdict.md", "out/gate.html", "out/gate.json"].map(|file| place.text(file));
+    for text in files.iter().chain([&ending.stdout]) {
+        assert!(
+            text.contains("larger values, 200 B instead of 100 B"),
+            "{text}"
+        );
+        assert!(!text.contains("user:1"), "{text}");
+    }
+    assert!(ending.stdout.contains("--accept 'user:*.bytes'"));
+    let schema: Value = serde_json::from_str(&place.must_end(0, "schema gate").stdout).unwrap();
+    jsonschema::validate(&schema, &place.json("out/gate.json")).unwrap();
+}
+
+#[test]
+fn an_empty_or_missing_trace_is_refused() {
+    for commands in ["", "PING; SELECT 1"] {
+        let place = place(&suite(), commands);
+        for line in [
+            "gate new.log --baseline main.log",
+            "gate main.log --baseline new.log",
+        ] {
+            place
+                .must_end(2, line)
+                .must_be(2, &["new.log has no command that uses a key"]);
+        }
+        let ending = place.must_end(2, "gate main.log --baseline lost.trace");
+        ending.must_be(2, &["cannot read the trace lost.trace"]);
+    }
+}
+
+#[test]
+fn the_reports_of_a_run_and_a_simulation_have_the_table() {
+    let place = place(&suite(), "");
+    fs::write(
+        place.workload(),
+        "phases: [ replay: { file: main.log, format: monitor, speed: as_fast_as_possible } ]",
+    )
+    .unwrap();
+    let table = |line: &str| {
+        let ending = place.must_end(0, &format!("{line} --output-format json"));
+        let result: Value = serde_json::from_str(&ending.stdout).unwrap();
+        let user = &result["key_patterns"][0]["patterns"][1];
+        ["pattern", "hits", "misses", "written_bytes", "read_bytes"]
+            .map(|name| user[name].to_string())
+            .join(" ")
+    };
+    let expected = r#""user:*" 40 20 2000 4000"#;
+    assert_eq!(
+        table("simulate main.log --capacity 100 --out simulated"),
+        expected
+    );
+    assert_eq!(table("run workload.yaml --quiet --out run"), expected);
+    fs::remove_file(place.folder().join("main.log")).unwrap();
+    assert_eq!(table("report run --out again"), expected);
+    assert!(place.text("again/report.html").contains("user:*"));
+}
