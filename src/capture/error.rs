@@ -5,7 +5,8 @@ use std::path::PathBuf;
 use crate::targets::TargetError;
 
 /// The rights that an ACL user needs for a capture.
-const RIGHTS: &str = "ACL SETUSER USER ~* +ping +info +select +randomkey +object +memory +pttl";
+const RIGHTS: &str =
+    "ACL SETUSER USER ~* +ping +info +select +randomkey +object +memory +pttl +type";
 
 /// The reasons why the keys of a server cannot be sampled.
 #[derive(Debug, thiserror::Error)]

@@ -5,10 +5,12 @@
 //! instead, which is a burden for the server and therefore has to be asked for.
 
 mod error;
+pub(crate) mod info;
 mod key_memory;
 pub mod key_pattern;
 pub mod key_sizes;
 pub mod monitor;
+pub(crate) mod names;
 mod node;
 pub mod rdb;
 pub mod server;

@@ -49,15 +49,36 @@ pub fn record(
     let (access, mut control) = external::connect(endpoint)?;
     let mut recorded = Recorded::default();
     if control.info()?.is_cluster_node() {
-        let remark = "MONITOR shows only the commands that this node of the cluster executes. Record the other masters too.";
+        let remark = "MONITOR shows only the commands that this node of the cluster executes. `--with-log` records all masters.";
         recorded.remarks.push(remark.to_owned());
     }
+    record_node(&access, length, interrupt, file, recorded)
+}
+
+/// Returns how the server at `endpoint` is reached, or each master if it belongs to a cluster.
+pub(crate) fn masters(endpoint: &Endpoint) -> Result<Vec<Access>, CaptureError> {
+    let (access, mut control) = external::connect(endpoint)?;
+    if !control.info()?.is_cluster_node() {
+        return Ok(vec![access]);
+    }
+    let masters = external::connect_to_masters(&access, &mut control)?;
+    Ok(masters.into_iter().map(|(access, _)| access).collect())
+}
+
+/// Like [`record`] for one of the [`masters`]. Adds to `recorded`.
+pub(crate) fn record_node(
+    access: &Access,
+    length: Duration,
+    interrupt: &StopFlag,
+    file: &mut dyn Write,
+    mut recorded: Recorded,
+) -> Result<Recorded, CaptureError> {
     let runtime = Builder::new_current_thread().enable_all().build();
     let runtime = runtime.map_err(|source| TargetError::System {
         doing: "starting a thread",
         source,
     })?;
-    let received = runtime.block_on(receive(&access, length, interrupt, file, &mut recorded));
+    let received = runtime.block_on(receive(access, length, interrupt, file, &mut recorded));
     match received {
         // The commands from before the connection was lost are worth keeping.
         Err(CaptureError::Target(error)) if recorded.commands > 0 => {

@@ -44,6 +44,8 @@ pub(super) struct Answers {
     pub(super) is_shared: bool,
     pub(super) memory_bytes: Option<u64>,
     pub(super) ttl_ms: Option<u64>,
+    /// The reply to TYPE, which is only asked for some keys.
+    pub(super) value_type: String,
 }
 
 /// The hits and misses that a server has counted since its start.
@@ -116,6 +118,20 @@ impl Node {
         }
         let own = reads(before.as_ref()).zip(reads(replies.next().as_ref()));
         Ok((keys, own.and_then(|(before, after)| after.since(before))))
+    }
+
+    /// Asks for the type of a key, which does not count as an access. Returns nothing if the server does not tell it.
+    pub(super) fn value_type(&mut self, database: u32, name: &[u8]) -> Option<String> {
+        let replies = self
+            .ask(&database.to_string(), vec![vec![b"TYPE", name]], "TYPE")
+            .ok()?;
+        let reply = replies
+            .first()
+            .filter(|reply| !matches!(reply, Value::Error(_)))?;
+        reply
+            .text()
+            .filter(|name| *name != "none")
+            .map(str::to_owned)
     }
 
     fn random_keys(&mut self, database: u32, count: usize) -> Result<Vec<Vec<u8>>, CaptureError> {

@@ -1,14 +1,16 @@
 //! Samples the keys of a running server or cluster.
 //!
 //! Random keys (RANDOMKEY) are asked for their idle time or LFU counter (OBJECT), memory (MEMORY USAGE) and TTL (PTTL), in small
-//! groups at a steady rate. The difference between two replies to INFO gives the reads per second and the hit ratio. Since the
-//! server counts OBJECT and PTTL as reads, their number is measured and subtracted.
+//! groups at a steady rate. The difference between two replies to INFO gives the reads per second, the hit ratio, and the
+//! rates of eviction and expiry. Since the server counts OBJECT and PTTL as reads, their number is measured and subtracted.
 
+use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
 
 use super::node::{Answers, Node, Question, Reads};
-use super::{CaptureError, key_memory, key_pattern};
+use super::{CaptureError, info, key_memory, key_pattern, names};
 use crate::loadgen::StopFlag;
+use crate::sizing::capture::{Activity, Capture};
 use crate::sizing::key_sample::{KeySample, SCHEMA, SampledKey};
 use crate::targets::{Control, Info, external, product};
 use crate::workload::plan::Endpoint;
@@ -22,6 +24,9 @@ const GROUP_KEYS_MAX: u32 = 20;
 const GROUPS_PER_S: u32 = 10;
 /// Number of commands for each key: RANDOMKEY, OBJECT IDLETIME or FREQ, OBJECT REFCOUNT, MEMORY USAGE and PTTL.
 const COMMANDS_PER_KEY: u32 = 5;
+
+/// Number of keys of each pattern whose type is asked at the end.
+const TYPES_PER_PATTERN: u32 = 3;
 
 /// How long and how fast keys are sampled.
 #[derive(Debug, Clone, Copy)]
@@ -75,6 +80,16 @@ pub fn capture(
     interrupt: &StopFlag,
     on_progress: &mut dyn FnMut(usize),
 ) -> Result<KeySample, CaptureError> {
+    Ok(capture_all(endpoint, pace, interrupt, on_progress)?.sample)
+}
+
+/// Like [`capture`], with what the server did meanwhile and the types of its keys.
+pub(crate) fn capture_all(
+    endpoint: &Endpoint,
+    pace: Pace,
+    interrupt: &StopFlag,
+    on_progress: &mut dyn FnMut(usize),
+) -> Result<Capture, CaptureError> {
     let mut sampler = Sampler::connect(endpoint)?;
     sampler.run(pace, interrupt, on_progress)?;
     sampler.finish()
@@ -96,6 +111,8 @@ struct Sampler {
     began: Instant,
     parts: Vec<Part>,
     sampled: Vec<Answers>,
+    /// The node and the database of each sampled key.
+    origins: Vec<(usize, u32)>,
     /// Reads that the servers have counted for cachebench's own commands about `counted_keys` keys.
     own: Reads,
     counted_keys: usize,
@@ -119,6 +136,7 @@ impl Sampler {
             began: Instant::now(),
             parts: Vec::new(),
             sampled: Vec::new(),
+            origins: Vec::new(),
             own: Reads::default(),
             counted_keys: 0,
             remarks,
@@ -195,10 +213,10 @@ impl Sampler {
     }
 
     fn sample_group(&mut self, count: usize, counts_reads: bool) -> Result<(), CaptureError> {
-        let Some((node, database)) = next_part(&mut self.parts) else {
+        let Some((place, database)) = next_part(&mut self.parts) else {
             return Ok(());
         };
-        let Some(node) = self.nodes.get_mut(node) else {
+        let Some(node) = self.nodes.get_mut(place) else {
             return Ok(());
         };
         let (keys, own) = node.sample(database, count, counts_reads)?;
@@ -207,6 +225,7 @@ impl Sampler {
             self.own.misses += own.misses;
             self.counted_keys += keys.len();
         }
+        self.origins.extend(keys.iter().map(|_| (place, database)));
         self.sampled.extend(keys.into_iter().map(|mut key| {
             // The pattern of a key depends only on the first bytes of its name, so the rest is not stored.
             key.name.truncate(key_pattern::NAME_BYTES_MAX + 1);
@@ -215,11 +234,23 @@ impl Sampler {
         Ok(())
     }
 
-    fn finish(mut self) -> Result<KeySample, CaptureError> {
+    fn finish(mut self) -> Result<Capture, CaptureError> {
         if self.sampled.is_empty() {
             return Err(CaptureError::Nothing);
         }
-        let traffic = self.traffic();
+        let elapsed_s = self.began.elapsed().as_secs_f64();
+        let after: Option<Vec<Info>> = self
+            .nodes
+            .iter_mut()
+            .map(|node| node.control.info().ok())
+            .collect();
+        let traffic = after
+            .as_ref()
+            .and_then(|after| self.traffic(after, elapsed_s));
+        let activities = after.iter().flatten().zip(&self.before);
+        let activities: Option<Vec<Activity>> = activities
+            .map(|(after, before)| info::activity(before, after, elapsed_s))
+            .collect();
         self.remarks.extend(check_uptime(&self.before));
         let info = self.before.first().cloned().unwrap_or_default();
         let keys = self.parts.iter().map(|part| part.keys).sum();
@@ -233,6 +264,11 @@ impl Sampler {
             .map(|key| std::mem::take(&mut key.name))
             .collect();
         let patterns = key_pattern::patterns(&names);
+        self.ask_types(&names, &patterns);
+        let described = patterns.iter().zip(&names).zip(&self.sampled);
+        let kinds = names::kinds(described.map(|((pattern, name), key)| {
+            (pattern.as_str(), name.as_slice(), key.value_type.as_str())
+        }));
         let shared = self.sampled.iter().filter(|key| key.is_shared).count();
         if shared > 0 {
             self.remarks.push(format!(
@@ -242,7 +278,7 @@ impl Sampler {
         }
         let sampled = self.sampled.into_iter().zip(patterns);
         let sampled = sampled.filter(|(key, _)| !key.is_shared).map(sampled_key);
-        Ok(KeySample {
+        let sample = KeySample {
             schema: SCHEMA.to_owned(),
             server: format!("{name} {version}").trim_end().to_owned(),
             taken_at: jiff::Timestamp::now()
@@ -256,15 +292,45 @@ impl Sampler {
             hit_ratio: traffic.and_then(|(_, hit_ratio)| hit_ratio),
             remarks: self.remarks,
             sampled: sampled.collect(),
+        };
+        Ok(Capture {
+            activity: activities.and_then(|all| all.into_iter().reduce(Activity::with)),
+            kinds,
+            ..Capture::from(sample)
         })
     }
 
+    /// Asks for the types of the last few keys of each pattern, which most probably still exist.
+    fn ask_types(&mut self, names: &[Vec<u8>], patterns: &[String]) {
+        let mut asked = BTreeMap::<&str, u32>::new();
+        let keys = self
+            .sampled
+            .iter_mut()
+            .zip(&self.origins)
+            .zip(names.iter().zip(patterns));
+        for ((key, (node, database)), (name, pattern)) in keys.rev() {
+            let count = asked.entry(pattern).or_default();
+            *count += 1;
+            if let Some(node) = self
+                .nodes
+                .get_mut(*node)
+                .filter(|_| *count <= TYPES_PER_PATTERN)
+            {
+                match node.value_type(*database, name) {
+                    Some(value_type) => key.value_type = value_type,
+                    // A server that has gone would otherwise be waited for again with each key.
+                    None if node.control.info().is_err() => return,
+                    None => {}
+                }
+            }
+        }
+    }
+
     /// Returns the reads per second of all clients except cachebench, and their hit ratio.
-    fn traffic(&mut self) -> Option<(f64, Option<f64>)> {
-        let elapsed_s = self.began.elapsed().as_secs_f64();
+    fn traffic(&mut self, after: &[Info], elapsed_s: f64) -> Option<(f64, Option<f64>)> {
         let mut all = Reads::default();
-        for (node, before) in self.nodes.iter_mut().zip(&self.before) {
-            let after = Reads::of(&node.control.info().ok()?)?;
+        for (after, before) in after.iter().zip(&self.before) {
+            let after = Reads::of(after)?;
             let reads = after.since(Reads::of(before)?)?;
             all.hits += reads.hits;
             all.misses += reads.misses;

@@ -9,11 +9,13 @@ use std::time::{Duration, Instant};
 use anyhow::Context as _;
 
 use super::exit_code::BadInput;
+use super::workload_source::is_server;
 use super::{Exit, password, signals, terminal};
-use crate::capture::server::{Pace, capture};
+use crate::capture::server::{Pace, capture_all};
 use crate::capture::{CaptureError, monitor, rdb};
 use crate::recording::write::write_file;
 use crate::runner::StopFlag;
+use crate::sizing::capture::Capture;
 use crate::sizing::key_sample::KeySample;
 use crate::sizing::sampled_keys::KEYS_MIN;
 use crate::stats::format;
@@ -44,6 +46,10 @@ pub(super) struct Arguments {
     /// `plan`. This can halve the throughput of the server, and the file contains names and values of keys
     #[arg(long, conflicts_with = "rate")]
     monitor: bool,
+    /// Besides sampling keys, record the commands of all masters with MONITOR, into files next to that of --out. This gives the best
+    /// plan, but can halve the throughput of the servers, and the logs contain names and values of keys
+    #[arg(long, conflicts_with = "monitor")]
+    with_log: bool,
     #[command(flatten)]
     password: password::PasswordArgs,
 }
@@ -56,13 +62,12 @@ fn keys_per_second(text: &str) -> Result<u32, String> {
     }
 }
 
-/// Whether an argument that names a server or a file names a server.
-pub(super) fn is_server(source: &str) -> bool {
-    source.contains("://") || crate::url::is_bare(source) && !Path::new(source).exists()
-}
-
 pub(super) fn run(arguments: &Arguments) -> anyhow::Result<Exit> {
     if !is_server(&arguments.source) {
+        if arguments.with_log {
+            let message = "--with-log is for a running server; give its address, as in redis://HOST, or leave the option out";
+            return Err(BadInput(message.to_owned()).into());
+        }
         return convert(arguments, Path::new(&arguments.source));
     }
     let mut endpoint = workload::endpoint(&arguments.source).map_err(BadInput)?;
@@ -94,12 +99,13 @@ fn convert(arguments: &Arguments, dump: &Path) -> anyhow::Result<Exit> {
     })?;
     let sample = decompressed(file).map_err(rdb::RdbError::from);
     let sample = sample
-        .and_then(|(_, file)| rdb::key_sample(file))
+        .and_then(|(_, file)| rdb::capture(file))
+        .and_then(|capture| rdb::check_accesses(&capture.sample).map(|()| capture))
         .with_context(|| dump_name.to_string())?;
     let name = dump.file_stem().unwrap_or_default().to_string_lossy();
     let path = out(arguments, &name, "json");
     save(&path, |file| Ok(serde_json::to_writer(file, &sample)?))?;
-    terminal::result(&summary(&sample, &path))?;
+    terminal::result(&summary(&sample.sample, &path, &[]))?;
     Ok(Exit::Done)
 }
 
@@ -124,9 +130,20 @@ fn sample(arguments: &Arguments, endpoint: &Endpoint, interrupt: &StopFlag) -> a
             )]);
         }
     };
+    let mut logs = Vec::new();
     let sample = save(&path, |file| {
-        let sample = capture(endpoint, pace, interrupt, &mut show)?;
-        let sampled = sample.sampled.len();
+        let mut sample = || capture_all(endpoint, pace, interrupt, &mut show);
+        let sample = match arguments.with_log {
+            true => with_logs(
+                arguments.length,
+                endpoint,
+                (&path, &mut logs),
+                interrupt,
+                sample,
+            )?,
+            false => sample()?,
+        };
+        let sampled = sample.sample.sampled.len();
         if sampled < KEYS_MIN && has_content(&path) {
             return Err(CaptureError::TooFewKeys {
                 sampled,
@@ -136,12 +153,82 @@ fn sample(arguments: &Arguments, endpoint: &Endpoint, interrupt: &StopFlag) -> a
             .into());
         }
         serde_json::to_writer(file, &sample)?;
-        Ok(sample)
+        Ok(sample.sample)
     })?;
     let remarks = sample.remarks.iter();
     remarks.for_each(|remark| terminal::warning(remark));
-    terminal::result(&summary(&sample, &path))?;
+    terminal::result(&summary(&sample, &path, &logs))?;
     Ok(())
+}
+
+/// Records the commands of all masters while `sample` runs, into files next to `path`, which are added to `logs`. A log that fails
+/// is a warning, because the sample is of use without it.
+fn with_logs(
+    length: Duration,
+    endpoint: &Endpoint,
+    (path, logs): (&Path, &mut Vec<PathBuf>),
+    interrupt: &StopFlag,
+    sample: impl FnOnce() -> Result<Capture, CaptureError>,
+) -> anyhow::Result<Capture> {
+    let masters = monitor::masters(endpoint)?;
+    terminal::note(
+        "Recording the commands of all clients with MONITOR too. This can halve the throughput of a server, and the logs will contain \
+         names and values of keys.",
+    );
+    let paths = (1..=masters.len()).map(|number| match masters.len() {
+        1 => path.with_extension("monitor"),
+        _ => path.with_extension(format!("{number}.monitor")),
+    });
+    let paths: Vec<PathBuf> = paths.collect();
+    if paths.iter().any(|log| log == path) {
+        return Err(BadInput(
+            "--out is the file of the sample; give it the extension .json".to_owned(),
+        )
+        .into());
+    }
+    let failed = StopFlag::new();
+    let (sample, recorded) = std::thread::scope(|scope| {
+        let recorders = masters.iter().zip(&paths).map(|(master, path)| {
+            let failed = &failed;
+            let record = move |file: &mut BufWriter<File>| {
+                Ok(monitor::record_node(
+                    master,
+                    length,
+                    failed,
+                    file,
+                    Default::default(),
+                )?)
+            };
+            scope.spawn(move || save(path, record))
+        });
+        let recorders: Vec<_> = recorders.collect();
+        let sample = sample();
+        if sample.is_err() || interrupt.is_stopped() {
+            failed.pull();
+        }
+        (
+            sample,
+            recorders
+                .into_iter()
+                .map(|one| one.join())
+                .collect::<Vec<_>>(),
+        )
+    });
+    for (recorded, path) in recorded.into_iter().flatten().zip(paths) {
+        match recorded {
+            Ok(recorded) => {
+                recorded
+                    .remarks
+                    .iter()
+                    .for_each(|remark| terminal::warning(remark));
+                logs.push(path);
+            }
+            Err(error) => {
+                terminal::warning(&format!("{} was not written: {error:#}", path.display()))
+            }
+        }
+    }
+    Ok(sample?)
 }
 
 /// Whether there is a file at `path` that a capture would replace.
@@ -150,7 +237,7 @@ fn has_content(path: &Path) -> bool {
         .is_ok_and(|file| file.is_file() && file.len() > 0)
 }
 
-fn summary(sample: &KeySample, path: &Path) -> String {
+fn summary(sample: &KeySample, path: &Path, logs: &[PathBuf]) -> String {
     let mut text = format!(
         "{}: a sample of {} keys; all {} keys together need {}",
         path.display(),
@@ -168,12 +255,18 @@ fn summary(sample: &KeySample, path: &Path) -> String {
         text.push_str("\nThe sample has no keys from which the size of a cache could be planned; capture a server with its usual data");
         return text;
     }
+    if !logs.is_empty() {
+        let logs: Vec<_> = logs.iter().map(|log| log.to_string_lossy()).collect();
+        let files = format!("{} {}", path.display(), logs.join(" "));
+        return format!(
+            "{text}\nTo see how much cache more traffic needs: cachebench plan {files} --traffic 2x"
+        );
+    }
     let has_idle_times = sample.sampled.iter().any(|key| key.idle_s.is_some());
     if !has_idle_times || sample.maxmemory_policy.ends_with("-lrm") {
         text.push_str(&format!(
             "\nThe server does not tell when keys were last read. To plan the size of the cache, record the commands of all \
-             clients: cachebench capture redis://HOST --monitor --for 60s --out trace.monitor, then \
-             cachebench plan trace.monitor --sizes {} --traffic 2x",
+             clients too: cachebench capture redis://HOST --with-log --out {}",
             path.display()
         ));
         return text;

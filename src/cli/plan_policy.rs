@@ -3,10 +3,12 @@
 use crate::simulate::{CacheSize, Policy, simulate, variants};
 use crate::sizing::answer::Answer;
 use crate::stats::format;
-use crate::workload::plan::Plan;
+use crate::workload::plan::{Action, PhaseEnd, Plan};
 
 /// Larger caches are simulated with a sample of about this number of keys.
 const SAMPLED_KEYS: f64 = 100_000.0;
+/// Only this number of requests of each phase is simulated.
+const REQUESTS_MAX: u64 = 1_000_000;
 /// There is no note if the misses of the two policies differ by less than this share.
 const DIFFERENCE_MIN: f64 = 0.05;
 
@@ -14,6 +16,11 @@ const DIFFERENCE_MIN: f64 = 0.05;
 /// simulated caches have the size at which LRU reaches the hit ratio of the ordered cache today. There is no note if all keys fit into
 /// the ordered cache, because the policy does not matter then.
 pub(super) fn note(plan: &Plan, answer: &Answer) -> Option<String> {
+    // Any other policy keeps keys that these two would delete.
+    let policy = answer.question.policy.as_str();
+    if !matches!(policy, "allkeys-lru" | "allkeys-lfu") {
+        return None;
+    }
     let ordered = answer.order.hit_ratio.value;
     let mut points = answer.today.points.iter();
     let size = points.find(|point| point.hit_ratio.value >= ordered)?.keys;
@@ -26,7 +33,7 @@ pub(super) fn note(plan: &Plan, answer: &Answer) -> Option<String> {
         true => {
             "With `maxmemory-policy allkeys-lfu`, the hit ratio will probably be higher than predicted"
         }
-        false => "Choose `maxmemory-policy allkeys-lru`",
+        false => "`maxmemory-policy allkeys-lru` is the better choice",
     };
     Some(format!(
         "The answer was computed for an LRU policy. With today's requests, allkeys-lfu has {} misses than allkeys-lru in a cache with \
@@ -47,6 +54,13 @@ fn miss_ratios(plan: &Plan, size: f64, keys: u64) -> Option<[f64; 2]> {
         expect: Vec::new(),
         ..plan.clone()
     };
+    for phase in &mut plan.phases {
+        if let Action::Load(load) = &mut phase.action
+            && load.until.count() > Some(REQUESTS_MAX)
+        {
+            load.until = PhaseEnd::Count(REQUESTS_MAX);
+        }
+    }
     let sizes = [CacheSize::Keys(size.ceil() as u64)];
     let settings = variants::choose(&mut plan, None, &policies, &sizes, share).ok()?;
     let recording = simulate(&plan, &settings, share, Vec::new()).ok()?;

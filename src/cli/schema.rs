@@ -13,8 +13,8 @@ use crate::report::gate::Explained;
 use crate::report::metric_values::WithMetrics;
 use crate::report::schema_of;
 use crate::report::trend::History;
-use crate::sizing::answer::Answer;
-use crate::sizing::key_sample::KeySample;
+use crate::sizing::capture::Capture;
+use crate::sizing::details::DetailedAnswer;
 use crate::usage::table::KeyTable;
 use crate::{recording, workload};
 
@@ -74,8 +74,8 @@ pub(super) fn run(arguments: &Arguments) -> anyhow::Result<Exit> {
         Of::Gate => schema_of::<Explained>().to_value(),
         Of::Trend => schema_of::<History>().to_value(),
         Of::Simulation => schema_of::<SimulationOutput>().to_value(),
-        Of::Plan => schema_of::<Answer>().to_value(),
-        Of::Capture => schema_of::<KeySample>().to_value(),
+        Of::Plan => schema_of::<DetailedAnswer>().to_value(),
+        Of::Capture => schema_of::<Capture>().to_value(),
         Of::Cluster => schema_of::<ClusterStarted>().to_value(),
         Of::Printed => schema_of::<Printed>().to_value(),
     };

@@ -6,6 +6,7 @@ use std::process::Command;
 use super::exit_code::BadInput;
 use super::long_step::LongStep;
 use super::output_format::ReportFormat;
+use super::server_name::server_named;
 use super::trace_args::TraceArgs;
 use super::workload_args::read_plan;
 use super::workload_source::is_workload;
@@ -18,7 +19,7 @@ use crate::simulate::{self, CacheSetting, Policy, SimulateError, variants};
 use crate::sizing::server_memory::ServerMemory;
 use crate::usage::table::KeyTable;
 use crate::workload::plan::{Plan, Target};
-use crate::workload::{self, Overrides, words};
+use crate::workload::{self, Overrides};
 
 /// The version of the data model of the JSON output.
 const SCHEMA: &str = "cachebench.simulation/1";
@@ -182,14 +183,4 @@ fn server_of(target: &Target) -> ServerMemory {
             ServerMemory::closest(name, number.unwrap_or_default())
         }
     }
-}
-
-pub(super) fn server_named(name: &str) -> Result<ServerMemory, BadInput> {
-    let known = ServerMemory::names();
-    ServerMemory::named(name).ok_or_else(|| {
-        BadInput(format!(
-            "--server: {}",
-            words::unknown("server", name, &known)
-        ))
-    })
 }

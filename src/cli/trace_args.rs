@@ -14,14 +14,14 @@ use crate::workload::plan::{Action, Plan, RecordedTrace, Speed, TimeNotation, Tr
 
 #[derive(Debug, Default, clap::Args)]
 pub(super) struct TraceArgs {
-    /// Logs of MONITOR from more servers, which are merged with the first one by time
+    /// Logs of MONITOR from more servers, which are merged with the first one by time; for `plan`, any further sources
     #[arg(value_name = "LOG")]
     more: Vec<PathBuf>,
     #[command(flatten)]
     reading: ReadingArgs,
 }
 
-#[derive(Debug, Default, clap::Args)]
+#[derive(Debug, Clone, Default, clap::Args)]
 pub(super) struct ReadingArgs {
     /// Format of the trace [default: recognized by its content]
     #[arg(long, value_enum, value_name = "FORMAT")]
@@ -119,6 +119,18 @@ impl TraceArgs {
         let mut plan = workload::parse(&yaml)?;
         plan.name.clone_from(&source.name);
         Ok(source.replayed_by(plan))
+    }
+
+    pub(super) fn more(&self) -> &[PathBuf] {
+        &self.more
+    }
+
+    /// Returns the arguments with other logs to merge.
+    pub(super) fn with_more(&self, logs: &[PathBuf]) -> Self {
+        Self {
+            more: logs.to_vec(),
+            reading: self.reading.clone(),
+        }
     }
 
     /// Returns an error for arguments that would have no effect, because `source` is no trace.

@@ -109,3 +109,8 @@ pub(super) fn example_note(name: &Path) -> Option<String> {
         "built-in example; `cachebench init {name}` writes a copy to edit"
     ))
 }
+
+/// Whether an argument that names a server or a file names a server.
+pub(super) fn is_server(source: &str) -> bool {
+    source.contains("://") || crate::url::is_bare(source) && !Path::new(source).exists()
+}

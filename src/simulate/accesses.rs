@@ -6,9 +6,10 @@ use super::key_sampling::KeySampling;
 use super::plan_requests::PlanRequests;
 use super::plan_steps::PlanSteps;
 use super::reading::has_log;
-use super::request::{Kind, Request};
+use super::request::{KEEP, Kind, Request};
 use super::value_sizes::ValueSizes;
 use crate::sizing::server_memory::ServerMemory;
+use crate::sizing::touches::{Action, KeyUse};
 use crate::workload::plan::Plan;
 
 /// A function that returns the class of a key from its name. The caller chooses the classes, for example by how keys grow with
@@ -51,15 +52,58 @@ pub fn for_each_event(
     classes: Option<Classify<'_>>,
     accept: &mut impl FnMut(KeyEvent),
 ) -> Result<(), SimulateError> {
+    for_each_chunk(plan, server, classes, &mut |chunk| {
+        chunk.iter().filter_map(event).for_each(&mut *accept);
+    })
+}
+
+/// Like [`for_each_event`], but with the TTLs instead of the expirations that they cause today. A key's class is its pattern.
+pub(crate) fn for_each_use(
+    plan: &Plan,
+    server: ServerMemory,
+    patterns: Classify<'_>,
+    accept: &mut dyn FnMut(KeyUse),
+) -> Result<(), SimulateError> {
+    for_each_chunk(plan, server, Some(patterns), &mut |chunk| {
+        chunk.iter().filter_map(key_use).for_each(&mut *accept);
+    })
+}
+
+fn key_use(request: &Request) -> Option<KeyUse> {
+    let action = match request.kind {
+        Kind::Expire => return None,
+        Kind::Write => Action::Write,
+        Kind::Add => Action::Add,
+        Kind::Delete => Action::Delete,
+        Kind::SetTtl | Kind::Replace => Action::Expire,
+        _ => Action::Read { missed: None },
+    };
+    // Formats with a TTL in every line have 0 in the reads.
+    let has_ttl = request.ttl_ms != KEEP && (request.ttl_ms > 0 || !request.kind.is_read());
+    Some(KeyUse {
+        at_ms: request.at_ms,
+        key: request.key,
+        pattern: request.class,
+        action,
+        ttl_s: has_ttl.then(|| KeyUse::ttl_s(u64::from(request.ttl_ms))),
+        bytes: request.bytes,
+    })
+}
+
+fn for_each_chunk(
+    plan: &Plan,
+    server: ServerMemory,
+    classes: Option<Classify<'_>>,
+    accept: &mut dyn FnMut(&[Request]),
+) -> Result<(), SimulateError> {
     let mut sizes = ValueSizes::new(plan, Some(server), true);
     sizes.keeps_unknown = true;
-    let mut accept = |chunk: &[Request]| chunk.iter().filter_map(event).for_each(&mut *accept);
     if has_log(plan) {
-        return execute_all(plan, sizes, classes, &mut accept);
+        return execute_all(plan, sizes, classes, accept);
     }
     let mut requests = PlanRequests::new(plan, sizes);
     requests.classify(classes);
-    read_all(&mut requests, &mut accept)
+    read_all(&mut requests, accept)
 }
 
 /// Executes `plan` without a memory limit, and calls `accept` with chunks of what that does to whole keys.

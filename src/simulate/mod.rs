@@ -9,6 +9,7 @@
 mod accesses;
 mod cache;
 mod caches;
+mod command_uses;
 mod executing_caches;
 mod executor;
 mod expiry;
@@ -34,7 +35,9 @@ mod turns;
 mod value_sizes;
 pub mod variants;
 
+pub(crate) use accesses::for_each_use;
 pub use accesses::{Classify, KeyAccess, KeyEvent, for_each_event};
+pub(crate) use command_uses::{LogFindings, for_each_command_use};
 pub use setting::{CacheSetting, CacheSize, Policy};
 
 use crate::recording::model::Recording;

@@ -1,16 +1,14 @@
 //! Finds the assumptions that change the answer most: computes how much memory a node needs with a low and with a high value of
 //! each assumption.
 
-use super::access_log::Traffic;
-use super::answer::{Assumption, AssumptionCase, AssumptionKind, Goal, Order};
+use super::access_log::KeyGrowth;
+use super::answer::{Assumption, AssumptionCase, AssumptionKind};
+use super::forecast::Scenario;
 use super::miss_curve::MissPoint;
 use super::orders::node_bytes_needed;
-use super::sale::Sale;
-use super::situation::Situation;
+use super::sale::{Sale, at_end};
+use super::situation::{Outcome, Situation};
 
-/// For the second answer: the share of keys that belong to one visitor each, among the keys for which the user did not say how
-/// their number grows with traffic.
-pub(super) const VISITOR_SHARE: f64 = 0.3;
 /// The traffic of the sale may be lower or higher than expected by this factor.
 const TRAFFIC: f64 = 1.25;
 /// Keys may become smaller or larger by this factor.
@@ -20,100 +18,91 @@ const FRAGMENTATION: [f64; 2] = [1.03, 1.3];
 
 /// Computes how much memory a node needs with a low and with a high value of each assumption. The assumption with the largest
 /// difference comes first.
-pub(super) fn assumptions(
-    situation: &Situation<'_>,
-    sale: &Sale,
-    order: &Order,
-) -> Vec<Assumption> {
-    let case = |value: f64, sale: &Sale| case(value, sale, situation.goal, order);
+pub(super) fn assumptions(situation: &Situation<'_>, outcome: &Outcome) -> Vec<Assumption> {
+    let (sale, order, scenario) = (&outcome.sale, &outcome.order, outcome.scenario());
+    // What the order achieves in a sale for which it was not chosen, and how much memory its nodes would need there.
+    let case = |value: f64, sale: &Sale| AssumptionCase {
+        value,
+        hit_ratio: 1.0 - sale.curve.at(order.cache_bytes as f64).misses.value,
+        node_bytes: node_bytes_needed(sale, situation.goal, order, situation.offers),
+    };
+    let other = |value: f64, other: Scenario| {
+        case(value, &situation.sale(&situation.fitted.forecast(&other)))
+    };
+    let with_factor = |factor: f64| {
+        other(
+            factor,
+            Scenario {
+                factor,
+                ..scenario.clone()
+            },
+        )
+    };
     let mut assumptions = vec![
         prediction(sale, &case),
-        traffic_factor(situation, &case),
+        Assumption {
+            kind: AssumptionKind::TrafficFactor,
+            assumed: scenario.factor,
+            low: with_factor((scenario.factor / TRAFFIC).max(1.0)),
+            high: with_factor(scenario.factor * TRAFFIC),
+        },
         key_bytes(sale, &case),
         fragmentation(sale, &case),
     ];
-    if situation.source.has_unknown_growth() {
-        assumptions.push(visitor_share(situation, sale, &case));
+    let mut patterns = situation.fitted.patterns.iter();
+    if scenario.factor > 1.0 && patterns.any(|one| one.options.growth == KeyGrowth::Unknown) {
+        let with_growth = |share: f64, unknown_growth| {
+            other(
+                share,
+                Scenario {
+                    unknown_growth,
+                    ..scenario.clone()
+                },
+            )
+        };
+        assumptions.push(Assumption {
+            kind: AssumptionKind::VisitorShare,
+            assumed: f64::from(scenario.unknown_growth == KeyGrowth::PerVisitor),
+            low: with_growth(0.0, KeyGrowth::Same),
+            high: with_growth(1.0, KeyGrowth::PerVisitor),
+        });
     }
     assumptions.sort_by(|a, b| span(b).total_cmp(&span(a)));
     assumptions
 }
 
-/// Returns what `order` achieves in a `sale` for which it was not chosen, and how much memory its nodes would need there.
-fn case(value: f64, sale: &Sale, goal: Goal, order: &Order) -> AssumptionCase {
-    AssumptionCase {
-        value,
-        hit_ratio: 1.0 - sale.curve.with_bytes(order.cache_bytes as f64),
-        node_bytes: node_bytes_needed(sale, goal, order.masters),
-    }
-}
-
 type Case<'a> = dyn Fn(f64, &Sale) -> AssumptionCase + 'a;
 
-fn visitor_share(situation: &Situation<'_>, sale: &Sale, case: &Case<'_>) -> Assumption {
-    let traffic = Traffic {
-        factor: situation.traffic_factor,
-        visitor_share: VISITOR_SHARE,
-        ..Traffic::TODAY
-    };
-    Assumption {
-        kind: AssumptionKind::VisitorShare,
-        assumed: 0.0,
-        low: case(0.0, sale),
-        high: case(VISITOR_SHARE, &situation.sale(traffic)),
-    }
-}
-
 fn prediction(sale: &Sale, case: &Case<'_>) -> Assumption {
-    let shifted = |end: usize| {
-        let misses = |point: &MissPoint| {
-            let range = sale.error.range(point.miss_ratio, point.unseen_doublings);
-            range.get(end).copied().unwrap_or(point.miss_ratio)
-        };
+    let predicted = case(0.0, sale).hit_ratio;
+    let [low, high] = [false, true].map(|has_most| {
         let sale = Sale {
-            curve: sale.curve.with_misses(misses),
+            curve: sale.curve.map(|point| at_end(point, has_most)),
             ..sale.clone()
         };
         let shifted = case(0.0, &sale);
-        (shifted, shifted.hit_ratio)
-    };
-    let [(low, best), (high, worst)] = [shifted(0), shifted(1)];
-    let predicted = case(0.0, sale).hit_ratio;
+        AssumptionCase {
+            value: shifted.hit_ratio - predicted,
+            ..shifted
+        }
+    });
     Assumption {
         kind: AssumptionKind::Prediction,
         assumed: 0.0,
-        low: AssumptionCase {
-            value: best - predicted,
-            ..low
-        },
-        high: AssumptionCase {
-            value: worst - predicted,
-            ..high
-        },
-    }
-}
-
-fn traffic_factor(situation: &Situation<'_>, case: &Case<'_>) -> Assumption {
-    let assumed = situation.traffic_factor;
-    let with = |factor: f64| {
-        let traffic = Traffic {
-            factor,
-            ..Traffic::TODAY
-        };
-        case(factor, &situation.sale(traffic))
-    };
-    Assumption {
-        kind: AssumptionKind::TrafficFactor,
-        assumed,
-        low: with((assumed / TRAFFIC).max(1.0)),
-        high: with(assumed * TRAFFIC),
+        low,
+        high,
     }
 }
 
 fn key_bytes(sale: &Sale, case: &Case<'_>) -> Assumption {
     let with = |factor: f64| {
+        let larger = |point: MissPoint| MissPoint {
+            bytes: point.bytes * factor,
+            ..point
+        };
         let sale = Sale {
-            curve: sale.curve.with_larger_keys(factor),
+            curve: sale.curve.map(larger),
+            least_bytes: sale.least_bytes * factor,
             ..sale.clone()
         };
         case(sale.mean_key_bytes * factor, &sale)

@@ -8,6 +8,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use thiserror::Error;
 
+use super::capture::Capture;
 use crate::input::decode;
 
 /// The version of the data model that this program writes into the field `schema` of a sample.
@@ -43,7 +44,7 @@ pub(crate) enum SampleError {
 }
 
 /// Reads the file of `cachebench capture`.
-pub(crate) fn read(file: impl Read) -> Result<KeySample, SampleError> {
+pub(crate) fn read(file: impl Read) -> Result<Capture, SampleError> {
     #[derive(Deserialize)]
     struct Head {
         #[serde(default)]

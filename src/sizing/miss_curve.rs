@@ -1,16 +1,16 @@
-//! The misses of LRU caches of every size, and the window of time whose keys fit into each of them.
+//! The misses of caches of every size.
 
-use super::footprint::Used;
+use super::answer::{Curve, CurvePoint, Estimate};
 
 /// The miss ratios of caches of all sizes, for one kind of traffic.
-#[derive(Debug, Clone, Default)]
+#[derive(Debug, Clone)]
 pub(super) struct MissCurve {
     /// The points in ascending order of memory and time, and descending order of misses.
     points: Vec<MissPoint>,
 }
 
-/// An LRU cache of one size, with its misses.
-#[derive(Debug, Clone, Copy, Default, PartialEq)]
+/// A cache of one size, with its misses.
+#[derive(Debug, Clone, Copy, PartialEq)]
 pub(super) struct MissPoint {
     /// The cache keeps a key for this number of seconds after its last access.
     pub(super) seconds: f64,
@@ -18,151 +18,122 @@ pub(super) struct MissPoint {
     pub(super) keys: f64,
     /// Memory for the keys, values and hash tables in bytes.
     pub(super) bytes: f64,
-    /// Share of the reads that miss.
-    pub(super) miss_ratio: f64,
-    /// How often the length of the trace must be doubled to show such a cache, multiplied by the share of the misses for which this
-    /// matters; 0 if the data show the cache.
-    pub(super) unseen_doublings: f64,
+    /// Share of the reads that miss, and of those that miss and reach the database.
+    pub(super) misses: Estimate,
+    pub(super) database: Estimate,
+}
+
+const ALL: Estimate = Estimate {
+    value: 1.0,
+    low: 1.0,
+    high: 1.0,
+};
+/// A cache without memory.
+const EMPTY: MissPoint = MissPoint {
+    seconds: 0.0,
+    keys: 0.0,
+    bytes: 0.0,
+    misses: ALL,
+    database: ALL,
+};
+
+fn combined(a: Estimate, b: Estimate, combine: impl Fn(f64, f64) -> f64) -> Estimate {
+    Estimate {
+        value: combine(a.value, b.value),
+        low: combine(a.low, b.low),
+        high: combine(a.high, b.high),
+    }
 }
 
 impl MissCurve {
-    /// Starts with a cache without memory, which misses every read.
-    pub(super) fn new() -> Self {
-        Self {
-            points: vec![MissPoint {
-                miss_ratio: 1.0,
-                ..MissPoint::default()
-            }],
-        }
+    /// Starts a curve in which nothing is cached until the `keys` that are never evicted have their `bytes`.
+    pub(super) fn from_bytes(bytes: f64, keys: f64) -> Self {
+        let mut curve = Self {
+            points: vec![EMPTY],
+        };
+        curve.push(MissPoint {
+            keys: keys * 0.999,
+            bytes: bytes * 0.999,
+            ..EMPTY
+        });
+        curve
     }
 
     /// Adds a larger cache, which has at most as many misses as the previous one.
-    pub(super) fn push(&mut self, seconds: f64, used: Used, miss_ratio: f64) {
-        self.push_unseen(seconds, used, miss_ratio, 0.0);
-    }
-
-    /// Adds a cache that keeps keys for longer than the data show.
-    pub(super) fn push_unseen(
-        &mut self,
-        seconds: f64,
-        used: Used,
-        miss_ratio: f64,
-        unseen_doublings: f64,
-    ) {
+    pub(super) fn push(&mut self, mut point: MissPoint) {
         let last = self.last();
-        let miss_ratio = miss_ratio.clamp(0.0, last.miss_ratio);
-        if used.bytes > last.bytes && used.keys > last.keys {
-            self.points.push(MissPoint {
-                seconds,
-                keys: used.keys,
-                bytes: used.bytes,
-                miss_ratio,
-                unseen_doublings,
-            });
-        } else if miss_ratio < last.miss_ratio
-            && let Some(last) = self.points.last_mut()
-        {
-            // The last cache has room for all keys, so it keeps them for this time too.
-            *last = MissPoint {
-                seconds,
-                miss_ratio,
-                unseen_doublings,
-                ..*last
-            };
+        point.misses = combined(point.misses, last.misses, f64::min);
+        point.database = combined(point.database, last.database, f64::min);
+        if point.bytes.is_finite() && point.bytes > last.bytes * 1.000_1 {
+            self.points.push(point);
+        } else if let [_, .., last] = self.points.as_mut_slice() {
+            (last.misses, last.database) = (point.misses, point.database);
         }
-    }
-
-    pub(super) fn points(&self) -> &[MissPoint] {
-        &self.points
     }
 
     /// The largest cache of the curve. More memory changes nothing, as far as the data tell.
     pub(super) fn last(&self) -> MissPoint {
-        self.points.last().copied().unwrap_or_default()
+        self.points.last().copied().unwrap_or(EMPTY)
     }
 
-    /// The largest cache that the data show.
-    pub(super) fn last_seen(&self) -> MissPoint {
-        let seen = self.points.iter().rev();
-        let mut seen = seen.filter(|point| point.unseen_doublings == 0.0);
-        seen.next().copied().unwrap_or_default()
-    }
-
-    /// Returns the miss ratio of a cache with `bytes` of memory.
-    pub(super) fn with_bytes(&self, bytes: f64) -> f64 {
-        self.interpolate(bytes, |point| point.bytes, |point| point.miss_ratio)
-    }
-
-    /// Returns how often the length of the trace must be doubled to show a cache with `bytes` of memory.
-    pub(super) fn unseen_doublings(&self, bytes: f64) -> f64 {
-        self.interpolate(bytes, |point| point.bytes, |point| point.unseen_doublings)
-    }
-
-    /// Returns the miss ratio of a cache that keeps keys for a number of seconds after their last access.
-    pub(super) fn after_seconds(&self, seconds: f64) -> f64 {
-        self.interpolate(seconds, |point| point.seconds, |point| point.miss_ratio)
-    }
-
-    /// Returns the keys that a cache contains if it keeps them for a number of seconds after their last access.
-    pub(super) fn used_after_seconds(&self, seconds: f64) -> Used {
-        Used {
-            keys: self.interpolate(seconds, |point| point.seconds, |point| point.keys),
-            bytes: self.interpolate(seconds, |point| point.seconds, |point| point.bytes),
+    /// Returns the cache with `bytes` of memory, which has those of [`Self::last`] at most.
+    pub(super) fn at(&self, bytes: f64) -> MissPoint {
+        let next = self.points.partition_point(|point| point.bytes <= bytes);
+        let (Some(from), Some(to)) = (self.points.get(next.wrapping_sub(1)), self.points.get(next))
+        else {
+            return if next == 0 { EMPTY } else { self.last() };
+        };
+        let part = (bytes - from.bytes) / (to.bytes - from.bytes);
+        let between = |from: f64, to: f64| from + (to - from) * part;
+        MissPoint {
+            seconds: between(from.seconds, to.seconds),
+            keys: between(from.keys, to.keys),
+            bytes,
+            misses: combined(from.misses, to.misses, between),
+            database: combined(from.database, to.database, between),
         }
     }
 
-    /// Returns for how many seconds a cache with `bytes` of memory keeps a key after its last access.
-    pub(super) fn seconds_kept(&self, bytes: f64) -> f64 {
-        self.interpolate(bytes, |point| point.bytes, |point| point.seconds)
-    }
-
-    /// Returns the memory in bytes that a miss ratio takes, or nothing if no cache reaches the ratio.
-    pub(super) fn bytes_for(&self, miss_ratio: f64) -> Option<f64> {
-        let reached = |point: &MissPoint| point.miss_ratio <= miss_ratio;
-        let next = self.points.iter().position(reached)?;
+    /// Returns the memory in bytes with which `ratio` is at most `highest`, or nothing if no cache reaches that.
+    pub(super) fn bytes_for(&self, ratio: impl Fn(&MissPoint) -> f64, highest: f64) -> Option<f64> {
+        let next = self
+            .points
+            .iter()
+            .position(|point| ratio(point) <= highest)?;
         let to = self.points.get(next)?;
-        let Some(from) = next
-            .checked_sub(1)
-            .and_then(|before| self.points.get(before))
-        else {
+        let Some(from) = self.points.get(next.wrapping_sub(1)) else {
             return Some(to.bytes);
         };
-        let part = (from.miss_ratio - miss_ratio) / (from.miss_ratio - to.miss_ratio);
+        let part = (ratio(from) - highest) / (ratio(from) - ratio(to));
         Some(from.bytes + (to.bytes - from.bytes) * part)
     }
 
-    /// Returns the curve for keys that need `factor` times as much memory.
-    pub(super) fn with_larger_keys(&self, factor: f64) -> Self {
-        let larger = |point: &MissPoint| MissPoint {
-            bytes: point.bytes * factor,
-            ..*point
-        };
+    /// Returns the curve with each point changed.
+    pub(super) fn map(&self, changed: impl Fn(MissPoint) -> MissPoint) -> Self {
         Self {
-            points: self.points.iter().map(larger).collect(),
+            points: self.points.iter().copied().map(changed).collect(),
         }
     }
 
-    /// Returns the curve with another miss ratio for each cache.
-    pub(super) fn with_misses(&self, miss_ratio: impl Fn(&MissPoint) -> f64) -> Self {
-        let changed = |point: &MissPoint| MissPoint {
-            miss_ratio: miss_ratio(point),
-            ..*point
-        };
-        Self {
-            points: self.points.iter().map(changed).collect(),
+    /// Hit ratio against memory, for the answer.
+    pub(super) fn shown(&self) -> Curve {
+        let points = self.points.iter().map(|point| CurvePoint {
+            memory_bytes: point.bytes,
+            keys: point.keys,
+            hit_ratio: hits(point.misses),
+        });
+        Curve {
+            points: points.collect(),
         }
     }
+}
 
-    fn interpolate(&self, at: f64, x: fn(&MissPoint) -> f64, y: fn(&MissPoint) -> f64) -> f64 {
-        let next = self.points.partition_point(|point| x(point) <= at);
-        let before = next
-            .checked_sub(1)
-            .and_then(|before| self.points.get(before));
-        match (before, self.points.get(next)) {
-            (Some(a), Some(b)) => y(a) + (y(b) - y(a)) * (at - x(a)) / (x(b) - x(a)),
-            (Some(point), None) | (None, Some(point)) => y(point),
-            (None, None) => 1.0,
-        }
+/// Converts miss ratios into hit ratios.
+pub(super) fn hits(misses: Estimate) -> Estimate {
+    Estimate {
+        value: 1.0 - misses.value,
+        low: 1.0 - misses.high,
+        high: 1.0 - misses.low,
     }
 }
 
@@ -172,33 +143,21 @@ mod tests {
 
     #[test]
     fn memory_and_miss_ratio_are_inverse() {
-        let mut curve = MissCurve::new();
+        let mut curve = MissCurve::from_bytes(0.0, 0.0);
         for keys in [1000.0, 2000.0, 4000.0] {
-            let used = Used {
+            curve.push(MissPoint {
                 keys,
                 bytes: 100.0 * keys,
-            };
-            curve.push(keys / 10.0, used, 500.0 / keys);
+                misses: combined(ALL, ALL, |_, _| 500.0 / keys),
+                ..EMPTY
+            });
         }
+        let misses = |point: &MissPoint| point.misses.value;
         for miss_ratio in [0.9, 0.5, 0.3, 0.125] {
-            let bytes = curve.bytes_for(miss_ratio).unwrap();
-            assert!((curve.with_bytes(bytes) - miss_ratio).abs() < 1e-9);
+            let bytes = curve.bytes_for(misses, miss_ratio).unwrap();
+            assert!((misses(&curve.at(bytes)) - miss_ratio).abs() < 1e-9);
         }
-        assert_eq!(curve.bytes_for(0.1), None);
-        assert_eq!(curve.after_seconds(100.0), 0.5);
-        assert_eq!(curve.after_seconds(1e9), 0.125);
-    }
-
-    #[test]
-    fn a_cache_with_all_keys_has_the_misses_of_the_longest_time() {
-        let mut curve = MissCurve::new();
-        let all = Used {
-            keys: 1000.0,
-            bytes: 1e5,
-        };
-        for miss_ratio in [0.3, 0.2, 0.01] {
-            curve.push(1.0 / miss_ratio, all, miss_ratio);
-        }
-        assert_eq!(curve.with_bytes(1e5), 0.01);
+        assert_eq!(curve.bytes_for(misses, 0.1), None);
+        assert_eq!(misses(&curve.at(f64::INFINITY)), 0.125);
     }
 }

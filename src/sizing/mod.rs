@@ -1,32 +1,53 @@
-//! Computes how much cache a shop needs for more traffic, from the requests of a trace or from the idle times of a server's keys.
+//! Computes how much cache a shop needs for more traffic, from logs of its requests and from samples of its keys.
 //!
-//! [`usage_profile`] and [`sampled_keys`] prepare the data, [`plan::plan`] computes the [`answer`]. Nothing here uses files,
-//! sockets or clocks.
+//! `touches` and `log` read a log, and `evidence` joins it with a sample by pattern of key names. `reading` and `fitted` fit the
+//! `model` to that, and check it against `today`. `forecast` computes caches of all sizes from the model, and [`plan::plan`] the
+//! [`answer`]. Nothing here uses files, sockets or clocks.
 
 pub mod access_log;
 pub mod answer;
 mod assumptions;
+mod by_pattern;
+pub(crate) mod capture;
+mod changes;
+pub(crate) mod details;
 pub mod error;
+pub(crate) mod evidence;
 mod falling_fit;
+pub(crate) mod fitted;
 #[cfg(test)]
 pub(crate) mod fixture;
 mod footprint;
+mod footprint_curve;
+mod forecast;
 pub mod key_sample;
+mod key_shape;
+pub(crate) mod log;
 mod miss_curve;
+pub(crate) mod model;
 mod node_loss;
 mod node_memory;
 mod notes;
 mod orders;
 pub mod plan;
+pub(crate) mod policy;
 mod popularity;
 pub mod price_list;
 mod price_units;
+mod questions;
+mod reading;
 mod sale;
 pub mod sampled_keys;
+mod self_test;
 pub mod server_memory;
 mod situation;
 pub mod source;
+mod source_notes;
+pub(crate) mod today;
+pub(crate) mod touches;
+mod traffic_model;
 pub mod usage_profile;
+mod warming;
 mod window_counts;
 
 #[cfg(test)]

@@ -2,6 +2,7 @@
 
 use super::answer::{LossPoint, NodeLoss, Order};
 use super::sale::Sale;
+use super::warming::WARM;
 
 /// Seconds until a cluster with default settings has promoted a replica: `cluster-node-timeout` and an election.
 const FAILOVER_S: f64 = 17.0;
@@ -10,8 +11,6 @@ const FAILOVER_S: f64 = 17.0;
 const AFTER_FAILOVER: f64 = 1.19;
 /// The response time of the database that the stampede assumes.
 const DATABASE_RESPONSE_S: f64 = 0.01;
-/// The database has recovered when its load is at most this number of times the load before the loss.
-const RECOVERED: f64 = 1.1;
 /// The times for which the database load is computed, in seconds since the loss.
 const TIMES_S: [f64; 24] = [
     -10.0, 0.0, 1.0, 2.0, 3.0, 5.0, 7.0, 10.0, 13.0, 16.0, 17.0, 20.0, 30.0, 45.0, 60.0, 90.0,
@@ -20,7 +19,7 @@ const TIMES_S: [f64; 24] = [
 
 /// Computes what follows when the busiest master of an order is lost.
 pub(super) fn node_loss(sale: &Sale, order: &Order) -> NodeLoss {
-    let share = sale.popularity.busiest_share(order.masters);
+    let share = sale.busiest_share(order.masters);
     let before = order.database_per_s.value;
     let misses = Misses {
         sale,
@@ -32,15 +31,12 @@ pub(super) fn node_loss(sale: &Sale, order: &Order) -> NodeLoss {
         empty_node_per_s: misses.with_empty_node(at_s),
         promoted_replica_per_s: match order.replicas {
             0 => misses.with_empty_node(at_s),
-            _ => misses.with_replica(at_s, sale.curve.seconds_kept(order.cache_bytes as f64)),
+            _ => misses.with_replica(at_s, sale.curve.at(order.cache_bytes as f64).seconds),
         },
     });
     let recovered =
-        |point: &&LossPoint| point.at_s >= 0.0 && point.empty_node_per_s <= RECOVERED * before;
-    let hottest_per_s = sale
-        .popularity
-        .hottest()
-        .map(|share| share * sale.reads_per_s);
+        |point: &&LossPoint| point.at_s >= 0.0 && point.empty_node_per_s <= WARM * before;
+    let hottest_per_s = sale.hottest.map(|share| share * sale.reads_per_s);
     NodeLoss {
         request_share: share,
         peak_per_s: misses.with_empty_node(0.0),
@@ -67,7 +63,7 @@ impl Misses<'_> {
         if at_s < 0.0 {
             return self.before;
         }
-        let lost = self.sale.curve.after_seconds(at_s) * self.sale.reads_per_s;
+        let lost = self.sale.database_after(at_s);
         self.before + self.share * (lost - self.before).max(0.0)
     }
 

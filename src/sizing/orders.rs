@@ -1,8 +1,12 @@
 //! Chooses the nodes: the cheapest number of masters and replicas that satisfies the goal.
 
+use std::rc::Rc;
+
 use super::answer::{Estimate, Goal, Order};
+use super::miss_curve::hits;
+use super::popularity::Popularity;
 use super::price_list::NodeType;
-use super::sale::{Sale, hits};
+use super::sale::Sale;
 use crate::stats::format;
 
 /// The numbers of masters that are tried. A cluster has at least three; a single master needs no cluster.
@@ -24,8 +28,15 @@ const BETTER: f64 = 0.0005;
 /// An order with its cost per month. Without a price list, the cost is an amount of memory.
 #[derive(Debug, Clone)]
 pub(super) struct Candidate {
-    cost: f64,
+    pub(super) cost: f64,
     pub(super) order: Order,
+}
+
+/// A type of node with the `maxmemory` that its provider allows, if the price list says it.
+#[derive(Debug, Clone)]
+pub(super) struct Offer {
+    pub(super) node: NodeType,
+    pub(super) usable_bytes: Option<u64>,
 }
 
 /// Nodes of common sizes, whose price is their memory.
@@ -44,7 +55,7 @@ pub(super) fn common_nodes() -> Vec<NodeType> {
 pub(super) fn candidates(
     sale: &Sale,
     goal: Goal,
-    nodes: &[NodeType],
+    nodes: &[Offer],
     replicas_per_master: u32,
 ) -> Vec<Candidate> {
     let orders = orders(sale, goal, nodes, replicas_per_master);
@@ -54,6 +65,10 @@ pub(super) fn candidates(
         order,
     });
     let mut candidates: Vec<Candidate> = candidates.collect();
+    let keeps_data = |candidate: &Candidate| candidate.order.cache_bytes as f64 >= sale.least_bytes;
+    if candidates.iter().any(keeps_data) {
+        candidates.retain(keeps_data);
+    }
     let hit_ratio = |candidate: &Candidate| candidate.order.hit_ratio.value;
     candidates.sort_by(|a, b| {
         a.cost
@@ -77,7 +92,7 @@ pub(super) fn candidates(
 pub(super) fn too_slow(
     sale: &Sale,
     goal: Goal,
-    nodes: &[NodeType],
+    nodes: &[Offer],
     replicas_per_master: u32,
     chosen: &Order,
 ) -> Option<String> {
@@ -97,8 +112,11 @@ pub(super) fn too_slow(
 
 /// Returns a note if the busiest master has more network traffic than usual nodes can serve, and the network of the ordered ones
 /// is unknown.
-pub(super) fn unknown_network(nodes: &[NodeType], order: &Order) -> Option<String> {
-    let mut ordered = nodes.iter().filter(|node| node.name == order.node_type);
+pub(super) fn unknown_network(nodes: &[Offer], order: &Order) -> Option<String> {
+    let mut ordered = nodes
+        .iter()
+        .map(|offer| &offer.node)
+        .filter(|node| node.name == order.node_type);
     let is_known = ordered.any(|node| node.network_mbit_per_s.is_some());
     let load = order.busiest_master_mbit_per_s;
     (!is_known && load > USUAL_NETWORK_MBIT_PER_S).then(|| {
@@ -114,18 +132,18 @@ pub(super) fn unknown_network(nodes: &[NodeType], order: &Order) -> Option<Strin
 fn orders<'a>(
     sale: &'a Sale,
     goal: Goal,
-    nodes: &'a [NodeType],
+    nodes: &'a [Offer],
     replicas_per_master: u32,
 ) -> impl Iterator<Item = (&'a NodeType, Order)> {
-    let loads = MASTERS.map(|masters| Load {
-        masters,
-        request_share: sale.popularity.busiest_share(masters),
-        bytes_per_request: sale.popularity.busiest_bytes_per_request(masters),
-    });
     let pairs = nodes
         .iter()
-        .flat_map(move |node| loads.map(|load| (node, load)));
-    pairs.map(move |(node, load)| (node, order(sale, goal, node, load, replicas_per_master)))
+        .flat_map(|offer| sale.loads.iter().map(move |load| (offer, *load)));
+    pairs.map(move |(offer, load)| {
+        (
+            &offer.node,
+            order(sale, goal, offer, load, replicas_per_master),
+        )
+    })
 }
 
 /// Says which load of the busiest master is too high for the node, if any is.
@@ -146,61 +164,81 @@ fn overload(node: &NodeType, order: &Order) -> Option<String> {
 
 /// The load of the busiest master in a cluster.
 #[derive(Debug, Clone, Copy)]
-struct Load {
+pub(super) struct Load {
     /// Number of masters in the cluster.
-    masters: u32,
+    pub(super) masters: u32,
     /// The share of the cluster's requests that the busiest master gets.
-    request_share: f64,
+    pub(super) request_share: f64,
     /// The network traffic of the busiest master in bytes, for each request to the cluster.
     bytes_per_request: f64,
 }
 
-/// Returns the cheapest order that satisfies the goal or, if none does, the cheapest of those with nearly the best hit ratio.
-pub(super) fn recommended(candidates: &[Candidate]) -> Option<&Order> {
-    let mut orders = candidates.iter().map(|candidate| &candidate.order);
-    let satisfying = orders.clone().find(|order| order.satisfies_goal);
-    let best = candidates.last()?.order.hit_ratio.value;
-    satisfying.or_else(|| orders.find(|order| order.hit_ratio.value >= best - 0.001))
+impl Load {
+    /// Returns the load for each number of masters that is tried.
+    pub(super) fn all(popularity: &Popularity) -> Rc<[Self]> {
+        let loads = MASTERS.map(|masters| Self {
+            masters,
+            request_share: popularity.busiest_share(masters),
+            bytes_per_request: popularity.busiest_bytes_per_request(masters),
+        });
+        loads.into()
+    }
 }
 
-/// Returns the cheapest order that satisfies the goal even at the lower end of the hit ratio's interval.
-pub(super) fn cautious<'a>(
-    candidates: &'a [Candidate],
+/// Returns the cheapest order that satisfies the goal or, if none does, the cheapest of those with nearly the best hit ratio.
+pub(super) fn recommended(candidates: &[Candidate]) -> Option<&Candidate> {
+    let satisfying = candidates.iter().find(|one| one.order.satisfies_goal);
+    let best = candidates.last()?.order.hit_ratio.value;
+    satisfying.or_else(|| {
+        candidates
+            .iter()
+            .find(|one| one.order.hit_ratio.value >= best - 0.001)
+    })
+}
+
+/// Returns how much memory each node needs so that a cluster like `order` satisfies the goal.
+pub(super) fn node_bytes_needed(
     sale: &Sale,
     goal: Goal,
-) -> Option<&'a Order> {
-    let hit_ratio_min = 1.0 - sale.miss_ratio_max(goal);
-    let mut orders = candidates.iter().map(|candidate| &candidate.order);
-    orders.find(|order| order.hit_ratio.low >= hit_ratio_min)
+    order: &Order,
+    nodes: &[Offer],
+) -> Option<u64> {
+    let (cache_bytes, masters) = (sale.needed_bytes(goal)?, order.masters);
+    let keys = cache_bytes * fullest(masters) / f64::from(masters);
+    let maxmemory = keys + sale.server_bytes.min(keys);
+    let offer = nodes
+        .iter()
+        .find(|offer| offer.node.name == order.node_type);
+    let overhead = sale.overhead(
+        sale.busiest_share(masters),
+        sale.curve.at(cache_bytes).misses.value,
+    );
+    Some(match offer.and_then(|offer| offer.usable_bytes) {
+        Some(usable) => (maxmemory * order.node_bytes as f64 / usable as f64) as u64,
+        None => overhead.node_bytes(maxmemory),
+    })
 }
 
-/// Returns how much memory each node needs so that a cluster with this number of masters satisfies the goal.
-pub(super) fn node_bytes_needed(sale: &Sale, goal: Goal, masters: u32) -> Option<u64> {
-    let miss_ratio = sale.miss_ratio_max(goal);
-    let cache_bytes = sale.curve.bytes_for(miss_ratio)?;
-    let fullest = if masters > 1 { FULLEST_MASTER } else { 1.0 };
-    let share = sale.popularity.busiest_share(masters);
-    Some(
-        sale.overhead(share, miss_ratio)
-            .node_bytes(cache_bytes * fullest / f64::from(masters)),
-    )
+fn fullest(masters: u32) -> f64 {
+    if masters > 1 { FULLEST_MASTER } else { 1.0 }
 }
 
 /// Computes what a cluster of such nodes achieves.
-fn order(sale: &Sale, goal: Goal, node: &NodeType, load: Load, replicas_per_master: u32) -> Order {
-    let masters = load.masters;
-    let fullest = if masters > 1 { FULLEST_MASTER } else { 1.0 };
+fn order(sale: &Sale, goal: Goal, offer: &Offer, load: Load, replicas_per_master: u32) -> Order {
+    let (node, masters) = (&offer.node, load.masters);
     // The room for keys depends on the number of writes, the writes depend on the misses, and the misses on the room.
-    let mut miss_ratio = 1.0;
-    let mut room = 0.0;
+    let (mut room, mut cache_bytes) = (0.0, 0.0);
     for _ in 0..4 {
-        room = sale
-            .overhead(load.request_share, miss_ratio)
-            .key_bytes(node.memory_bytes);
-        miss_ratio = sale.curve.with_bytes(room * f64::from(masters) / fullest);
+        let overhead = sale.overhead(load.request_share, sale.curve.at(cache_bytes).misses.value);
+        room = offer.usable_bytes.map_or_else(
+            || overhead.key_bytes(node.memory_bytes),
+            |bytes| bytes as f64,
+        );
+        // Nodes of a few megabytes exist only in experiments, whose servers are smaller too.
+        let keys = room - sale.server_bytes.min(room / 2.0);
+        cache_bytes = (keys * f64::from(masters) / fullest(masters)).floor();
     }
-    let cache_bytes = room * f64::from(masters) / fullest;
-    let misses = sale.miss_ratio(cache_bytes);
+    let cache = sale.curve.at(cache_bytes);
     let per_s = |miss_ratio: f64| miss_ratio * sale.reads_per_s;
     Order {
         node_type: node.name.clone(),
@@ -211,14 +249,14 @@ fn order(sale: &Sale, goal: Goal, node: &NodeType, load: Load, replicas_per_mast
         cache_bytes: cache_bytes as u64,
         price_per_month: (!node.name.is_empty())
             .then(|| node.price_per_month * f64::from(masters * (1 + replicas_per_master))),
-        hit_ratio: hits(misses),
+        hit_ratio: hits(cache.misses),
         database_per_s: Estimate {
-            value: per_s(misses.value),
-            low: per_s(misses.low),
-            high: per_s(misses.high),
+            value: per_s(cache.database.value),
+            low: per_s(cache.database.low),
+            high: per_s(cache.database.high),
         },
         busiest_master_per_s: sale.requests_per_s() * load.request_share,
         busiest_master_mbit_per_s: sale.requests_per_s() * load.bytes_per_request * 8.0 / 1e6,
-        satisfies_goal: misses.value <= sale.miss_ratio_max(goal),
+        satisfies_goal: sale.satisfies(goal, cache_bytes),
     }
 }

@@ -103,7 +103,7 @@ fn busiest_of(shares: &[f64], masters: u32, placement: u64) -> f64 {
 }
 
 /// Returns a number that looks random (the finalizer of MurmurHash3, by A. Appleby).
-fn scattered(number: u64) -> u64 {
+pub(super) fn scattered(number: u64) -> u64 {
     let mut bits = number.wrapping_add(1).wrapping_mul(0xFF51_AFD7_ED55_8CCD);
     bits = (bits ^ (bits >> 33)).wrapping_mul(0xC4CE_B9FE_1A85_EC53);
     bits ^ (bits >> 33)

@@ -89,9 +89,11 @@ pub fn read_price_list(file: impl AsRef<[u8]>) -> Result<Vec<NodeType>, PriceLis
     Ok(PriceList::read(&text)?.nodes)
 }
 
-#[derive(Debug)]
+#[derive(Debug, Default)]
 pub(crate) struct PriceList {
     pub(crate) nodes: Vec<NodeType>,
+    /// For each node type, the `maxmemory` that the provider allows.
+    pub(crate) usable_bytes: Vec<Option<u64>>,
     /// The headings of the columns that were not read.
     pub(crate) unused: Vec<String>,
 }
@@ -108,8 +110,12 @@ impl PriceList {
             column.mark = table.decimal_mark(column.place, &numeric);
         }
         let rows = table.rows.iter().filter(|row| !columns.is_total(row));
-        let nodes = rows.map(|row| columns.node(row, table.headings.len()));
-        let nodes = nodes.collect::<Result<Vec<_>, _>>()?;
+        let nodes = rows.map(|row| {
+            let node = columns.node(row, table.headings.len())?;
+            Ok((columns.usable_bytes(row, node.memory_bytes)?, node))
+        });
+        let (usable_bytes, nodes): (Vec<_>, Vec<_>) =
+            nodes.collect::<Result<_, PriceListError>>()?;
         if nodes.is_empty() {
             return Err(PriceListError::Empty);
         }
@@ -120,6 +126,7 @@ impl PriceList {
         let unused = unused.map(|(heading, _)| heading.escape_debug().to_string());
         Ok(Self {
             nodes,
+            usable_bytes,
             unused: unused.collect(),
         })
     }
@@ -154,6 +161,17 @@ const MEMORY: Quantity = Quantity {
     needs_unit: true,
     is_count: false,
     expected: "a size with its unit, such as 26 GB, or give the heading a unit, as in `memory (GB)`",
+};
+const USABLE: Quantity = Quantity {
+    headings: &[
+        "usable",
+        "usable memory",
+        "maxmemory",
+        "max memory",
+        "available memory",
+    ],
+    expected: "the `maxmemory` that the provider allows with its unit, such as 19.7 GB, or its share of the memory, such as 75%",
+    ..MEMORY
 };
 const PRICE: Quantity = Quantity {
     headings: &["price", "cost", "monthly price", "monthly cost"],
@@ -261,6 +279,7 @@ struct Columns {
     name: usize,
     memory: Column,
     price: Column,
+    usable: Option<Column>,
     network: Option<Column>,
     requests: Option<Column>,
 }
@@ -281,13 +300,16 @@ impl Columns {
             name: name.ok_or_else(|| missing("name"))?.0,
             memory: find(&MEMORY).ok_or_else(|| missing("memory"))?,
             price: find(&PRICE).ok_or_else(|| missing("price"))?,
+            usable: find(&USABLE),
             network: find(&NETWORK),
             requests: find(&REQUESTS),
         })
     }
 
     fn numeric(&mut self) -> impl Iterator<Item = &mut Column> {
-        let optional = self.network.iter_mut().chain(&mut self.requests);
+        let optional = [&mut self.usable, &mut self.network, &mut self.requests]
+            .into_iter()
+            .flatten();
         [&mut self.memory, &mut self.price]
             .into_iter()
             .chain(optional)
@@ -328,6 +350,29 @@ impl Columns {
         })
     }
 
+    fn usable_bytes(&self, row: &Row, memory_bytes: u64) -> Result<Option<u64>, PriceListError> {
+        let Some(column) = self
+            .usable
+            .as_ref()
+            .filter(|column| !is_blank(column.text(row).as_bytes()))
+        else {
+            return Ok(None);
+        };
+        let percent = column
+            .text(row)
+            .trim()
+            .strip_suffix('%')
+            .and_then(|number| number.trim().replace(',', ".").parse::<f64>().ok());
+        let bytes = percent.map_or_else(
+            || column.value(row),
+            |percent| Ok(percent / 100.0 * memory_bytes as f64),
+        )?;
+        match (1.0..=memory_bytes as f64).contains(&bytes.floor()) {
+            true => Ok(Some(bytes as u64)),
+            false => Err(column.invalid(row, "at most the memory of the node")),
+        }
+    }
+
     fn refuse_mixed_currencies(&self, rows: &[Row]) -> Result<(), PriceListError> {
         let currency = |row| Some((row, price_units::currency_in(self.price.text(row))?));
         let mut currencies = rows.iter().filter_map(currency);
@@ -342,6 +387,26 @@ impl Columns {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn the_usable_memory_is_a_size_or_a_share() {
+        let usable = |cell: &str| {
+            PriceList::read(&format!(
+                "name,memory,Usable memory,price\nlarge,8 GB,{cell},10\n"
+            ))
+            .map(|list| list.usable_bytes)
+        };
+        assert_eq!(
+            ["6 GB", "75%", ""].map(usable),
+            [Some(6 << 30), Some(6 << 30), None].map(|bytes| Ok(vec![bytes]))
+        );
+        assert!(
+            usable("9 GB")
+                .unwrap_err()
+                .to_string()
+                .contains("at most the memory of the node")
+        );
+    }
 
     #[test]
     fn a_price_list_is_read_by_the_names_of_its_columns() {

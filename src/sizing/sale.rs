@@ -1,57 +1,34 @@
-//! The traffic of the sale, and the hit ratio that a cache of a given size reaches with it.
+//! The traffic of the sale, and what a cache of a given size achieves with it.
 
-use super::answer::{Curve, CurvePoint, Estimate, Goal};
-use super::miss_curve::MissCurve;
+use std::rc::Rc;
+
+use super::answer::Goal;
+use super::miss_curve::{MissCurve, MissPoint};
 use super::node_memory::Overhead;
-use super::popularity::Popularity;
-
-/// For caches that keep keys for longer than the trace lasts, the logarithm of the miss ratio may be wrong by this much more for
-/// each doubling of the trace that would show them. With it, 92 % of 133 predictions from short parts of eight real and generated
-/// traces, for caches of up to five times the keys of the part, contained the hit ratio of the whole trace.
-const UNSEEN_ERROR: f64 = 0.25;
-
-/// By how much the miss ratio of a cache may differ from the predicted one, nine times in ten.
-#[derive(Debug, Clone, Copy, PartialEq)]
-pub(super) struct PredictionError {
-    /// By how much the logarithm of the miss ratio may be wrong if the data show such a cache.
-    pub(super) logarithm: f64,
-    /// The share of the reads that may be for keys of which the data contain none.
-    pub(super) unknown_keys: f64,
-}
-
-impl PredictionError {
-    /// Returns the lowest and the highest plausible miss ratio of a cache. `unseen_doublings` is that of
-    /// [`MissPoint`](super::miss_curve::MissPoint).
-    pub(super) fn range(self, miss_ratio: f64, unseen_doublings: f64) -> [f64; 2] {
-        let factor = (self.logarithm + UNSEEN_ERROR * unseen_doublings).exp();
-        let most = miss_ratio * factor + self.unknown_keys;
-        [miss_ratio / factor, most.min(1.0)]
-    }
-
-    fn interval(self, miss_ratio: f64, fewest_misses: f64, unseen_doublings: f64) -> Estimate {
-        let [low, high] = self.range(miss_ratio, unseen_doublings);
-        Estimate {
-            value: miss_ratio,
-            low: fewest_misses.min(low),
-            high,
-        }
-    }
-}
+use super::orders::Load;
 
 /// The traffic of the sale, and the misses that it causes.
 #[derive(Debug, Clone)]
 pub(super) struct Sale {
     pub(super) curve: MissCurve,
-    /// The misses if the keys run out fast. They limit the interval of a predicted hit ratio at its upper end.
-    pub(super) fewest_misses: MissCurve,
-    pub(super) error: PredictionError,
+    /// The requests per second that reach the database when an empty cache has run for a number of seconds.
+    pub(super) warming: Vec<(f64, f64)>,
+    /// With less memory for keys, the server would reject writes or evict keys that must stay.
+    pub(super) least_bytes: f64,
     pub(super) reads_per_s: f64,
+    /// The reads per second whose misses reach the database.
+    pub(super) database_reads_per_s: f64,
     pub(super) writes_per_s: f64,
-    pub(super) popularity: Popularity,
+    /// The load of the busiest master for each number of masters.
+    pub(super) loads: Rc<[Load]>,
+    /// The share of the requests that the most popular key gets, if it is known.
+    pub(super) hottest: Option<f64>,
     /// Mean memory of a key with its value in bytes.
     pub(super) mean_key_bytes: f64,
     /// Memory that a process takes from the machine divided by the memory that it uses.
     pub(super) fragmentation: f64,
+    /// The part of each node's `maxmemory` that the server itself, its clients and its replication backlog take.
+    pub(super) server_bytes: f64,
 }
 
 impl Sale {
@@ -59,22 +36,41 @@ impl Sale {
         self.reads_per_s + self.writes_per_s
     }
 
-    /// The highest miss ratio that satisfies the goal.
-    pub(super) fn miss_ratio_max(&self, goal: Goal) -> f64 {
+    /// Returns which share of the reads a goal limits, and its highest allowed value.
+    fn limit(&self, goal: Goal) -> (fn(&MissPoint) -> f64, f64) {
         match goal {
-            Goal::DatabaseLimitPerS(limit) => limit / self.reads_per_s,
-            Goal::NearBestHitRatio(difference) => self.curve.last().miss_ratio + difference,
+            Goal::DatabaseLimitPerS(limit) => {
+                (|point| point.database.value, limit / self.reads_per_s)
+            }
+            Goal::NearBestHitRatio(difference) => (
+                |point| point.misses.value,
+                self.curve.last().misses.value + difference,
+            ),
         }
     }
 
-    /// The share of the reads that miss, with `cache_bytes` of memory for keys on all masters.
-    pub(super) fn miss_ratio(&self, cache_bytes: f64) -> Estimate {
-        let unseen_doublings = self.curve.unseen_doublings(cache_bytes);
-        self.error.interval(
-            self.curve.with_bytes(cache_bytes),
-            self.fewest_misses.with_bytes(cache_bytes),
-            unseen_doublings,
-        )
+    /// The memory for keys that satisfies the goal, if any does.
+    pub(super) fn needed_bytes(&self, goal: Goal) -> Option<f64> {
+        let (ratio, highest) = self.limit(goal);
+        Some(self.curve.bytes_for(ratio, highest)?.max(self.least_bytes))
+    }
+
+    pub(super) fn satisfies(&self, goal: Goal, cache_bytes: f64) -> bool {
+        self.needed_bytes(goal)
+            .is_some_and(|needed| needed <= cache_bytes)
+    }
+
+    /// Whether a cache satisfies the goal even at the bad end of the interval.
+    pub(super) fn surely_satisfies(&self, goal: Goal, cache_bytes: f64) -> bool {
+        let (ratio, highest) = self.limit(goal);
+        cache_bytes >= self.least_bytes
+            && ratio(&at_end(self.curve.at(cache_bytes), true)) <= highest
+    }
+
+    /// The share of the requests that the busiest of `masters` gets.
+    pub(super) fn busiest_share(&self, masters: u32) -> f64 {
+        let load = self.loads.iter().find(|load| load.masters == masters);
+        load.map_or(1.0, |load| load.request_share)
     }
 
     /// Returns what a master needs besides its keys. It gets `request_share` of the requests, and `miss_ratio` of the reads
@@ -87,37 +83,25 @@ impl Sale {
         }
     }
 
-    /// Hit ratio against memory, for the answer.
-    pub(super) fn shown_curve(&self) -> Curve {
-        shown_curve(&self.curve, &self.fewest_misses, self.error)
+    /// The requests per second that reach the database when an empty cache without a limit has run for `seconds`.
+    pub(super) fn database_after(&self, seconds: f64) -> f64 {
+        let next = self.warming.partition_point(|(at_s, _)| *at_s <= seconds);
+        let before = self.warming.get(next.wrapping_sub(1)).copied();
+        let (from_s, from) = before.unwrap_or((0.0, self.database_reads_per_s));
+        let between =
+            |(to_s, to): &(f64, f64)| from + (to - from) * (seconds - from_s) / (to_s - from_s);
+        self.warming.get(next).map_or(from, between)
     }
 }
 
-/// Hit ratio against memory, where the miss ratio may be wrong by `error`, or as low as in `fewest_misses`.
-pub(super) fn shown_curve(
-    curve: &MissCurve,
-    fewest_misses: &MissCurve,
-    error: PredictionError,
-) -> Curve {
-    let points = curve.points().iter().map(|point| CurvePoint {
-        memory_bytes: point.bytes,
-        keys: point.keys,
-        hit_ratio: hits(error.interval(
-            point.miss_ratio,
-            fewest_misses.with_bytes(point.bytes),
-            point.unseen_doublings,
-        )),
-    });
-    Curve {
-        points: points.collect(),
+/// Returns a cache whose misses are those at one end of their interval.
+pub(super) fn at_end(mut point: MissPoint, has_most: bool) -> MissPoint {
+    for estimate in [&mut point.misses, &mut point.database] {
+        estimate.value = if has_most {
+            estimate.high
+        } else {
+            estimate.low
+        };
     }
-}
-
-/// Converts miss ratios into hit ratios.
-pub(super) fn hits(misses: Estimate) -> Estimate {
-    Estimate {
-        value: 1.0 - misses.value,
-        low: 1.0 - misses.high,
-        high: 1.0 - misses.low,
-    }
+    point
 }

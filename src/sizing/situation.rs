@@ -1,53 +1,101 @@
-//! The data and the question, from which all parts of the answer are computed.
+//! The fitted model and the question, from which the order for any scenario is computed.
 
-use super::access_log::Traffic;
-use super::answer::{Basis, Goal};
-use super::miss_curve::MissCurve;
+use std::rc::Rc;
+
+use super::answer::{Goal, Order};
+use super::fitted::Fitted;
+use super::forecast::{Forecast, Scenario};
 use super::node_memory::FRAGMENTATION;
-use super::popularity::Popularity;
-use super::sale::{PredictionError, Sale};
-use super::source::Source;
-use super::window_counts::Exhaustion;
-use crate::sizing::server_memory::ServerMemory;
+use super::orders::{Candidate, Load, Offer, candidates, recommended};
+use super::sale::Sale;
 
-/// The data and the question of `cachebench plan`.
+/// The connections of a node, if no source shows what they take.
+const CLIENTS: u64 = 10;
+/// Two amounts of memory or two loads of the database are alike if they differ by less than this factor.
+const ALIKE: f64 = 1.05;
+
+/// The model and the question of `cachebench plan`.
 pub(super) struct Situation<'a> {
-    pub(super) source: &'a Source,
-    pub(super) server: ServerMemory,
-    pub(super) basis: &'a Basis,
-    pub(super) traffic_factor: f64,
+    pub(super) fitted: &'a Fitted,
     pub(super) goal: Goal,
-    pub(super) popularity: Popularity,
-    pub(super) error: PredictionError,
+    pub(super) offers: &'a [Offer],
+    pub(super) replicas_per_master: u32,
+    pub(super) loads: Rc<[Load]>,
+}
+
+/// The order for a scenario.
+pub(super) struct Outcome {
+    pub(super) forecast: Forecast,
+    pub(super) sale: Sale,
+    pub(super) candidates: Vec<Candidate>,
+    pub(super) order: Order,
+    pub(super) cost: f64,
+    pub(super) needed_bytes: Option<f64>,
 }
 
 impl Situation<'_> {
-    /// Returns the expected misses for a given traffic, and those if the keys run out fast.
-    pub(super) fn curves(&self, traffic: Traffic) -> [MissCurve; 2] {
-        [Exhaustion::Expected, Exhaustion::Fast].map(|exhaustion| {
-            let traffic = Traffic {
-                exhaustion,
-                ..traffic
-            };
-            let source = self.source;
-            source.curve(traffic, self.basis.requests_per_s, self.server)
-        })
+    pub(super) fn sale(&self, forecast: &Forecast) -> Sale {
+        let (fitted, scenario) = (self.fitted, &forecast.scenario);
+        let warming = forecast.warming(fitted);
+        let elsewhere = fitted
+            .patterns
+            .iter()
+            .zip(&scenario.reach_database)
+            .filter(|(_, reaches)| !**reaches);
+        let elsewhere: f64 = elsewhere.filter_map(|(one, _)| one.reads_per_s).sum();
+        Sale {
+            curve: forecast.curve(fitted),
+            warming,
+            least_bytes: forecast.least_bytes,
+            reads_per_s: forecast.reads_per_s,
+            database_reads_per_s: forecast.reads_per_s
+                * (1.0 - elsewhere / fitted.today.reads_per_s).max(0.0),
+            writes_per_s: (fitted.today.requests_per_s * scenario.factor - forecast.reads_per_s)
+                .max(0.0),
+            loads: Rc::clone(&self.loads),
+            hottest: fitted.popularity.hottest(),
+            mean_key_bytes: fitted.basis.mean_key_bytes,
+            fragmentation: FRAGMENTATION,
+            server_bytes: fitted
+                .other_bytes
+                .unwrap_or_else(|| fitted.server.without_keys_bytes(CLIENTS))
+                as f64,
+        }
     }
 
-    /// Returns the sale with its misses for a given traffic.
-    pub(super) fn sale(&self, traffic: Traffic) -> Sale {
-        let requests_per_s = self.basis.requests_per_s * traffic.factor;
-        let read_share = self.source.read_share();
-        let [curve, fewest_misses] = self.curves(traffic);
-        Sale {
-            curve,
-            fewest_misses,
-            error: self.error,
-            reads_per_s: requests_per_s * read_share,
-            writes_per_s: requests_per_s * (1.0 - read_share),
-            popularity: self.popularity.clone(),
-            mean_key_bytes: self.basis.mean_key_bytes,
-            fragmentation: FRAGMENTATION,
+    /// Returns the order for a scenario, or nothing if no nodes can serve its requests.
+    pub(super) fn outcome(&self, scenario: &Scenario) -> Option<Outcome> {
+        let forecast = self.fitted.forecast(scenario);
+        let sale = self.sale(&forecast);
+        let candidates = candidates(&sale, self.goal, self.offers, self.replicas_per_master);
+        let chosen = recommended(&candidates)?;
+        Some(Outcome {
+            order: chosen.order.clone(),
+            cost: chosen.cost,
+            needed_bytes: sale.needed_bytes(self.goal),
+            forecast,
+            sale,
+            candidates,
+        })
+    }
+}
+
+impl Outcome {
+    pub(super) fn scenario(&self) -> &Scenario {
+        &self.forecast.scenario
+    }
+
+    /// Whether this outcome needs more: first whether any order is enough counts, then the cost, then the memory.
+    pub(super) fn is_worse_than(&self, other: &Self) -> bool {
+        let (load, other_load) = (
+            self.order.database_per_s.value,
+            other.order.database_per_s.value,
+        );
+        match (self.order.satisfies_goal, other.order.satisfies_goal) {
+            (true, true) if self.cost != other.cost => self.cost > other.cost,
+            (true, true) => self.needed_bytes > other.needed_bytes.map(|bytes| bytes * ALIKE),
+            (false, false) => load > other_load * ALIKE,
+            (is_enough, _) => !is_enough,
         }
     }
 }

@@ -24,16 +24,6 @@ pub(super) struct KeyWindows {
     accesses: [u8; LENGTHS],
 }
 
-/// How fast the keys of a catalogue run out with more traffic. The value is the factor for the bend of the curve that
-/// [`log_growth`] continues.
-#[derive(Debug, Clone, Copy, PartialEq)]
-pub(super) enum Exhaustion {
-    /// The most probable continuation.
-    Expected = 1,
-    /// The catalogue has few keys that are not in use today. In generated catalogues of all sizes, there were more.
-    Fast = 4,
-}
-
 /// How often keys were accessed for the first, second, third time and so on within a window.
 #[derive(Debug, Clone)]
 pub(super) struct WindowCounts {
@@ -45,7 +35,6 @@ pub(super) struct WindowCounts {
 #[derive(Debug, Clone)]
 pub(super) struct KeyGrowthCurve {
     factor: f64,
-    exhaustion: Exhaustion,
     /// For each window length, its logarithm in today's requests, and the logarithm of the growth.
     points: Vec<(f64, f64)>,
     /// Number of keys that an eighth, a quarter, half and all of the requests of the longest windows use.
@@ -78,12 +67,7 @@ impl WindowCounts {
     }
 
     /// Returns how the number of keys grows with `factor` times the traffic, from a trace with this number of requests.
-    pub(super) fn growth(
-        &self,
-        factor: f64,
-        exhaustion: Exhaustion,
-        requests: u64,
-    ) -> KeyGrowthCurve {
+    pub(super) fn growth(&self, factor: f64, requests: u64) -> KeyGrowthCurve {
         let lengths = (0..LENGTHS).map(|length| SHORTEST << length);
         let mut longest = [0.0; 4];
         let points = lengths
@@ -91,16 +75,12 @@ impl WindowCounts {
             .take_while(|(length, _)| *length <= requests)
             .filter_map(|(length, counts)| {
                 longest = [0.125, 0.25, 0.5, 1.0].map(|share| keys_used(counts, share));
-                Some((
-                    (length as f64).ln(),
-                    log_growth(longest, factor, exhaustion)?,
-                ))
+                Some(((length as f64).ln(), log_growth(longest, factor)?))
             });
         KeyGrowthCurve {
             points: points.collect(),
             longest,
             factor,
-            exhaustion,
         }
     }
 }
@@ -117,8 +97,7 @@ impl KeyGrowthCurve {
             (Some((a, from)), Some((b, to))) => from + (to - from) * (length - a) / (b - a),
             (Some((longest, _)), None) => {
                 let longer = (length - longest).exp();
-                let more =
-                    |factor| log_growth(self.longest, factor, self.exhaustion).unwrap_or(0.0);
+                let more = |factor| log_growth(self.longest, factor).unwrap_or(0.0);
                 more(longer * self.factor) - more(longer)
             }
             (None, Some((_, growth))) => *growth,
@@ -144,15 +123,10 @@ fn keys_used(counts: &[f64], share: f64) -> f64 {
 ///
 /// On logarithmic scales, the slope of the number of keys is 1 while each request uses another key, and 0 when all keys are in
 /// use. The logit of the slope is continued as a parabola, which falls faster and faster.
-fn log_growth(used: [f64; 4], factor: f64, exhaustion: Exhaustion) -> Option<f64> {
+fn log_growth(used: [f64; 4], factor: f64) -> Option<f64> {
     let [first, second, third] = logits(used)?;
     let bend = (third - 2.0 * second + first).min(0.0);
-    Some(continued(
-        second,
-        third,
-        bend * f64::from(exhaustion as u8),
-        factor,
-    ))
+    Some(continued(second, third, bend, factor))
 }
 
 /// Like [`log_growth`], but for a longer time instead of more traffic: the logit of the slope is continued as a straight line,
@@ -218,7 +192,7 @@ mod tests {
 
     #[test]
     fn the_growth_is_that_of_equally_popular_keys() {
-        let growth = random_requests(1000).growth(4.0, Exhaustion::Expected, 1 << 16);
+        let growth = random_requests(1000).growth(4.0, 1 << 16);
         let used = |requests: i32| 1.0 - 0.999_f64.powi(requests);
         for length in [64, 256] {
             let expected = used(4 * length) / used(length);
@@ -234,7 +208,7 @@ mod tests {
     fn a_straight_line_is_continued() {
         for slope in [0.2_f64, 0.9] {
             let used = [0.0, 1.0, 2.0, 3.0].map(|doublings| (slope * doublings).exp2());
-            let growth = log_growth(used, 8.0, Exhaustion::Expected).unwrap();
+            let growth = log_growth(used, 8.0).unwrap();
             assert!((growth - (slope * 3.0).exp2().ln()).abs() < 1e-9);
         }
     }
@@ -252,14 +226,8 @@ mod tests {
             200_000.0 - unused.sum::<f64>()
         };
         let known = [0.125, 0.25, 0.5, 1.0].map(|share| used(share * 210_000.0));
-        let predicted = |exhaustion| {
-            let growth = log_growth(known, 6.0, exhaustion).unwrap().exp();
-            known[3] * growth / used(6.0 * 210_000.0)
-        };
-        let (expected, fast) = (predicted(Exhaustion::Expected), predicted(Exhaustion::Fast));
-        assert!(
-            fast < 1.0 && 1.0 < expected && expected < 1.05,
-            "{fast}, {expected}"
-        );
+        let growth = log_growth(known, 6.0).unwrap().exp();
+        let predicted = known[3] * growth / used(6.0 * 210_000.0);
+        assert!(1.0 < predicted && predicted < 1.05, "{predicted}");
     }
 }

@@ -22,7 +22,7 @@ pub(crate) type DirectiveSupport<'a> =
 pub(crate) const POLICY: &str = "maxmemory-policy";
 
 /// The eviction policies of the embedded server: those of Redis and Valkey, exact LRU, SIEVE and S3-FIFO.
-const POLICIES: [&str; 13] = [
+pub(crate) const POLICIES: [&str; 13] = [
     "noeviction",
     "allkeys-lru",
     "allkeys-lrm",

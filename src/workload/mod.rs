@@ -61,7 +61,7 @@ pub use quantity::{bytes, capacity, duration, rate, share};
 pub use warnings::warnings;
 pub(crate) use warnings::{directive, has_times};
 
-pub(crate) use directives::POLICY;
+pub(crate) use directives::{POLICIES, POLICY};
 pub(crate) use quantity::{count, factor, number};
 
 use std::cell::RefCell;

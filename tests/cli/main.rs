@@ -31,6 +31,7 @@ mod mishaps;
 mod old_paths;
 mod page;
 mod peers;
+mod planning;
 mod promises;
 mod record;
 mod redis_cli;

@@ -13,7 +13,7 @@ use cachebench::sizing::key_sample::KeySample;
 use crate::common::{Kind, Server, free_port};
 
 /// The commands that a capture may send: none of them writes.
-const ALLOWED: [&str; 9] = [
+const ALLOWED: [&str; 10] = [
     "ping",
     "info",
     "randomkey",
@@ -23,6 +23,7 @@ const ALLOWED: [&str; 9] = [
     "object|refcount",
     "memory|usage",
     "pttl",
+    "type",
 ];
 /// All keys have this idle time at least when the capture starts.
 const IDLE_S: u64 = 3000;

@@ -8,6 +8,7 @@ mod memory;
 use std::io::Read;
 
 use embedded_server::memory_model::SavedBytes;
+use embedded_server::rdb::Value;
 use embedded_server::rdb::reader::Reader;
 use embedded_server::rdb::writer::{Entry, FileError, Record};
 use embedded_server::types::Limits;
@@ -16,7 +17,8 @@ use rand::rngs::Xoshiro256PlusPlus;
 use rand::{RngExt as _, SeedableRng as _};
 
 use self::memory::Memory;
-use super::key_pattern;
+use super::{key_pattern, names};
+use crate::sizing::capture::Capture;
 use crate::sizing::key_sample::{KeySample, SCHEMA, SampledKey};
 use crate::stats::format;
 
@@ -75,11 +77,16 @@ impl From<FileError> for RdbError {
 /// When the file cannot be read, is damaged, or contains no keys or idle times.
 pub fn key_sample(file: impl Read) -> Result<KeySample, RdbError> {
     let sample = key_sizes(file)?;
+    check_accesses(&sample)?;
+    Ok(sample)
+}
+
+/// Returns an error if the sample of an RDB file has neither idle times nor LFU counters.
+pub(crate) fn check_accesses(sample: &KeySample) -> Result<(), RdbError> {
     let is_known = |key: &SampledKey| key.idle_s.is_some() || key.frequency.is_some();
-    if sample.sampled.iter().any(is_known) {
-        Ok(sample)
-    } else {
-        Err(RdbError::NoIdleTimes(sample.keys))
+    match sample.sampled.iter().any(is_known) {
+        true => Ok(()),
+        false => Err(RdbError::NoIdleTimes(sample.keys)),
     }
 }
 
@@ -88,7 +95,12 @@ pub fn key_sample(file: impl Read) -> Result<KeySample, RdbError> {
 /// # Errors
 ///
 /// When the file cannot be read, is damaged, or contains no keys.
-pub fn key_sizes(mut file: impl Read) -> Result<KeySample, RdbError> {
+pub fn key_sizes(file: impl Read) -> Result<KeySample, RdbError> {
+    Ok(capture(file)?.sample)
+}
+
+/// Like [`key_sizes`], with what the names and types of the keys tell.
+pub(crate) fn capture(mut file: impl Read) -> Result<Capture, RdbError> {
     let mut reader = Reader::new(Limits::default());
     let mut piece = vec![0; PIECE_BYTES];
     let mut keys = Keys::new();
@@ -107,13 +119,37 @@ pub fn key_sizes(mut file: impl Read) -> Result<KeySample, RdbError> {
             Err(error) => return Err(error.into()),
         }
     }
-    keys.finish()
+    let (names, types) = (
+        keys.sampled
+            .iter()
+            .map(|key| key.0.clone())
+            .collect::<Vec<_>>(),
+        std::mem::take(&mut keys.types),
+    );
+    let sample = keys.finish()?;
+    let described = sample.sampled.iter().zip(&names).zip(types);
+    Ok(Capture {
+        kinds: names::kinds(
+            described.map(|((key, name), value_type)| {
+                (key.pattern.as_str(), name.as_slice(), value_type)
+            }),
+        ),
+        slot_share: names::slot_share(names.iter()),
+        name_hashes: names
+            .iter()
+            .map(|name| xxhash_rust::xxh3::xxh3_64(name))
+            .collect(),
+        activity: None,
+        sample,
+    })
 }
 
 /// The keys of a file that were read so far, and a random sample of them (reservoir sampling: J. S. Vitter, "Random Sampling with a
 /// Reservoir", ACM TOMS 1985, Algorithm R).
 struct Keys {
     random: Xoshiro256PlusPlus,
+    /// The type of each sampled key.
+    types: Vec<&'static str>,
     server: String,
     memory: Memory,
     /// When the file was written, in Unix seconds.
@@ -127,6 +163,7 @@ impl Keys {
     fn new() -> Self {
         Self {
             random: Xoshiro256PlusPlus::seed_from_u64(SEED),
+            types: Vec::new(),
             server: String::new(),
             memory: Memory::new(),
             saved_at_s: 0,
@@ -177,6 +214,11 @@ impl Keys {
         if place >= KEYS_MAX {
             return;
         }
+        self.types.resize(self.types.len().max(place + 1), "");
+        self.types[place] = match &entry.value {
+            Value::String(_) => "string",
+            Value::Object(value) => value.type_name(),
+        };
         let mut name = entry.key;
         name.truncate(key_pattern::NAME_BYTES_MAX + 1);
         let key = SampledKey {

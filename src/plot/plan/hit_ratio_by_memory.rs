@@ -1,5 +1,5 @@
-//! Plots the hit ratio by the memory for keys: today, at the sale, and at the sale if many keys belong to one visitor
-//! each. Vertical lines mark the orders.
+//! Plots the hit ratio by the memory for keys: today, at the sale, and with the other answer to an open question.
+//! Vertical lines mark the orders, and a ring marks today's server.
 
 use super::curves::{self, Samples};
 use super::free_place::Labels;
@@ -12,6 +12,7 @@ use crate::plot::panel::{Panel, draw_x_axis_name, draw_y_axis_name};
 use crate::plot::theme;
 use crate::plot::theme::Ink;
 use crate::sizing::answer::{Answer, Order};
+use crate::sizing::details::Details;
 use crate::stats::format;
 
 const HEIGHT: f64 = 290.0;
@@ -41,14 +42,15 @@ struct Line {
 ///
 /// # Errors
 /// When the SVG cannot be written, which would be a bug.
-pub(super) fn draw(answer: &Answer) -> Result<Option<String>, PlotError> {
-    let (Some((from, to)), false) = (memory_range(answer), answer.sale.points.is_empty()) else {
+pub(super) fn draw(answer: &Answer, details: &Details) -> Result<Option<String>, PlotError> {
+    let (Some((from, to)), false) = (memory_range(answer, details), answer.sale.points.is_empty())
+    else {
         return Ok(None);
     };
     let how_to_read = "A better hit ratio leaves fewer requests for the database. The blue band contains the true value nine \
                        times in ten. Vertical lines are possible orders (masters × memory of a node). An order misses the goal \
                        where the blue line is in the shaded area.";
-    let lay_out = |canvas: &mut Canvas| lay_out(canvas, answer, (from, to));
+    let lay_out = |canvas: &mut Canvas| lay_out(canvas, answer, details, (from, to));
     Ok(Some(canvas::draw(
         "How much memory the cache needs",
         how_to_read,
@@ -56,7 +58,7 @@ pub(super) fn draw(answer: &Answer) -> Result<Option<String>, PlotError> {
     )))
 }
 
-fn lay_out(canvas: &mut Canvas, answer: &Answer, (from, to): (f64, f64)) -> f64 {
+fn lay_out(canvas: &mut Canvas, answer: &Answer, details: &Details, (from, to): (f64, f64)) -> f64 {
     // A phone has no room for the second axis.
     let beside = if canvas.is_narrow() {
         0.0
@@ -65,7 +67,7 @@ fn lay_out(canvas: &mut Canvas, answer: &Answer, (from, to): (f64, f64)) -> f64 
     };
     let (left, right) = (canvas.left() + theme::AXIS_ROOM, canvas.right() - beside);
     let x = Axis::log_memory(from, to, right - left);
-    let lines = lines(answer, &x);
+    let lines = lines(answer, details, &x);
     let top = labels::legend(canvas, 0.0, &entries(answer, &lines)) + HEAD;
     let area = Rect {
         left,
@@ -73,7 +75,10 @@ fn lay_out(canvas: &mut Canvas, answer: &Answer, (from, to): (f64, f64)) -> f64 
         right,
         bottom: top + HEIGHT,
     };
-    let y = curves::hit_ratio_axis(lowest(&lines), HEIGHT);
+    let y = curves::hit_ratio_axis(
+        lowest(&lines).min(today(details).map_or(1.0, |(_, hit_ratio)| hit_ratio)),
+        HEIGHT,
+    );
     let panel = Panel { area, x, y };
     goal::shade(canvas, &panel, answer);
     panel.draw_frame(canvas);
@@ -82,6 +87,7 @@ fn lay_out(canvas: &mut Canvas, answer: &Answer, (from, to): (f64, f64)) -> f64 
     draw_orders(canvas, &panel, answer);
     draw_lines(canvas, &panel, &lines);
     goal::draw(canvas, &panel, answer);
+    draw_today(canvas, &panel, details);
     if !canvas.is_narrow() {
         draw_database_axis(canvas, &panel, goal::reads_per_s(answer));
     }
@@ -95,11 +101,12 @@ fn lay_out(canvas: &mut Canvas, answer: &Answer, (from, to): (f64, f64)) -> f64 
 }
 
 /// Returns the range of the horizontal axis in bytes, which shows the selected orders and where the hit ratio stops rising.
-fn memory_range(answer: &Answer) -> Option<(f64, f64)> {
+fn memory_range(answer: &Answer, details: &Details) -> Option<(f64, f64)> {
     let visitors = answer.if_visitors.iter().map(|case| &case.order);
     let orders = selection::orders(answer).into_iter().chain(visitors);
     let sizes: Vec<f64> = orders
         .map(|order| order.cache_bytes as f64)
+        .chain(details.today_check.memory_bytes)
         .filter(|size| *size > 0.0)
         .collect();
     let smallest = sizes.iter().copied().reduce(f64::min)?;
@@ -112,14 +119,28 @@ fn memory_range(answer: &Answer) -> Option<(f64, f64)> {
     Some((smallest / 2.0, largest * 1.4))
 }
 
-fn lines(answer: &Answer, x: &Axis) -> Vec<Line> {
+fn lines(answer: &Answer, details: &Details, x: &Axis) -> Vec<Line> {
     let factor = words::traffic_factor(answer.question.traffic_factor);
     let mut lines = vec![Line {
         series: TODAY,
         name: "today".to_owned(),
         samples: curves::along(&answer.today, x),
     }];
-    lines.extend(answer.if_visitors.as_ref().map(|case| Line {
+    let mut others = details.open_questions.iter().map(|open| &open.answers[1]);
+    lines.extend(
+        others
+            .find(|other| other.sale != answer.sale)
+            .map(|other| Line {
+                series: VISITORS,
+                name: format!("{factor} traffic with {}", other.options),
+                samples: curves::along(&other.sale, x),
+            }),
+    );
+    let visitors = answer
+        .if_visitors
+        .as_ref()
+        .filter(|case| lines.len() == 1 && case.sale != answer.sale);
+    lines.extend(visitors.map(|case| Line {
         series: VISITORS,
         name: format!(
             "{factor} traffic, if {} of the keys belong to one visitor each",
@@ -161,6 +182,40 @@ fn draw_lines(canvas: &mut Canvas, panel: &Panel, lines: &[Line]) {
             .collect();
         labels::markers(canvas, panel, ink, &values);
     }
+}
+
+/// Returns the memory and the hit ratio of today's server, if both are known.
+fn today(details: &Details) -> Option<(f64, f64)> {
+    let check = &details.today_check;
+    Some((
+        check.memory_bytes.filter(|bytes| *bytes > 0.0)?,
+        check.hit_ratio?.server,
+    ))
+}
+
+fn draw_today(canvas: &mut Canvas, panel: &Panel, details: &Details) {
+    const RADIUS: f64 = 7.0;
+    let Some((bytes, hit_ratio)) = today(details) else {
+        return;
+    };
+    let (x, y) = (panel.x(bytes.log10()), panel.y(hit_ratio));
+    let angles = (0..=24).map(|step| f64::from(step) * std::f64::consts::TAU / 24.0);
+    let ring = angles.map(|angle| (x + RADIUS * angle.cos(), y + RADIUS * angle.sin()));
+    canvas.line(ring.collect(), Stroke::new(Ink::Text, 2.0));
+    let text = Text::new(x, y, "today's server", theme::SMALL, Ink::Text).bold();
+    let places = [
+        (-10.0, -14.0, Align::End),
+        (0.0, -18.0, Align::Middle),
+        (10.0, 16.0, Align::Start),
+        (-10.0, 16.0, Align::End),
+        (10.0, -14.0, Align::Start),
+    ];
+    Labels::default().write(
+        canvas,
+        panel.area,
+        &text,
+        &places.map(|(right, down, align)| (x + right, y + down, align)),
+    );
 }
 
 /// Draws a vertical line for each order, with its name above the panel. The recommended order is emphasized.

@@ -21,13 +21,13 @@ pub mod words;
 use super::Plot;
 use super::canvas::PlotError;
 use crate::sizing::answer::Answer;
+use crate::sizing::details::Details;
 
 /// Draws a plot, or returns `None` if the answer has no data for it.
 type Draw = fn(&Answer) -> Result<Option<String>, PlotError>;
 
-/// All plots in the order in which the page shows them.
-const PLOTS: [(&str, Draw); 6] = [
-    ("hit_ratio_by_memory", hit_ratio_by_memory::draw),
+/// The plots that follow the hit ratio by memory, in the order in which the page shows them.
+const PLOTS: [(&str, Draw); 5] = [
     ("hit_ratio_by_price", hit_ratio_by_price::draw),
     ("assumptions", assumptions::draw),
     ("node_loss", node_loss::draw),
@@ -40,7 +40,13 @@ const PLOTS: [(&str, Draw); 6] = [
 /// # Errors
 /// When an SVG cannot be written, which would be a bug.
 pub fn all(answer: &Answer) -> Result<Vec<Plot>, PlotError> {
-    let mut plots = Vec::new();
+    with_details(answer, &Details::default())
+}
+
+pub(crate) fn with_details(answer: &Answer, details: &Details) -> Result<Vec<Plot>, PlotError> {
+    let name = "hit_ratio_by_memory";
+    let mut plots =
+        Vec::from_iter(hit_ratio_by_memory::draw(answer, details)?.map(|svg| Plot { name, svg }));
     for (name, draw) in PLOTS {
         if let Some(svg) = draw(answer)? {
             plots.push(Plot { name, svg });

@@ -1,6 +1,7 @@
 //! Shows the answer of `cachebench plan`: [`sentence`] says what to order, `steps` what to do next, and `sections` describes the whole
 //! answer, for the terminal ([`text`]) and as an HTML page for somebody who signs orders ([`page`]).
 
+mod explanations;
 pub mod page;
 pub(crate) mod sections;
 pub mod sentence;
@@ -16,6 +17,7 @@ use super::ReportError;
 use crate::plot;
 use crate::recording::write::write_file;
 use crate::sizing::answer::Answer;
+use crate::sizing::details::Details;
 
 /// The file name of the HTML page.
 pub const PAGE_FILE: &str = "plan.html";
@@ -25,8 +27,16 @@ pub const PAGE_FILE: &str = "plan.html";
 /// # Errors
 /// When a file cannot be written. Files written before that are kept.
 pub fn write(answer: &Answer, folder: &Path) -> Result<Vec<PathBuf>, ReportError> {
-    let plots = plot::plan::all(answer)?;
-    let page = page::page(answer, &plots);
+    write_detailed(answer, &Details::default(), folder)
+}
+
+pub(crate) fn write_detailed(
+    answer: &Answer,
+    details: &Details,
+    folder: &Path,
+) -> Result<Vec<PathBuf>, ReportError> {
+    let plots = plot::plan::with_details(answer, details)?;
+    let page = super::document::html::render(&sections::describe(answer, details, &plots));
     let mut files = vec![write_file(&folder.join(PAGE_FILE), |out| {
         out.write_all(page.as_bytes())
     })?];

@@ -4,9 +4,14 @@
 use crate::plot::Plot;
 use crate::report::document::html;
 use crate::sizing::answer::Answer;
+use crate::sizing::details::Details;
 
 /// Returns the HTML page of an answer with its `plots`.
 #[must_use]
 pub fn page(answer: &Answer, plots: &[Plot]) -> String {
-    html::render(&super::sections::describe(answer, plots))
+    html::render(&super::sections::describe(
+        answer,
+        &Details::default(),
+        plots,
+    ))
 }

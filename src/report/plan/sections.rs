@@ -1,6 +1,7 @@
 //! Describes the answer of `cachebench plan`: the sentence, the possible orders, the assumptions, and what to do next.
 
-use super::sentence::{duration, recovery_s, second_answer, sentence};
+use super::explanations;
+use super::sentence::{detailed_sentence, duration, recovery_s, second_answer};
 use super::steps::steps;
 use crate::plot::Plot;
 use crate::plot::plan::{selection, words};
@@ -9,29 +10,38 @@ use crate::report::document::{
     either, prose, strong,
 };
 use crate::sizing::answer::{Answer, Assumption, AssumptionCase, Goal, Order, SourceKind};
+use crate::sizing::details::Details;
 use crate::stats::format;
 
 const CAPTION: &str = "The hit ratio is the share of reads that find their key in the cache. All other reads reach the \
-    database. An interval such as 91.2 to 94.4 contains the true value nine times in ten. 1 GB is 1024³ bytes.";
+    database, unless --database names only some keys. An interval such as 91.2 to 94.4 contains the true value nine times in ten. 1 GB is 1024³ bytes.";
 
-pub(crate) fn describe(answer: &Answer, plots: &[Plot]) -> Document {
+pub(crate) fn describe(answer: &Answer, details: &Details, plots: &[Plot]) -> Document {
     let factor = words::traffic_factor(answer.question.traffic_factor);
     let title = format!("How much cache for {factor} traffic?");
     let notes = answer
         .notes
         .iter()
         .map(|note| Notice::caution("note", note));
-    let steps = steps(answer).iter().map(|step| prose(step)).collect();
-    let (first, others) = plots.split_at(plots.len().min(3));
+    let steps = steps(answer, details)
+        .iter()
+        .map(|step| prose(step))
+        .collect();
+    let (first, others) = plots.split_at(plots.len().min(2));
     Document {
         title: detail(&title),
         name: title,
-        answer: with_strong_order(answer),
+        answer: with_strong_order(answer, details),
         sections: vec![
             Section::default().detail(Block::Tiles(tiles(answer))),
             Section::notices(notes),
-            orders(answer),
+            orders(answer, details),
+            explanations::questions(answer, details),
             Section::plots(first),
+            explanations::today(details),
+            explanations::patterns(details),
+            explanations::changes(answer, details),
+            explanations::warming(details),
             assumptions(answer).folded_if(true),
             Section::headed("Next steps").with(Block::Steps(steps)),
             Section::new("More plots").with_plots(others),
@@ -43,11 +53,14 @@ pub(crate) fn describe(answer: &Answer, plots: &[Plot]) -> Document {
     }
 }
 
-fn with_strong_order(answer: &Answer) -> Text {
-    let (sentence, order) = (sentence(answer), words::order(&answer.order));
+fn with_strong_order(answer: &Answer, details: &Details) -> Text {
+    let (sentence, order) = (
+        detailed_sentence(answer, details),
+        words::order(&answer.order),
+    );
     match sentence.split_once(&order) {
-        Some((before, after)) => Text::from(before) + strong(&order) + after,
-        None => sentence.into(),
+        Some((before, after)) => Text::from(before) + strong(&order) + prose(after),
+        None => prose(&sentence),
     }
 }
 
@@ -93,7 +106,7 @@ fn tiles(answer: &Answer) -> Vec<Tile> {
     price.into_iter().chain(others).collect()
 }
 
-fn rate(per_s: f64) -> String {
+pub(super) fn rate(per_s: f64) -> String {
     format!("{}/s", format::estimated_count(per_s))
 }
 
@@ -159,7 +172,7 @@ fn verdict(answer: &Answer, order: &Order) -> &'static str {
 }
 
 /// The price and the type of the nodes are only known with a price list.
-fn orders(answer: &Answer) -> Section {
+fn orders(answer: &Answer, details: &Details) -> Section {
     let mut candidates = answer.candidates.iter();
     let has_prices = candidates.any(|order| order.price_per_month.is_some());
     let name = Column::figures(either("order", "possible orders"));
@@ -187,12 +200,14 @@ fn orders(answer: &Answer) -> Section {
         .column(Column::words(detail("verdict")), |order| {
             verdict(answer, order)
         });
-    let second = second_answer(answer).map(Text::from);
+    let second = second_answer(answer)
+        .filter(|_| details.open_questions.is_empty())
+        .map(Text::from);
     Section::new("Possible orders").with(table).with_all(second)
 }
 
 /// Returns the numbers of masters and replicas, and the size of the nodes: `3 + 3 of 26 GB`.
-fn layout(order: &Order) -> String {
+pub(super) fn layout(order: &Order) -> String {
     let replicas = match order.replicas {
         0 => String::new(),
         replicas => format!(" + {replicas}"),

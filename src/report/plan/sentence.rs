@@ -5,6 +5,7 @@ use crate::plot::plan::words;
 use crate::sizing::answer::{
     Answer, Assumption, AssumptionKind, Goal, Order, SourceKind, VisitorCase,
 };
+use crate::sizing::details::Details;
 use crate::stats::format;
 
 /// The longest time in seconds that counts as a moment.
@@ -16,6 +17,11 @@ const RECOVERED: f64 = 1.25;
 /// allkeys-lfu: hit ratio 93.1% (91.2 to 94.4), 2,900 requests/s for the database, 16k/s for a moment if a node is lost."
 #[must_use]
 pub fn sentence(answer: &Answer) -> String {
+    detailed_sentence(answer, &Details::default())
+}
+
+/// Like [`sentence`], with the open questions and with a change that is better than the order.
+pub(super) fn detailed_sentence(answer: &Answer, details: &Details) -> String {
     let traffic = format!(
         "{} traffic ({} requests/s)",
         words::traffic_factor(answer.question.traffic_factor),
@@ -29,9 +35,31 @@ pub fn sentence(answer: &Answer) -> String {
         let unsatisfied = unsatisfied(answer);
         format!("For {traffic} {unsatisfied} is {order} with {policy}: {achieved}.")
     };
-    match least_certain(answer) {
-        Some(uncertain) => format!("{main} {uncertain}"),
-        None => main,
+    let open = details.open_questions.iter().find(|open| {
+        open.answers[1].order.node_bytes != answer.order.node_bytes
+            || open.answers[1].order.masters != answer.order.masters
+    });
+    let uncertain = match open {
+        Some(open) => Some(format!(
+            "This is for the worse answer to an open question; with `{}`, {}.",
+            open.answers[1].options,
+            enough(&open.answers[1].order)
+        )),
+        None => least_certain(answer),
+    };
+    let change = super::explanations::cheapest_change(answer, details)
+        .filter(|_| !answer.order.satisfies_goal);
+    [Some(main), change.or(uncertain)]
+        .into_iter()
+        .flatten()
+        .collect::<Vec<_>>()
+        .join(" ")
+}
+
+fn enough(order: &Order) -> String {
+    match order.satisfies_goal {
+        true => format!("order {}", words::order(order)),
+        false => "no order is enough either".to_owned(),
     }
 }
 
@@ -105,7 +133,11 @@ fn least_certain(answer: &Answer) -> Option<String> {
     if !answer.order.satisfies_goal {
         return None;
     }
-    let assumption = answer.assumptions.first()?;
+    // An order that is already for the worse growth has nothing to fear from it.
+    let is_worst = |one: &&Assumption| {
+        one.kind == AssumptionKind::VisitorShare && one.assumed == one.high.value
+    };
+    let assumption = answer.assumptions.iter().find(|one| !is_worst(one))?;
     let then = match (&answer.if_visitors, assumption.kind) {
         (Some(case), AssumptionKind::VisitorShare) => if_visitors(case, answer),
         _ => if_wrong(assumption, &answer.order),
@@ -118,7 +150,10 @@ fn least_certain(answer: &Answer) -> Option<String> {
 
 /// Returns the second answer in detail: the order if many keys belong to one visitor each.
 pub(super) fn second_answer(answer: &Answer) -> Option<String> {
-    let case = answer.if_visitors.as_ref()?;
+    let case = answer
+        .if_visitors
+        .as_ref()
+        .filter(|case| case.order != answer.order)?;
     let price = case.order.price_per_month;
     let price = price.map(|_| format!(" for {} per month", words::price(answer, &case.order)));
     let best = if case.order.satisfies_goal {

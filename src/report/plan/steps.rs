@@ -1,15 +1,16 @@
 //! Lists what to do after the answer of `cachebench plan`. Backticks enclose what is typed.
 
 use crate::sizing::answer::{Answer, Goal, Order};
+use crate::sizing::details::Details;
 use crate::stats::format;
 
 const MEGABYTE: u64 = 1 << 20;
 const GIGABYTE: u64 = 1 << 30;
 
 /// Returns the next steps, the most important first.
-pub(super) fn steps(answer: &Answer) -> Vec<String> {
+pub(super) fn steps(answer: &Answer, details: &Details) -> Vec<String> {
     let steps = [
-        Some(settings(answer)),
+        Some(settings(answer, details)),
         node_loss(answer),
         growth(answer),
         database_limit(answer),
@@ -19,10 +20,24 @@ pub(super) fn steps(answer: &Answer) -> Vec<String> {
 }
 
 /// Returns the settings of the ordered nodes.
-fn settings(answer: &Answer) -> String {
+fn settings(answer: &Answer, details: &Details) -> String {
     let maxmemory = maxmemory(&answer.order);
     let policy = &answer.question.policy;
-    format!("Set `maxmemory {maxmemory}` and `maxmemory-policy {policy}` on each node.")
+    let is_asked_for = details
+        .changes
+        .iter()
+        .any(|one| one.is_planned && one.options.contains("--policy"));
+    let has_lasting_keys = details.patterns.iter().any(|one| one.ttl_s.is_none());
+    match &details.policy_today {
+        Some(today) if today == policy => format!(
+            "Set `maxmemory {maxmemory}` on each node, and keep `maxmemory-policy {policy}`."
+        ),
+        None if has_lasting_keys && !is_asked_for && policy.starts_with("allkeys-") => format!(
+            "Set `maxmemory {maxmemory}` on each node. The plan assumes `{policy}`, which also deletes keys without a TTL. If \
+             today's policy is another one, keep it, and plan again with it, as in `--maxmemory-policy volatile-lru`."
+        ),
+        _ => format!("Set `maxmemory {maxmemory}` and `maxmemory-policy {policy}` on each node."),
+    }
 }
 
 /// Returns the `maxmemory` of an order as `redis.conf` expects it, rounded down to whole megabytes.

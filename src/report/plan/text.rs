@@ -3,9 +3,13 @@
 
 use crate::report::document::terminal;
 use crate::sizing::answer::Answer;
+use crate::sizing::details::Details;
 
 /// Formats the answer in lines of at most `columns` characters.
 #[must_use]
 pub fn summary(answer: &Answer, columns: usize) -> String {
-    terminal::render(&super::sections::describe(answer, &[]), columns)
+    terminal::render(
+        &super::sections::describe(answer, &Details::default(), &[]),
+        columns,
+    )
 }

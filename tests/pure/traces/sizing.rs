@@ -80,9 +80,16 @@ fn plan_from_a_sixth(path: &Path, seed: u64) -> Answer {
 }
 
 fn with_keys(curve: &Curve, keys: f64) -> Estimate {
-    let next = curve.points.iter().find(|point| point.keys >= keys);
-    next.unwrap_or_else(|| curve.points.last().unwrap())
-        .hit_ratio
+    let Some(next) = curve.points.iter().position(|point| point.keys >= keys) else {
+        return curve.points.last().unwrap().hit_ratio;
+    };
+    let (from, to) = (curve.points[next - 1], curve.points[next]);
+    let between = |a: f64, b: f64| a + (b - a) * (keys - from.keys) / (to.keys - from.keys);
+    Estimate {
+        value: between(from.hit_ratio.value, to.hit_ratio.value),
+        low: between(from.hit_ratio.low, to.hit_ratio.low),
+        high: between(from.hit_ratio.high, to.hit_ratio.high),
+    }
 }
 
 #[test]

@@ -1,0 +1,153 @@
+//! The parts of the answer of `cachebench plan` that explain it: the check against today, the patterns of keys, the open questions
+//! and the changes that were tried. The units are those of [`super::answer`].
+
+use schemars::JsonSchema;
+use serde::Serialize;
+
+use super::access_log::KeyGrowth;
+use super::answer::{Answer, Curve, Order};
+
+/// The answer to the question how much cache is needed for more traffic.
+#[derive(Debug, Clone, Serialize, JsonSchema)]
+pub(crate) struct DetailedAnswer {
+    #[serde(flatten)]
+    pub(crate) answer: Answer,
+    #[serde(flatten)]
+    pub(crate) details: Details,
+}
+
+#[derive(Debug, Clone, Default, Serialize, JsonSchema)]
+pub(crate) struct Details {
+    /// Today's server next to the model of it.
+    pub(crate) today_check: TodayCheck,
+    /// Today's `maxmemory-policy`; absent if no source shows it.
+    pub(crate) policy_today: Option<String>,
+    /// For how many seconds the sale is taken to last.
+    pub(crate) sale_lasts_s: f64,
+    /// The memory in bytes for keys on all masters below which the server would reject writes, or evict keys that must stay.
+    pub(crate) least_cache_bytes: f64,
+    /// The patterns of key names, the one with the most memory at the sale first.
+    pub(crate) patterns: Vec<PatternResult>,
+    /// What no source shows and changes the answer.
+    pub(crate) open_questions: Vec<OpenQuestion>,
+    /// The orders with other TTLs or another policy. The first one is that without any change. Empty if nothing was tried.
+    pub(crate) changes: Vec<Change>,
+    /// The place in `changes` of the cheapest one that satisfies the goal; absent if none does.
+    pub(crate) cheapest_change: Option<usize>,
+    /// What happens if the sale begins with empty nodes.
+    pub(crate) warming: Option<Warming>,
+}
+
+/// Today's server next to the model of it. A figure is absent if no source has the server's.
+#[derive(Debug, Clone, Default, Serialize, JsonSchema)]
+pub(crate) struct TodayCheck {
+    /// The position of today's server on the curve `today`: the memory of its keys on the server that will be used.
+    pub(crate) memory_bytes: Option<f64>,
+    /// Share of the reads that find their key.
+    pub(crate) hit_ratio: Option<Compared>,
+    /// Number of keys.
+    pub(crate) keys: Option<Compared>,
+    /// Keys that are evicted or expire per second.
+    pub(crate) removed_per_s: Option<Compared>,
+    /// The mean deviance of the counts of the pattern that the model describes worst. It is about 1 if only chance causes it.
+    pub(crate) misfit: f64,
+}
+
+/// A figure of today.
+#[derive(Debug, Clone, Copy, Serialize, JsonSchema)]
+pub(crate) struct Compared {
+    /// The value that the server has counted.
+    pub(crate) server: f64,
+    /// The value of the fitted model.
+    pub(crate) model: f64,
+}
+
+/// The keys whose names have the same pattern.
+#[derive(Debug, Clone, Serialize, JsonSchema)]
+pub(crate) struct PatternResult {
+    /// Such as `session:*`.
+    pub(crate) pattern: String,
+    /// How the keys are taken to grow with traffic.
+    pub(crate) growth: KeyGrowth,
+    /// Their longest TTL in the sale; absent without one.
+    pub(crate) ttl_s: Option<f64>,
+    /// Whether the policy or the size of the order prevents their eviction.
+    pub(crate) is_never_evicted: bool,
+    /// The figures at today's busiest time.
+    pub(crate) today: PatternFigures,
+    /// The figures at the sale, with the recommended order.
+    pub(crate) sale: PatternFigures,
+}
+
+/// What the keys of a pattern need and cause. A figure is absent if the sources do not show it.
+#[derive(Debug, Clone, Copy, Default, Serialize, JsonSchema)]
+pub(crate) struct PatternFigures {
+    /// Number of keys in the cache.
+    pub(crate) keys: Option<f64>,
+    /// Their memory with the hash tables.
+    pub(crate) memory_bytes: Option<f64>,
+    /// Share of their reads that find the key.
+    pub(crate) hit_ratio: Option<f64>,
+    /// Their misses that reach the database.
+    pub(crate) database_per_s: Option<f64>,
+    /// Keys that are evicted.
+    pub(crate) evicted_per_s: Option<f64>,
+    /// Keys that are evicted although they are used again before their TTL ends. For sessions and carts, these are lost.
+    pub(crate) lost_per_s: Option<f64>,
+}
+
+/// Something that no source shows.
+#[derive(Debug, Clone, Serialize, JsonSchema)]
+pub(crate) struct OpenQuestion {
+    /// The option that answers it, such as `--growth`.
+    pub(crate) option: &'static str,
+    /// The question as a sentence.
+    pub(crate) question: String,
+    /// The answer for which the recommended order is, which is the worse one, and then the other one.
+    pub(crate) answers: [PossibleAnswer; 2],
+}
+
+/// One answer to an open question, and what follows from it.
+#[derive(Debug, Clone, Serialize, JsonSchema)]
+pub(crate) struct PossibleAnswer {
+    /// The answer in words.
+    pub(crate) answer: String,
+    /// The options that give this answer.
+    pub(crate) options: String,
+    /// The cheapest order that satisfies the goal, or the best one if none does.
+    pub(crate) order: Order,
+    /// The memory for keys that satisfies the goal; absent if none does.
+    pub(crate) needed_cache_bytes: Option<f64>,
+    /// Hit ratio against memory with the traffic of the sale.
+    pub(crate) sale: Curve,
+}
+
+/// Other TTLs or another policy, and what follows from them.
+#[derive(Debug, Clone, Serialize, JsonSchema)]
+pub(crate) struct Change {
+    /// The options that plan with this change; empty for no change.
+    pub(crate) options: String,
+    /// Whether the recommended order is for this change.
+    pub(crate) is_planned: bool,
+    /// The cheapest order that satisfies the goal, or the best one if none does.
+    pub(crate) order: Order,
+    /// The memory for keys that satisfies the goal; absent if none does.
+    pub(crate) needed_cache_bytes: Option<f64>,
+    /// What the change does besides, such as which keys it deletes, as sentences.
+    pub(crate) consequences: Vec<String>,
+}
+
+/// The load of the database when the sale begins with empty nodes. Keys that are never evicted are taken to be copied there.
+#[derive(Debug, Clone, Copy, Serialize, JsonSchema)]
+pub(crate) struct Warming {
+    /// Seconds until the load is at most 10 % higher than that of warm nodes.
+    pub(crate) seconds: f64,
+    /// The load in the first moment.
+    pub(crate) peak_per_s: f64,
+    /// The requests to the database until then, beyond those of warm nodes.
+    pub(crate) extra_requests: f64,
+    /// Seconds for which the load exceeds the limit of the database; absent without a limit, or if it always does.
+    pub(crate) over_limit_s: Option<f64>,
+    /// Seconds that the database needs at its limit for the `extra_requests`; absent without a limit.
+    pub(crate) preload_s: Option<f64>,
+}

@@ -1,0 +1,309 @@
+//! Puts together what all sources and options say about each pattern of keys.
+
+use std::collections::BTreeMap;
+
+use super::access_log::KeyGrowth;
+use super::capture::Capture;
+use super::error::SizingError;
+use super::key_sample::SampledKey;
+use super::key_shape::Measured;
+use super::log::{Log, Logged};
+use super::model::members::quantile;
+use super::model::{Shape, Usage};
+use super::policy::Policy;
+use super::server_memory::ServerMemory;
+
+/// The largest share of keys whose size may be unknown. They count with the mean size of the others, which may be far off.
+pub(super) const UNSIZED_MAX: f64 = 0.02;
+/// The keys of a pattern with a TTL and those without one are two patterns if the sample has this number of each.
+const SPLIT_MIN: usize = 10;
+/// What follows the name of the second one.
+pub(super) const WITHOUT_TTL: &str = " without a TTL";
+/// Longer idle times and TTLs in seconds count as this one, which is two years.
+const TIME_MAX_S: f64 = 63_072_000.0;
+/// The length of the names of a pattern beyond the pattern itself, if no source shows it.
+const IDENTIFIER_BYTES: u32 = 7;
+
+/// What the user says about the keys of a pattern.
+#[derive(Debug, Clone, Copy, Default, PartialEq)]
+pub(crate) struct PatternOptions {
+    pub(crate) growth: KeyGrowth,
+    /// Whether none of them may be evicted.
+    pub(crate) is_kept: bool,
+    /// Whether their misses reach the database; absent if the user has not said it.
+    pub(crate) reaches_database: Option<bool>,
+    /// The TTL in seconds that they will have in the sale, if that is not today's. Infinite for none.
+    pub(crate) new_ttl_s: Option<f64>,
+}
+
+/// Figures of today that the user has given. They take the place of those in the files.
+#[derive(Debug, Clone, Default)]
+pub(crate) struct Given {
+    pub(crate) requests_per_s: Option<f64>,
+    pub(crate) hit_ratio: Option<f64>,
+    pub(crate) maxmemory_bytes: Option<u64>,
+    pub(crate) policy: Option<String>,
+}
+
+/// Everything that is known about today's traffic. It has a log, a sample or both.
+#[derive(Clone)]
+pub(crate) struct Sources<'a> {
+    pub(crate) log: Option<&'a Log>,
+    pub(crate) capture: Option<&'a Capture>,
+    /// Whether the sample is that of an RDB file.
+    pub(crate) is_dump: bool,
+    /// Whether the sample was only given for its sizes, so that it need not agree with the log.
+    pub(crate) is_for_sizes: bool,
+    pub(crate) given: Given,
+    /// The server that will run on the nodes. The sizes in the log are those on this server.
+    pub(crate) server: ServerMemory,
+    pub(crate) options: &'a dyn Fn(&str) -> PatternOptions,
+}
+
+impl Sources<'_> {
+    /// Today's `maxmemory-policy`, if it is known.
+    pub(super) fn policy(&self) -> Option<Policy> {
+        let sampled = self.capture.map(|one| &one.sample.maxmemory_policy);
+        let name = self.given.policy.as_ref().or(sampled);
+        name.filter(|name| !name.is_empty())
+            .map(|name| Policy(name.clone()))
+    }
+
+    pub(super) fn maxmemory_bytes(&self) -> Option<u64> {
+        let sampled = self.capture.and_then(|one| one.sample.maxmemory_bytes);
+        let sampled = sampled.map(|bytes| (bytes as f64 / self.coverage()) as u64);
+        self.given.maxmemory_bytes.or(sampled)
+    }
+
+    /// The share of the cluster that the sample covers.
+    pub(super) fn coverage(&self) -> f64 {
+        let share = self.capture.and_then(|one| one.slot_share);
+        share
+            .filter(|share| (0.001..1.0).contains(share))
+            .unwrap_or(1.0)
+    }
+
+    /// Number of keys on today's server; 0 without a sample.
+    pub(super) fn keys(&self) -> f64 {
+        let keys = |one: &Capture| one.sample.keys.max(one.sample.sampled.len().min(1) as u64);
+        self.capture
+            .map_or(0.0, |one| keys(one) as f64 / self.coverage())
+    }
+
+    /// Sampled keys for each key on the server.
+    pub(super) fn sampled_share(&self) -> f64 {
+        self.capture.map_or(0.0, |one| {
+            one.sample.sampled.len() as f64 / self.keys().max(1.0)
+        })
+    }
+}
+
+/// What is known about one pattern.
+pub(super) struct Known<'a> {
+    pub(super) name: String,
+    pub(super) options: PatternOptions,
+    pub(super) logged: Option<&'a Logged>,
+    /// The idle times of the sampled keys in ascending order, and their remaining TTLs.
+    pub(super) idle_s: Vec<f64>,
+    pub(super) remaining_s: Vec<f64>,
+    /// Number of keys on today's server according to the sample, and the mean memory of each there.
+    pub(super) keys: f64,
+    pub(super) bytes_today: f64,
+    pub(super) usage: Usage,
+    /// The TTLs in seconds with their shares of the keys.
+    pub(super) ttls: Vec<(f64, f64)>,
+    pub(super) shape: Shape,
+    /// Whether any source shows the sizes of these keys.
+    has_sizes: bool,
+}
+
+/// Returns the patterns of all sources.
+pub(super) fn patterns<'a>(sources: &Sources<'a>) -> Result<Vec<Known<'a>>, SizingError> {
+    let mut found = BTreeMap::<&str, (Option<&Logged>, Vec<&SampledKey>)>::new();
+    for logged in sources.log.iter().flat_map(|log| &log.patterns) {
+        found.entry(&logged.name).or_default().0 = Some(logged);
+    }
+    for key in sources.capture.iter().flat_map(|one| &one.sample.sampled) {
+        found.entry(&key.pattern).or_default().1.push(key);
+    }
+    let mut patterns = Vec::new();
+    for (name, (logged, keys)) in found {
+        let (expiring, lasting): (Vec<_>, Vec<_>) =
+            keys.iter().partition(|key| key.ttl_s.is_some());
+        let all_evicted = sources.policy().is_some_and(|policy| policy.evicts_all());
+        // A log does not say to which of the two parts its reads belong, so it is only split if the policy makes a difference.
+        if expiring.len().min(lasting.len()) >= SPLIT_MIN && (logged.is_none() || !all_evicted) {
+            patterns.push(Known::new(sources, name, logged, &expiring));
+            patterns.push(Known {
+                name: format!("{name}{WITHOUT_TTL}"),
+                ..Known::new(sources, name, None, &lasting)
+            });
+        } else {
+            patterns.push(Known::new(sources, name, logged, &keys));
+        }
+    }
+    guess_sizes(&mut patterns, sources)?;
+    Ok(patterns)
+}
+
+/// Gives the patterns without sizes those of the pattern with the most keys.
+fn guess_sizes(patterns: &mut [Known<'_>], sources: &Sources<'_>) -> Result<(), SizingError> {
+    let keys = |one: &Known<'_>| one.logged.map_or(0.0, |logged| logged.keys).max(one.keys);
+    let without = patterns
+        .iter()
+        .filter(|one| !one.has_sizes)
+        .map(keys)
+        .sum::<f64>();
+    let unsized_share = without / patterns.iter().map(keys).sum::<f64>();
+    if sources.capture.is_none() && unsized_share > UNSIZED_MAX {
+        return Err(SizingError::NoSizes { unsized_share });
+    }
+    let sized = patterns.iter().filter(|one| one.has_sizes);
+    let largest = sized.max_by(|a, b| keys(a).total_cmp(&keys(b)));
+    let (shape, bytes) = largest
+        .map(|one| (one.shape.clone(), one.bytes_today))
+        .unwrap_or_default();
+    for pattern in patterns.iter_mut().filter(|one| !one.has_sizes) {
+        (pattern.shape, pattern.bytes_today) = (shape.clone(), bytes);
+    }
+    Ok(())
+}
+
+fn sorted(values: impl Iterator<Item = f64>) -> Vec<f64> {
+    let mut values: Vec<f64> = values.collect();
+    values.sort_unstable_by(f64::total_cmp);
+    values
+}
+
+fn plausible(seconds: f64) -> f64 {
+    if seconds > 0.0 {
+        seconds.min(TIME_MAX_S)
+    } else {
+        0.0
+    }
+}
+
+/// Returns the TTL that sampled keys have got, and whether every touch restarts it. Absent if most keys have none.
+fn sampled_ttl(keys: &[&SampledKey], remaining_s: &[f64]) -> Option<(f64, bool)> {
+    // The TTL that a key had at its last touch.
+    let at_touch = |key: &&SampledKey| Some(plausible(key.ttl_s?) + plausible(key.idle_s?));
+    let at_touch = sorted(keys.iter().filter_map(at_touch));
+    let ttl_s = quantile(remaining_s, 0.999).max(quantile(&at_touch, 0.995) - 1.0);
+    let is_sliding = !at_touch.is_empty() && quantile(&at_touch, 0.03) > ttl_s - 1.5;
+    (2 * remaining_s.len() > keys.len()).then_some((ttl_s.max(0.5), is_sliding))
+}
+
+impl<'a> Known<'a> {
+    fn new(
+        sources: &Sources<'a>,
+        name: &str,
+        logged: Option<&'a Logged>,
+        keys: &[&SampledKey],
+    ) -> Self {
+        let options = (sources.options)(name);
+        let remaining_s = sorted(keys.iter().filter_map(|key| key.ttl_s).map(plausible));
+        let sampled_ttl = sampled_ttl(keys, &remaining_s);
+        let is_catalogue = options.growth != KeyGrowth::PerVisitor;
+        let mut usage = logged.map_or(Usage::CACHE_ASIDE, |logged| logged.usage(is_catalogue));
+        let mut ttls = logged.map(Logged::ttls).unwrap_or_default();
+        if ttls.is_empty() {
+            let (ttl_s, is_sliding) = sampled_ttl.unwrap_or((f64::INFINITY, false));
+            ttls.push((ttl_s, 1.0));
+            // A log would show the commands that restart the TTL.
+            usage.renews = f64::from(is_sliding && logged.is_none());
+        }
+        usage.ttl_s = ttls.iter().map(|(ttl_s, _)| *ttl_s).fold(0.0, f64::max);
+        let is_missed_by_sample = |logged: &Logged| logged.keys * sources.sampled_share() > 50.0;
+        if keys.is_empty()
+            && logged.is_some_and(|one| one.tallies.all.writes == 0.0 && is_missed_by_sample(one))
+        {
+            (usage.stores, usage.first_stores) = (0.0, 0.0);
+        }
+        let mut known = Self {
+            name: name.to_owned(),
+            options,
+            logged,
+            idle_s: sorted(keys.iter().filter_map(|key| key.idle_s).map(plausible)),
+            remaining_s,
+            keys: keys.len() as f64 / sources.sampled_share().max(f64::MIN_POSITIVE),
+            bytes_today: 0.0,
+            usage,
+            ttls,
+            shape: Shape::default(),
+            has_sizes: false,
+        };
+        known.measure(sources, keys);
+        known
+    }
+
+    /// Takes the sizes from the sample, because a log shows only the keys that are written while it lasts.
+    fn measure(&mut self, sources: &Sources<'_>, keys: &[&SampledKey]) {
+        let kind = sources.capture.and_then(|one| one.kinds.get(&self.name));
+        let kinds = kind
+            .map(|kind| (kind.name_bytes, &kind.value_type))
+            .into_iter();
+        let kinds = kinds.chain(self.logged.map(|one| (one.name_bytes, &one.value_type)));
+        let name_bytes = kinds
+            .clone()
+            .map(|(bytes, _)| bytes)
+            .find(|bytes| *bytes > 0);
+        let value_type = kinds.map(|(_, name)| name).find(|name| !name.is_empty());
+        let logged_bytes = self.logged.map_or(&[][..], |one| &one.bytes);
+        let logged_keys = sources.log.map_or(0, |log| log.keys.len() as u64);
+        let mut measured = Measured {
+            server: sources.server,
+            bytes: logged_bytes,
+            includes_tables: false,
+            name_bytes: name_bytes
+                .unwrap_or(self.name.len() as u32 + IDENTIFIER_BYTES)
+                .min(1 << 16),
+            has_ttl: !self.has_no_ttl(),
+            all_keys: logged_keys.max(sources.keys() as u64),
+        };
+        let capture = sources
+            .capture
+            .filter(|_| keys.len() >= logged_bytes.len().clamp(1, SPLIT_MIN));
+        let calibration = capture.map_or(1.0, calibration);
+        let sampled_bytes = sorted(keys.iter().map(|key| key.memory_bytes as f64 * calibration));
+        if let Some(capture) = capture {
+            measured.server = capture.server().unwrap_or(sources.server);
+            (measured.bytes, measured.includes_tables) = (&sampled_bytes, true);
+        }
+        let enough = self
+            .logged
+            .map_or(1.0, |one| (one.keys / 2.0).min(SPLIT_MIN as f64));
+        self.has_sizes = capture.is_some() || logged_bytes.len() as f64 >= enough;
+        self.bytes_today = measured.on(measured.server, String::new()).memory_bytes;
+        self.shape = measured.on(sources.server, value_type.cloned().unwrap_or_default());
+    }
+
+    pub(super) fn has_no_ttl(&self) -> bool {
+        self.ttls.iter().all(|(ttl_s, _)| ttl_s.is_infinite())
+    }
+
+    /// The longest time in seconds for which the sample shows that a key has been stored.
+    pub(super) fn oldest_s(&self) -> f64 {
+        let idle_s = self.idle_s.last().copied().unwrap_or(0.0);
+        let soonest = self
+            .remaining_s
+            .first()
+            .filter(|_| self.usage.ttl_s.is_finite());
+        soonest.map_or(idle_s, |left_s| idle_s.max(self.usage.ttl_s - left_s))
+    }
+}
+
+/// Returns the factor with which the sampled keys need on average what the server reports for all its keys. That includes the hash
+/// tables, which `MEMORY USAGE` leaves out.
+fn calibration(capture: &Capture) -> f64 {
+    let sample = &capture.sample;
+    let sampled: f64 = sample
+        .sampled
+        .iter()
+        .map(|key| key.memory_bytes as f64)
+        .sum();
+    let reported = sample.dataset_bytes as f64 / sample.keys.max(1) as f64;
+    match sampled > 0.0 && reported > 0.0 {
+        true => reported * sample.sampled.len() as f64 / sampled,
+        false => 1.0,
+    }
+}

@@ -1,0 +1,462 @@
+//! Computes from the fitted model what caches of all sizes do with some traffic.
+
+use std::rc::Rc;
+
+use super::access_log::KeyGrowth;
+use super::answer::{Estimate, SourceKind};
+use super::fitted::{Fitted, FittedPattern, Population};
+use super::footprint_curve::misses_with;
+use super::miss_curve::{MissCurve, MissPoint};
+use super::model::Class;
+use super::model::formulas::{
+    EXPIRED_KEPT, Rates, ages, sampled_eviction_age, with_sampled_eviction,
+};
+use super::model::grid::Grid;
+use super::model::members::{Between, Members};
+use super::policy::Policy;
+
+/// The length of a sale if the user does not give one.
+pub(super) const DAY_S: f64 = 86_400.0;
+/// By how much the logarithm of the misses may be wrong under a policy that does not evict the least recently used keys.
+const OTHER_POLICY_ERROR: f64 = 0.15;
+/// The same for each factor of e by which a new TTL exceeds today's, because the rare keys that it keeps have not been seen.
+const LONGER_TTL_ERROR: f64 = 0.2;
+/// The same for each factor of e by which a cache has more keys than a sampled server that evicts, if there is no log.
+const LARGER_CACHE_ERROR: f64 = 0.1;
+
+/// The traffic and the settings for which caches are computed.
+#[derive(Debug, Clone, PartialEq)]
+pub(super) struct Scenario {
+    /// The traffic divided by today's at its busiest time.
+    pub(super) factor: f64,
+    /// Takes the place of [`KeyGrowth::Unknown`].
+    pub(super) unknown_growth: KeyGrowth,
+    /// Whether a key is requested again by the same visitor, instead of by others.
+    pub(super) visitors_repeat: bool,
+    pub(super) policy: Policy,
+    pub(super) lasts_s: f64,
+    /// For each pattern, the TTL that takes the place of today's, and whether its misses reach the database.
+    pub(super) ttls_s: Vec<Option<f64>>,
+    pub(super) reach_database: Vec<bool>,
+}
+
+impl Scenario {
+    pub(super) fn growth(&self, pattern: &FittedPattern) -> KeyGrowth {
+        match pattern.options.growth {
+            KeyGrowth::Unknown => self.unknown_growth,
+            growth => growth,
+        }
+    }
+
+    /// The classes that stand for a pattern.
+    pub(super) fn population<'a>(&self, pattern: &'a FittedPattern) -> &'a Population {
+        let repeats = self.visitors_repeat && self.growth(pattern) == KeyGrowth::Same;
+        let repeated = pattern.repeated_by_visitor.as_ref().filter(|_| repeats);
+        repeated.unwrap_or(&pattern.population)
+    }
+
+    /// The classes of the pattern at a place, with the TTLs of the scenario.
+    pub(super) fn grid(&self, pattern: &FittedPattern, place: usize) -> Grid {
+        let mut grid = self.population(pattern).grid.clone();
+        if let Some(ttl_s) = self.ttls_s[place] {
+            grid.ttls = vec![(ttl_s, 1.0)];
+            grid.usage.ttl_s = ttl_s;
+            if !pattern.has_ttl() {
+                grid.usage.renews = grid.usage.updates;
+            }
+        }
+        grid
+    }
+}
+
+/// What the keys of a pattern add to a cache with one age.
+#[derive(Debug, Clone, Copy, Default)]
+pub(super) struct Row {
+    pub(super) keys: Members,
+    pub(super) misses_per_s: Members,
+    pub(super) evicted_per_s: Members,
+    pub(super) lost_per_s: Members,
+}
+
+impl Row {
+    fn add(&mut self, factor: f64, other: &Self) {
+        self.keys.add_scaled(factor, &other.keys);
+        self.misses_per_s.add_scaled(factor, &other.misses_per_s);
+        self.evicted_per_s.add_scaled(factor, &other.evicted_per_s);
+        self.lost_per_s.add_scaled(factor, &other.lost_per_s);
+    }
+}
+
+/// The rows that were computed so far. Most scenarios differ in few patterns, or only in how rows are combined.
+pub(super) type Tables = Vec<(TableName, Rc<[Row]>)>;
+/// The place of a pattern, the traffic that its classes describe, the factor by which they are touched more, and its new TTL.
+type TableName = (usize, f64, f64, Option<f64>);
+
+/// The caches of a scenario, by their age.
+pub(super) struct Forecast {
+    pub(super) scenario: Scenario,
+    pub(super) ages: Vec<f64>,
+    /// For each pattern, a row for each age.
+    pub(super) patterns: Vec<Vec<Row>>,
+    /// For each pattern, whether the policy never evicts it.
+    pub(super) protected: Vec<bool>,
+    /// The memory of all patterns for each age.
+    pub(super) memory: Vec<Members>,
+    pub(super) reads_per_s: f64,
+    /// Misses per second that belong to no pattern.
+    other_misses: Members,
+    /// The memory below which the server would reject writes or evict keys that must stay.
+    pub(super) least_bytes: f64,
+    /// The memory of the protected patterns.
+    pub(super) protected_bytes: f64,
+}
+
+impl Fitted {
+    /// The scenario in which only the traffic differs from today.
+    pub(super) fn scenario(&self, factor: f64) -> Scenario {
+        Scenario {
+            factor,
+            unknown_growth: KeyGrowth::Same,
+            visitors_repeat: false,
+            policy: self.policy.clone().unwrap_or_else(Policy::all_keys),
+            lasts_s: DAY_S,
+            ttls_s: vec![None; self.patterns.len()],
+            reach_database: self
+                .patterns
+                .iter()
+                .map(|one| one.options.reaches_database != Some(false))
+                .collect(),
+        }
+    }
+
+    pub(super) fn forecast(&self, scenario: &Scenario) -> Forecast {
+        let factor = scenario.factor * self.today.busier;
+        // Keys without a TTL that go out of use would fill any memory, but only for as long as the sale lasts.
+        let oldest_s = scenario.lasts_s + self.age_s / factor.max(1.0);
+        let ages: Vec<f64> = ages()
+            .take_while(|age| *age < oldest_s.max(1.0) * 1.12)
+            .collect();
+        let mut forecast = Forecast {
+            scenario: scenario.clone(),
+            patterns: Vec::new(),
+            protected: Vec::new(),
+            memory: vec![Members::ZERO; ages.len()],
+            reads_per_s: self.today.reads_per_s * factor,
+            other_misses: self.other_misses.times(factor),
+            least_bytes: 0.0,
+            protected_bytes: 0.0,
+            ages,
+        };
+        // The age up to which no key may be evicted.
+        let mut kept_s = None;
+        for (place, pattern) in self.patterns.iter().enumerate() {
+            let grid = scenario.grid(pattern, place);
+            let has_no_ttl = grid.ttls.iter().all(|(ttl_s, _)| ttl_s.is_infinite());
+            let is_fixed = pattern.fixed.is_some() && scenario.policy.evicts_nothing();
+            let is_protected = has_no_ttl && (scenario.policy.evicts_only_with_ttl() || is_fixed);
+            let mut rows = self.rows(scenario, place, &grid, &forecast.ages);
+            if is_protected && let Some(all) = rows.last().copied() {
+                let all = pattern.fixed_row(scenario, factor).unwrap_or(all);
+                forecast.protected_bytes += all.keys.median() * pattern.shape.memory_bytes;
+                rows.fill(all);
+            }
+            if is_protected {
+                kept_s = kept_s.or(Some(0.0));
+            } else if pattern.options.is_kept || scenario.policy.evicts_nothing() {
+                kept_s = Some(grid.longest_ttl_s().max(kept_s.unwrap_or(0.0)));
+            }
+            for (memory, row) in forecast.memory.iter_mut().zip(&rows) {
+                memory.add_scaled(pattern.shape.memory_bytes, &row.keys);
+            }
+            forecast.patterns.push(rows);
+            forecast.protected.push(is_protected);
+        }
+        if let Some(kept_s) = kept_s {
+            let row = forecast
+                .memory
+                .get(forecast.ages.partition_point(|age| *age < kept_s));
+            // Too little memory would lose data, so the upper end of the interval counts.
+            forecast.least_bytes = row
+                .or(forecast.memory.last())
+                .map_or(0.0, |row| row.quantile(0.95));
+        }
+        forecast
+    }
+
+    /// Returns the rows of a pattern that can be evicted.
+    fn rows(&self, scenario: &Scenario, place: usize, grid: &Grid, ages: &[f64]) -> Vec<Row> {
+        let pattern = &self.patterns[place];
+        let population = scenario.population(pattern);
+        let factor = scenario.factor * self.today.busier / population.traffic;
+        let (touched, copies) = match scenario.growth(pattern) {
+            KeyGrowth::PerVisitor => (1.0, factor),
+            KeyGrowth::Flash => (1.0, 1.0),
+            KeyGrowth::Same | KeyGrowth::Unknown => (factor, 1.0),
+        };
+        let name = (place, population.traffic, touched, scenario.ttls_s[place]);
+        let mut tables = self.tables.borrow_mut();
+        let known = tables
+            .iter()
+            .find(|(other, rows)| *other == name && rows.len() >= ages.len());
+        let table = known.map(|(_, rows)| Rc::clone(rows)).unwrap_or_else(|| {
+            let rows: Rc<[Row]> =
+                table(grid, &population.keys, touched, ages, self.reading.is_exact).into();
+            tables.push((name, Rc::clone(&rows)));
+            rows
+        });
+        let mut rows = vec![Row::default(); ages.len()];
+        rows.iter_mut()
+            .zip(table.iter())
+            .for_each(|(row, one)| row.add(copies, one));
+        if self.missed_share < 1.0 {
+            // Writes spare misses that today's cache would have. A smaller cache has the additional ones all the same.
+            let today = rows
+                .get(ages.partition_point(|age| *age < self.age_s))
+                .or(rows.last());
+            let today = today.copied().unwrap_or_default().misses_per_s;
+            for row in &mut rows {
+                let spared = Members::of(|member| row.misses_per_s[member].min(today[member]));
+                row.misses_per_s
+                    .add_scaled(self.missed_share - 1.0, &spared);
+            }
+        }
+        if let Some(last) = rows.last_mut() {
+            (last.evicted_per_s, last.lost_per_s) = (Members::ZERO, Members::ZERO);
+            if grid.ttls.iter().all(|(ttl_s, _)| ttl_s.is_infinite()) {
+                last.keys = Members::of(|member| last.keys[member].max(pattern.keys_today));
+            }
+        }
+        match self.reading.is_exact {
+            true => rows,
+            false => with_sampled_eviction(&rows, &Row::default(), Row::add),
+        }
+    }
+}
+
+/// Returns the rows of exact LRU caches for keys that are `touched` times as often as their classes say.
+fn table(grid: &Grid, keys: &[Members], touched: f64, ages: &[f64], is_exact: bool) -> Vec<Row> {
+    let mut rows = vec![Row::default(); ages.len()];
+    let ttl_s = grid.longest_ttl_s();
+    let changing = (ages.partition_point(|age| *age < ttl_s) + 1).min(ages.len());
+    let most = |keys: &Members| keys.0.iter().copied().fold(0.0, f64::max);
+    for (class, keys) in grid
+        .classes
+        .iter()
+        .zip(keys)
+        .filter(|(_, keys)| most(keys) > 1e-6)
+    {
+        let today = Class {
+            keys: 1.0,
+            touches_per_s: class.touches,
+            deaths_per_s: class.deaths,
+        };
+        let grown = today.grown(KeyGrowth::Same, touched);
+        let rates = Rates {
+            touches: grown.touches_per_s,
+            ..*class
+        };
+        for (row, age) in rows.iter_mut().zip(ages).take(changing) {
+            let effect = grid.effect(rates, *age);
+            let stored = effect.keys_with_expired(if is_exact { 0.0 } else { EXPIRED_KEPT });
+            row.keys.add_scaled(grown.keys * stored, keys);
+            row.misses_per_s
+                .add_scaled(grown.keys * effect.misses_per_s, keys);
+            row.evicted_per_s
+                .add_scaled(grown.keys * effect.evicted_per_s, keys);
+            row.lost_per_s
+                .add_scaled(grown.keys * effect.lost_per_s, keys);
+        }
+    }
+    let last = rows
+        .get(changing.wrapping_sub(1))
+        .copied()
+        .unwrap_or_default();
+    rows[changing..].fill(last);
+    rows
+}
+
+impl FittedPattern {
+    /// The row of a fixed set of keys at the end of the sale. More visitors add as many keys as they use while it lasts.
+    fn fixed_row(&self, scenario: &Scenario, factor: f64) -> Option<Row> {
+        let fixed = self.fixed.as_ref()?;
+        let used = fixed
+            .idle_s
+            .partition_point(|idle_s| *idle_s < scenario.lasts_s);
+        let used_share = if fixed.idle_s.is_empty() {
+            1.0
+        } else {
+            used as f64 / fixed.idle_s.len() as f64
+        };
+        let of_visitors = match scenario.growth(self) {
+            KeyGrowth::PerVisitor => (factor - 1.0) * used_share * self.keys_today,
+            _ => 0.0,
+        };
+        let measured = fixed.new_per_s * factor * scenario.lasts_s;
+        Some(Row {
+            keys: Members::all(self.keys_today + of_visitors.max(measured)),
+            misses_per_s: Members::all(self.misses_per_s.unwrap_or(0.0) * factor),
+            ..Row::default()
+        })
+    }
+}
+
+impl Forecast {
+    /// Returns a value of the pattern at a place for each member, in the cache with `bytes` of memory.
+    pub(super) fn of_pattern(
+        &self,
+        place: usize,
+        bytes: f64,
+        value: fn(&Row) -> &Members,
+    ) -> Members {
+        let (found, rows) = (Between::find(&self.memory, bytes), &self.patterns[place]);
+        Members::of(|member| found[member].value(|row| value(&rows[row])[member]))
+    }
+
+    /// Returns for each age the sum of a value over the patterns that `counts`.
+    fn sum(
+        &self,
+        value: fn(&Row) -> &Members,
+        first: Members,
+        counts: impl Fn(usize) -> bool,
+    ) -> Vec<Members> {
+        let mut sums = vec![first; self.ages.len()];
+        for (_, rows) in self
+            .patterns
+            .iter()
+            .enumerate()
+            .filter(|(place, _)| counts(*place))
+        {
+            sums.iter_mut()
+                .zip(rows)
+                .for_each(|(sum, row)| sum.add_scaled(1.0, value(row)));
+        }
+        sums
+    }
+
+    /// By how much the logarithm of the misses may be wrong beyond the spread of the members.
+    fn error(&self, fitted: &Fitted) -> f64 {
+        let ttls = fitted.patterns.iter().zip(&self.scenario.ttls_s);
+        let longer =
+            ttls.filter_map(|(one, ttl_s)| Some((*ttl_s)? / one.population.grid.longest_ttl_s()));
+        let longer = longer.fold(1.0, f64::max).min(100.0);
+        let policy = f64::from(self.scenario.policy.differs_from_lru()) * OTHER_POLICY_ERROR;
+        fitted
+            .error
+            .hypot(policy)
+            .hypot(LONGER_TTL_ERROR * longer.ln())
+    }
+
+    /// Returns the median member with its interval, as shares of the reads.
+    fn estimate(&self, misses_per_s: Members, error: f64, unknown: f64) -> Estimate {
+        let [value, low, high] = [0.5, 0.05, 0.95]
+            .map(|share| (misses_per_s.quantile(share) / self.reads_per_s).max(1e-12));
+        Estimate {
+            value: value.min(1.0),
+            low: (value / (value / low).ln().hypot(error).exp()).min(1.0),
+            high: (value * (high / value).ln().hypot(error).exp() + unknown).min(1.0),
+        }
+    }
+
+    /// Returns the misses of caches of all sizes.
+    pub(super) fn curve(&self, fitted: &Fitted) -> MissCurve {
+        let scenario = &self.scenario;
+        let keys = self.sum(|row| &row.keys, Members::ZERO, |_| true);
+        let misses = self.sum(|row| &row.misses_per_s, self.other_misses, |_| true);
+        let database = self.sum(
+            |row| &row.misses_per_s,
+            self.other_misses,
+            |place| scenario.reach_database[place],
+        );
+        let is_plain = !scenario.visitors_repeat
+            && scenario.ttls_s.iter().all(Option::is_none)
+            && self.protected_bytes == 0.0;
+        let footprints = fitted.footprints.as_ref().filter(|_| is_plain);
+        let footprints = footprints.map(|all| {
+            all.curve(
+                scenario.factor * fitted.today.busier,
+                scenario.unknown_growth,
+            )
+        });
+        let is_catalogue = |one: &FittedPattern| scenario.growth(one) == KeyGrowth::Same;
+        let is_continued = scenario.factor * fitted.today.busier != 1.0
+            && fitted.patterns.iter().any(is_catalogue);
+        let seen = footprints
+            .iter()
+            .flatten()
+            .rfind(|point| point.is_seen && !is_continued);
+        let sampled_keys = fitted
+            .check
+            .keys
+            .filter(|_| fitted.reading.evicts && fitted.basis.source == SourceKind::KeySample);
+        let point = |seconds: f64, keys: f64, bytes: f64| {
+            let larger = sampled_keys.map_or(1.0, |today| (keys / today.server).clamp(1.0, 10.0));
+            let error = self.error(fitted).hypot(LARGER_CACHE_ERROR * larger.ln());
+            // For caches that the trace shows, and without more traffic for a catalogue, the footprint is no estimate.
+            let weight = seen.map_or(0.5, |seen| (1.5 - bytes / seen.bytes).clamp(0.5, 1.0));
+            let found = Between::find(&self.memory, bytes * 1.000_001);
+            let [misses, database] = [&misses, &database]
+                .map(|rows| Members::of(|member| found[member].value(|row| rows[row][member])));
+            let second = footprints
+                .as_ref()
+                .and_then(|curve| misses_with(curve, bytes));
+            // A footprint ends at 0 misses, and the geometric mean would too.
+            let blend = second.map_or(1.0, |second| {
+                (second / misses.median().max(1e-12))
+                    .clamp(0.1, 10.0)
+                    .powf(weight)
+            });
+            MissPoint {
+                seconds,
+                keys,
+                bytes,
+                misses: self.estimate(misses.times(blend), error, fitted.unknown_reads),
+                database: self.estimate(database.times(blend), error, fitted.unknown_reads),
+            }
+        };
+        let mut curve = MissCurve::from_bytes(self.protected_bytes, self.protected_keys());
+        for ((age, keys), memory) in self.ages.iter().zip(&keys).zip(&self.memory) {
+            curve.push(point(*age, keys.median(), memory.median()));
+        }
+        // Half of the members need more memory for all their keys than the median one.
+        let (last, most) = (
+            curve.last(),
+            self.memory.last().map_or(0.0, |row| row.quantile(0.95)),
+        );
+        let largest = point(last.seconds, last.keys * most / last.bytes, most);
+        if largest.misses.value < 0.98 * last.misses.value {
+            curve.push(largest);
+        }
+        curve
+    }
+
+    fn protected_keys(&self) -> f64 {
+        let keys = self.sum(
+            |row| &row.keys,
+            Members::ZERO,
+            |place| self.protected[place],
+        );
+        keys.first().map_or(0.0, |keys| keys.median())
+    }
+
+    /// Returns for each age the requests per second that reach the database when an empty cache has run for that long.
+    pub(super) fn warming(&self, fitted: &Fitted) -> Vec<(f64, f64)> {
+        let database = self.sum(
+            |row| &row.misses_per_s,
+            self.other_misses,
+            |place| self.scenario.reach_database[place],
+        );
+        let medians = database
+            .into_iter()
+            .map(|row| row.median().min(self.reads_per_s));
+        let older = if fitted.reading.is_exact {
+            1.0
+        } else {
+            sampled_eviction_age()
+        };
+        self.ages
+            .iter()
+            .map(|age| age * older)
+            .zip(medians)
+            .collect()
+    }
+}

@@ -1,0 +1,39 @@
+//! What a `maxmemory-policy` means for a plan.
+
+/// The name of a `maxmemory-policy`.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) struct Policy(pub(crate) String);
+
+impl Policy {
+    pub(super) fn all_keys() -> Self {
+        Self("allkeys-lru".to_owned())
+    }
+
+    pub(super) fn keys_with_ttl() -> Self {
+        Self("volatile-lru".to_owned())
+    }
+
+    /// Whether a full server rejects writes instead.
+    pub(super) fn evicts_nothing(&self) -> bool {
+        self.0 == "noeviction"
+    }
+
+    pub(super) fn evicts_only_with_ttl(&self) -> bool {
+        self.0.starts_with("volatile-")
+    }
+
+    /// Whether keys without a TTL are evicted too.
+    pub(super) fn evicts_all(&self) -> bool {
+        !self.evicts_nothing() && !self.evicts_only_with_ttl()
+    }
+
+    /// Whether it chooses keys in another way than the model, which evicts the least recently used one.
+    pub(super) fn differs_from_lru(&self) -> bool {
+        !self.evicts_nothing() && !self.0.ends_with("-lru")
+    }
+
+    /// Whether the idle time of a key is the time since its last write.
+    pub(super) fn ignores_reads(&self) -> bool {
+        self.0.ends_with("-lrm")
+    }
+}

@@ -1,0 +1,560 @@
+//! Turns the sources into the counts that the model is fitted to. Where they can be read in several ways, the way that fits best is
+//! taken.
+
+use super::access_log::KeyGrowth;
+use super::evidence::{Known, Sources};
+use super::log::{Log, Logged};
+use super::model::fit::{Figure, Fit, Limit, Observed, Quantity, Server, fit};
+use super::model::formulas::EXPIRED_KEPT;
+use super::model::grid::{Grid, Lifetimes, Span};
+use super::model::members::{Members, quantile};
+use super::model::rows::{IdleTimes, Touches};
+use super::today::{Disagreement, Today};
+
+/// Steps of the fit that is used, and of those that only compare readings. More steps change nothing.
+const STEPS: usize = 250;
+const TRIAL_STEPS: usize = 120;
+/// In a log of commands, shorter gaps between touches show how clients batch their commands.
+const BATCH_S: f64 = 0.6;
+/// Idle times in whole seconds cannot tell apart keys that are touched more often per second.
+const FASTEST_SAMPLED: f64 = 4.0;
+/// Without a count of evictions, a server is first taken to evict if its keys take this share of `maxmemory`. With less than the
+/// second share, it is never taken to.
+pub(super) const FULL: [f64; 2] = [0.8, 0.3];
+/// The rounding of idle times in an RDB file matters if the median idle time is shorter than this.
+const ROUNDING_MATTERS_S: f64 = 100.0;
+/// A reading with a lower [`Attempt::score`] is not compared with others.
+const GOOD_SCORE: f64 = 3.0;
+/// The model may miss a figure of the server by this share, besides chance.
+const FIGURE_ERROR_MAX: f64 = 0.1;
+/// With a higher misfit, the model does not describe a pattern at all.
+const MISFIT_MAX: f64 = 200.0;
+/// The misfit of a pattern counts if it has this share of the keys.
+const IMPORTANT: f64 = 0.05;
+/// Redis examines at least this number of keys with a TTL per second, so it finds an expired key after half of a round on average.
+const EXAMINED_PER_S: f64 = 200.0;
+/// Fewer new keys without a TTL during a capture are taken for chance.
+const NEW_KEYS_MIN: f64 = 30.0;
+
+/// One way to read the sources.
+#[derive(Debug, Clone, Copy, PartialEq)]
+pub(super) struct Reading {
+    /// Whether the sample shows more than the sizes of keys.
+    pub(super) uses_sample: bool,
+    pub(super) evicts: bool,
+    /// Whether the server evicts exactly the least recently used key and removes expired keys at once, as Redis does not.
+    pub(super) is_exact: bool,
+    /// See [`IdleTimes::rounding_s`].
+    rounding_s: f64,
+    /// Whether the keys without a TTL are a fixed set, which the server neither evicts nor fills after misses.
+    pub(super) has_fixed_keys: bool,
+    /// Whether keys may be stored without a miss, which a sample does not show.
+    pub(super) has_writes: bool,
+}
+
+/// The sources with what was learned from them before the fit.
+pub(super) struct Reader<'a> {
+    pub(super) sources: &'a Sources<'a>,
+    pub(super) log: Option<&'a Log>,
+    pub(super) patterns: &'a [Known<'a>],
+    pub(super) today: &'a Today,
+}
+
+/// A fit under one reading.
+pub(super) struct Attempt {
+    pub(super) reading: Reading,
+    pub(super) observed: Vec<Observed>,
+    pub(super) server: Option<Server>,
+    pub(super) fit: Fit,
+    /// The highest misfit among the important patterns, and the place of its pattern.
+    pub(super) misfit: (f64, usize),
+    /// The touches of those keys in catalogues that die after fewer than 100 touches, as a share of all reads.
+    pub(super) passing: f64,
+}
+
+impl Attempt {
+    /// The model's value for each figure of the server.
+    fn figures(&self) -> impl Iterator<Item = (&Figure, f64)> {
+        let figures = self.server.iter().flat_map(|server| &server.figures);
+        figures.map(|one| (one, self.fit.expected(one.quantity, one.pattern).median()))
+    }
+
+    /// Returns by which share the model misses a figure more than chance explains.
+    fn error(figure: &Figure, model: f64) -> f64 {
+        let [counted, model] = [figure.value, model].map(|value| value * figure.seconds);
+        ((model - counted).abs() - 3.0 * counted.sqrt() - 10.0).max(0.0) / counted.max(1.0)
+    }
+
+    /// Is about 1 if the model explains everything. Misses that no pattern explains count too.
+    /// So do keys that are popular only for a while, unless a log shows them, because they can explain wrongly rounded idle times.
+    fn score(&self, has_log: bool) -> f64 {
+        let passing = if has_log { 0.0 } else { 20.0 * self.passing };
+        let errors = self
+            .figures()
+            .map(|(figure, model)| Self::error(figure, model));
+        let all = self.fit.expected(Quantity::Misses, None).median();
+        let unexplained = self.fit.other_misses.median() / all.max(1e-9);
+        self.misfit.0
+            + errors.map(|error| (error / 0.02).powi(2)).sum::<f64>()
+            + 20.0 * unexplained
+            + passing
+    }
+
+    /// Says what the model does not reproduce.
+    pub(super) fn disagreement(&self, patterns: &[Known<'_>]) -> Option<Disagreement> {
+        let mut of_all = self
+            .figures()
+            .filter(|(figure, _)| figure.pattern.is_none());
+        let wrong = of_all.find(|(figure, model)| Self::error(figure, *model) > FIGURE_ERROR_MAX);
+        if let Some((figure, model)) = wrong {
+            let what = match figure.quantity {
+                Quantity::Keys => "keys",
+                Quantity::Misses => "misses per second",
+                Quantity::Removed => "evicted and expired keys per second",
+            };
+            return Some(Disagreement::Figure {
+                what,
+                model,
+                server: figure.value,
+            });
+        }
+        let (misfit, place) = self.misfit;
+        let pattern = patterns.get(place)?.name.clone();
+        (self.server.is_some() && (misfit > MISFIT_MAX || misfit.is_nan()))
+            .then_some(Disagreement::Misfit { pattern })
+    }
+}
+
+impl Reader<'_> {
+    /// Returns the best fit.
+    pub(super) fn best(&self) -> Attempt {
+        let first = self.first_reading();
+        if !first.uses_sample {
+            return self.attempt(first, STEPS);
+        }
+        let best = self.best_from(first);
+        let is_bad = |attempt: &Attempt| attempt.disagreement(self.patterns).is_some();
+        let other = match self.log {
+            _ if !is_bad(&best) => return best,
+            Some(_) if self.sources.is_for_sizes => Reading {
+                uses_sample: false,
+                ..first
+            },
+            Some(_) => return best,
+            None => Reading {
+                has_writes: true,
+                evicts: first.evicts,
+                ..best.reading
+            },
+        };
+        Some(self.attempt(other, STEPS))
+            .filter(|other| !is_bad(other))
+            .unwrap_or(best)
+    }
+
+    /// Changes one thing after the other in a reading, and keeps the changes that improve the fit.
+    fn best_from(&self, first: Reading) -> Attempt {
+        let attempt = self.attempt(first, STEPS);
+        let is_rounded =
+            self.sources.is_dump && self.idle_quantile(0.5, first) < ROUNDING_MATTERS_S;
+        // Whether a tenth of the keys has expired changes the misfit little, but the answer much.
+        let has_expired =
+            !first.evicts && self.counts_expired(first) && self.expired_share() > 0.02;
+        if attempt.score(self.log.is_some()) < GOOD_SCORE && !has_expired {
+            return attempt;
+        }
+        let mut best = (
+            first,
+            self.attempt(first, TRIAL_STEPS).score(self.log.is_some()),
+        );
+        let mut consider = |applies: bool, change: &dyn Fn(&mut Reading), lead: f64| {
+            let mut other = best.0;
+            change(&mut other);
+            if applies && (best.1 >= GOOD_SCORE || other.is_exact && has_expired) {
+                let score = self.attempt(other, TRIAL_STEPS).score(self.log.is_some());
+                best = if score * lead < best.1 {
+                    (other, score)
+                } else {
+                    best
+                };
+            }
+            best
+        };
+        for rounding_s in [1.0, 0.75, 0.25] {
+            consider(is_rounded, &|other| other.rounding_s = rounding_s, 1.0);
+        }
+        consider(self.evicts().1, &|other| other.evicts = !other.evicts, 1.5);
+        let (_, score) = consider(true, &|other| other.is_exact = true, 1.1);
+        // Fixed keys need not be explained, which improves any fit.
+        let may_be_fixed =
+            score > MISFIT_MAX / 4.0 && !first.has_fixed_keys && self.may_have_fixed_keys(first);
+        match consider(may_be_fixed, &|other| other.has_fixed_keys = true, 4.0) {
+            (reading, _) if reading == first => attempt,
+            (reading, _) => self.attempt(reading, STEPS),
+        }
+    }
+
+    fn first_reading(&self) -> Reading {
+        let (sources, (evicts, _)) = (self.sources, self.evicts());
+        let has_idle_times = self.patterns.iter().any(|one| !one.idle_s.is_empty());
+        let policy = sources.policy();
+        let is_other = sources.is_for_sizes && self.log.is_some_and(|log| !log.is_of_server);
+        let protects = policy.as_ref().is_some_and(|policy| !policy.evicts_all());
+        let is_volatile = policy
+            .as_ref()
+            .is_some_and(|policy| policy.evicts_only_with_ttl());
+        Reading {
+            uses_sample: has_idle_times
+                && !is_other
+                && !policy.is_some_and(|policy| policy.ignores_reads())
+                && self.today.other_traffic(sources).is_none(),
+            evicts,
+            is_exact: false,
+            rounding_s: 0.5,
+            has_fixed_keys: match self.new_without_ttl_per_s() {
+                Some(new_per_s) => protects && (evicts || new_per_s == 0.0),
+                None => is_volatile,
+            },
+            has_writes: false,
+        }
+    }
+
+    /// Whether keys without a TTL can stay in the cache without being used.
+    fn may_have_fixed_keys(&self, reading: Reading) -> bool {
+        let lasting = |one: &Known<'_>| one.has_no_ttl() && one.keys > 0.0;
+        let may_protect = self.sources.policy().is_none() && !self.patterns.iter().all(lasting);
+        self.patterns.iter().any(lasting) && (may_protect || !reading.evicts)
+    }
+
+    /// By how many the keys without a TTL grow per second, if that was measured.
+    pub(super) fn new_without_ttl_per_s(&self) -> Option<f64> {
+        let activity = self.sources.capture?.activity.as_ref()?;
+        let new_per_s = activity.new_without_ttl_per_s?;
+        Some(if new_per_s * activity.seconds >= NEW_KEYS_MIN {
+            new_per_s
+        } else {
+            0.0
+        })
+    }
+
+    /// Returns whether today's server probably evicts, and whether that is in doubt.
+    fn evicts(&self) -> (bool, bool) {
+        let sources = self.sources;
+        if let Some(activity) = sources.capture.and_then(|one| one.activity.as_ref()) {
+            return (activity.evicted_per_s > 0.0, false);
+        }
+        let used: f64 = self
+            .patterns
+            .iter()
+            .map(|one| one.keys * one.bytes_today)
+            .sum();
+        match sources.maxmemory_bytes() {
+            _ if sources
+                .policy()
+                .is_some_and(|policy| policy.evicts_nothing()) =>
+            {
+                (false, false)
+            }
+            Some(0) => (false, false),
+            Some(limit) => (
+                used >= FULL[0] * limit as f64,
+                used >= FULL[1] * limit as f64,
+            ),
+            None => (false, true),
+        }
+    }
+
+    pub(super) fn is_fixed(pattern: &Known<'_>, reading: Reading) -> bool {
+        reading.has_fixed_keys && pattern.has_no_ttl() && pattern.keys > 0.0
+    }
+
+    fn counted(&self, reading: Reading) -> impl Iterator<Item = &Known<'_>> {
+        self.patterns
+            .iter()
+            .filter(move |one| !Self::is_fixed(one, reading))
+    }
+
+    fn idle_quantile(&self, share: f64, reading: Reading) -> f64 {
+        let mut idle_s: Vec<f64> = self
+            .counted(reading)
+            .flat_map(|one| &one.idle_s)
+            .copied()
+            .collect();
+        idle_s.sort_unstable_by(f64::total_cmp);
+        quantile(&idle_s, share)
+    }
+
+    /// For how long a server that does not evict has been filled. Its uptime does not tell, because it may have loaded or flushed
+    /// its keys. A TTL that the oldest keys have nearly reached counts as reached.
+    fn oldest_s(&self) -> f64 {
+        let oldest_s = self
+            .patterns
+            .iter()
+            .map(Known::oldest_s)
+            .fold(0.0, f64::max)
+            + 1.0;
+        let ttls = self
+            .patterns
+            .iter()
+            .flat_map(|one| &one.ttls)
+            .map(|(ttl_s, _)| *ttl_s);
+        ttls.filter(|ttl_s| *ttl_s < 1.1 * oldest_s)
+            .fold(oldest_s, f64::max)
+    }
+
+    fn idle_times(&self, reading: Reading) -> IdleTimes {
+        let oldest_s = self.oldest_s();
+        let mut idle = IdleTimes {
+            share: self.sources.sampled_share(),
+            age: oldest_s,
+            trusted_s: f64::INFINITY,
+            rounding_s: reading.rounding_s,
+        };
+        if reading.evicts {
+            // A server that samples keys begins to evict at about this idle time.
+            idle.trusted_s = (self.idle_quantile(0.75, reading) - 1.0).max(1.0);
+            idle.age = 1.3 * idle.trusted_s + 1.0;
+        } else if self.counts_expired(reading) {
+            // The number of keys includes expired ones, which are never sampled.
+            idle.share *= 1.0 + self.expired_share();
+        }
+        idle
+    }
+
+    /// The keys that have expired but are still counted, for each other key on a server that does not evict.
+    fn expired_share(&self) -> f64 {
+        let oldest_s = self.oldest_s();
+        let expiring = self
+            .patterns
+            .iter()
+            .filter(|one| one.usage.ttl_s <= oldest_s);
+        self.expired_kept() * expiring.map(|one| one.keys).sum::<f64>()
+            / self.sources.keys().max(1.0)
+    }
+
+    /// The keys that have expired but are still counted, for each key that will expire.
+    fn expired_kept(&self) -> f64 {
+        let expiring_per_s: f64 = self
+            .patterns
+            .iter()
+            .map(|one| one.keys / one.usage.ttl_s)
+            .sum();
+        (expiring_per_s / (2.0 * EXAMINED_PER_S)).min(EXPIRED_KEPT)
+    }
+
+    fn counts_expired(&self, reading: Reading) -> bool {
+        !reading.is_exact && !self.sources.is_dump
+    }
+
+    pub(super) fn attempt(&self, reading: Reading, steps: usize) -> Attempt {
+        let idle = self.idle_times(reading);
+        let observed = self
+            .patterns
+            .iter()
+            .map(|one| self.observed(one, reading, idle));
+        let observed: Vec<Observed> = observed.collect();
+        let server = reading.uses_sample.then(|| self.server(reading));
+        let fit = fit(&observed, server.as_ref(), steps);
+        let keys = |one: &Known<'_>| one.logged.map_or(0.0, |logged| logged.keys).max(one.keys);
+        let least = IMPORTANT * self.counted(reading).map(keys).sum::<f64>();
+        let misfits = self.patterns.iter().zip(&fit.misfits).enumerate();
+        let misfits =
+            misfits.filter(|(_, (one, _))| !Self::is_fixed(one, reading) && keys(one) >= least);
+        let misfits = misfits.map(|(place, (_, misfit))| (*misfit, place));
+        Attempt {
+            misfit: misfits
+                .max_by(|a, b| a.0.total_cmp(&b.0))
+                .unwrap_or_default(),
+            passing: self.passing_per_s(&observed, &fit) / self.today.reads_per_s,
+            reading,
+            observed,
+            server,
+            fit,
+        }
+    }
+
+    fn passing_per_s(&self, observed: &[Observed], fit: &Fit) -> f64 {
+        let mut sum = Members::ZERO;
+        let patterns = self.patterns.iter().zip(observed.iter().zip(&fit.keys));
+        for (_, (observed, keys)) in
+            patterns.filter(|(one, _)| one.options.growth != KeyGrowth::PerVisitor)
+        {
+            for (class, keys) in observed.grid.classes.iter().zip(keys) {
+                let events = class.touches + class.deaths;
+                sum.add_scaled(
+                    if events < 100.0 * class.deaths {
+                        events
+                    } else {
+                        0.0
+                    },
+                    keys,
+                );
+            }
+        }
+        sum.median()
+    }
+
+    fn server(&self, reading: Reading) -> Server {
+        let keys: f64 = self.counted(reading).map(|one| one.keys).sum();
+        let rate = |quantity, pattern, value: f64, seconds| Figure {
+            quantity,
+            pattern,
+            value,
+            seconds,
+        };
+        let mut figures = Vec::new();
+        figures.extend((!reading.evicts).then(|| rate(Quantity::Keys, None, keys, 1.0)));
+        let mut fixed_misses = 0.0;
+        for (place, pattern) in self.patterns.iter().enumerate() {
+            match (self.logged_misses(pattern), self.log) {
+                (Some(misses), _) if Self::is_fixed(pattern, reading) => fixed_misses += misses,
+                (Some(misses), Some(log)) => {
+                    figures.push(rate(Quantity::Misses, Some(place), misses, log.seconds))
+                }
+                _ => {}
+            }
+        }
+        let misses = self.today.misses_per_s().filter(|_| !reading.has_writes);
+        let misses = misses.map(|all| (all - fixed_misses).max(0.0));
+        figures
+            .extend(misses.map(|misses| rate(Quantity::Misses, None, misses, self.today.seconds)));
+        let removed = self.today.removed_per_s.filter(|removed| *removed > 0.0);
+        figures.extend(
+            removed.map(|removed| rate(Quantity::Removed, None, removed, self.today.seconds)),
+        );
+        Server {
+            limit: if reading.evicts {
+                Limit::Keys(keys)
+            } else {
+                Limit::Time(self.oldest_s())
+            },
+            samples_keys: !reading.is_exact,
+            expired_kept: if self.counts_expired(reading) {
+                self.expired_kept()
+            } else {
+                0.0
+            },
+            figures,
+        }
+    }
+
+    /// The misses per second that the log shows for a pattern.
+    pub(super) fn logged_misses(&self, pattern: &Known<'_>) -> Option<f64> {
+        let logged = pattern.logged?;
+        let is_shown = pattern.usage.stores == 1.0 || logged.tallies.answered > 0.0;
+        self.log?.misses_per_s(logged).filter(|_| is_shown)
+    }
+
+    fn lifetimes(&self, pattern: &Known<'_>, reading: Reading) -> Lifetimes {
+        match pattern.options.growth {
+            _ if Self::is_fixed(pattern, reading) || self.log.is_some_and(|log| log.is_steady) => {
+                Lifetimes::Endless
+            }
+            KeyGrowth::PerVisitor => Lifetimes::Limited,
+            _ => Lifetimes::Mixed,
+        }
+    }
+
+    fn observed(&self, pattern: &Known<'_>, reading: Reading, mut idle: IdleTimes) -> Observed {
+        let (lifetimes, is_fixed) = (
+            self.lifetimes(pattern, reading),
+            Self::is_fixed(pattern, reading),
+        );
+        let all = self.patterns.iter().filter_map(|one| one.idle_s.last());
+        let idle_s = all.fold(0.0, |longest: f64, idle_s| longest.max(*idle_s)) + 1.0;
+        let logged = self
+            .log
+            .zip(pattern.logged)
+            .filter(|(_, logged)| logged.sampled_keys > 0.0);
+        let mut observed = match logged {
+            Some((log, logged)) => {
+                let longest_s = if reading.uses_sample { idle_s } else { 0.0 };
+                from_log(log, logged, pattern, (lifetimes, longest_s), 1.0)
+            }
+            None => from_sample(pattern, lifetimes, idle_s),
+        };
+        observed.is_counted = !is_fixed;
+        if is_fixed {
+            (idle.age, idle.trusted_s) = (self.oldest_s(), f64::INFINITY);
+        }
+        let is_sampled = reading.uses_sample && !pattern.idle_s.is_empty();
+        if is_sampled && !(is_fixed && logged.is_some()) {
+            let grid = if reading.evicts {
+                observed.grid.clone()
+            } else {
+                observed.grid.within(idle.age)
+            };
+            observed.rows.extend(idle.rows(&grid, &pattern.idle_s));
+            let has_one_ttl = grid.ttls.len() == 1 && grid.longest_ttl_s().is_finite();
+            let is_refilled =
+                grid.usage.renews == 0.0 && grid.usage.deletes == 0.0 && !reading.has_writes;
+            if has_one_ttl && is_refilled && lifetimes == Lifetimes::Mixed {
+                observed
+                    .rows
+                    .push(idle.stored_row(&grid, &pattern.remaining_s));
+            }
+        }
+        observed
+    }
+
+    /// Fits a pattern to its log after `layers` parts of that were laid over each other. This is its traffic with `layers` times
+    /// the visitors, if each of them repeats only his own requests.
+    pub(super) fn layered(&self, pattern: &Known<'_>, layers: f64) -> Option<(Grid, Fit)> {
+        let logged = pattern.logged.filter(|logged| logged.sampled_keys > 0.0)?;
+        let observed = [from_log(
+            self.log?,
+            logged,
+            pattern,
+            (Lifetimes::Mixed, 0.0),
+            layers,
+        )];
+        let fit = fit(&observed, None, STEPS);
+        let [observed] = observed;
+        Some((observed.grid, fit))
+    }
+}
+
+/// `longest_s` is the longest time that other sources show.
+fn from_log(
+    log: &Log,
+    logged: &Logged,
+    pattern: &Known<'_>,
+    (lifetimes, longest_s): (Lifetimes, f64),
+    layers: f64,
+) -> Observed {
+    let touches = Touches {
+        by_key: &log.by_key(logged, layers),
+        seconds: log.touches_s / layers,
+        share: logged.sampled_keys / logged.keys * log.coverage,
+        batch_s: if log.is_of_server { BATCH_S } else { 0.0 },
+    };
+    let span = Span {
+        longest_s: touches.seconds.max(longest_s),
+        detailed_s: touches.seconds,
+        fastest: touches.by_key.len() as f64 / touches.seconds,
+    };
+    let grid = Grid::new(lifetimes, span, pattern.usage, pattern.ttls.clone());
+    Observed {
+        rows: touches.rows(&grid.classes),
+        grid,
+        is_counted: true,
+    }
+}
+
+fn from_sample(pattern: &Known<'_>, lifetimes: Lifetimes, longest_s: f64) -> Observed {
+    let span = Span {
+        longest_s,
+        detailed_s: longest_s,
+        fastest: FASTEST_SAMPLED,
+    };
+    let mut grid = Grid::new(lifetimes, span, pattern.usage, pattern.ttls.clone());
+    let may_be_session = pattern.options.growth == KeyGrowth::Unknown && pattern.usage.renews > 0.0;
+    if lifetimes == Lifetimes::Limited || may_be_session {
+        grid.allow_first_writes();
+    }
+    Observed {
+        grid,
+        rows: Vec::new(),
+        is_counted: true,
+    }
+}
