@@ -18,7 +18,7 @@ use crate::report::simulation::Simulation;
 use crate::simulate::{self, CacheSetting, Policy, SimulateError, variants};
 use crate::sizing::server_memory::ServerMemory;
 use crate::usage::table::KeyTable;
-use crate::workload::plan::{Plan, Target};
+use crate::workload::plan::{Directive, MEMORY_LIKE, Plan, Target};
 use crate::workload::{self, Overrides};
 
 /// The version of the data model of the JSON output.
@@ -58,7 +58,7 @@ pub(super) struct Arguments {
     #[arg(long, value_name = "SIZE,...", value_delimiter = ',')]
     capacity: Vec<String>,
     /// Server whose memory per key counts if sizes are in bytes: embedded, redis-7.0 (of Debian), redis-7.4, redis-8.2, redis-8.8 or
-    /// valkey-9.1 [default: the most similar one to the target of a workload; for a trace, only names and values count]
+    /// valkey-9.1 [default: `memory-like` of a workload, or the most similar one to its target; for a trace, only names and values count]
     #[arg(long, value_name = "SERVER")]
     server: Option<String>,
     /// Share of the keys to simulate, such as 1%, for traces whose keys do not fit into memory
@@ -136,6 +136,9 @@ impl Arguments {
     /// Returns the caches to simulate, and makes them the variants of `plan`.
     fn settings(&self, plan: &mut Plan, is_workload: bool) -> anyhow::Result<Vec<CacheSetting>> {
         let server = self.server.as_deref().map(server_named).transpose()?;
+        if let (Some(name), Some(server)) = (&self.server, server) {
+            replace_memory_like(plan, name, server)?;
+        }
         // A size in a workload is the `maxmemory` of its target, so the memory per key of the target's server counts.
         let server = server.or_else(|| is_workload.then(|| server_of(&plan.target)));
         let policies = self.policy.iter().map(|name| {
@@ -159,6 +162,24 @@ impl From<SimulateError> for BadInput {
     fn from(error: SimulateError) -> Self {
         Self(error.to_string())
     }
+}
+
+/// Makes `--server NAME` count in place of the directive `memory-like` of a workload.
+fn replace_memory_like(plan: &mut Plan, name: &str, server: ServerMemory) -> Result<(), BadInput> {
+    let mut compared = plan.variants.iter().flat_map(|variant| &variant.directives);
+    if compared.any(|directive| directive.name == MEMORY_LIKE) {
+        let text = "--server: the workload compares servers with `memory-like`; leave --server out";
+        return Err(BadInput(text.to_owned()));
+    }
+    plan.directives.retain(|one| one.name != MEMORY_LIKE);
+    // Only the directive tells Redis 8.2 from 8.8.
+    if server == ServerMemory::Redis82 {
+        plan.directives.push(Directive {
+            name: MEMORY_LIKE.to_owned(),
+            value: name.to_ascii_lowercase(),
+        });
+    }
+    Ok(())
 }
 
 /// Returns the server whose memory per key is most similar to that of a workload's target. A server program is started with

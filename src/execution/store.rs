@@ -51,10 +51,27 @@ impl Store {
         directives: impl Iterator<Item = (&'a str, &'a str)>,
     ) -> Self {
         let types = ["hash-", "list-", "set-", "zset-", "stream-", "hll-"];
-        let limits = directives.filter(|(name, _)| types.iter().any(|one| name.starts_with(one)));
-        let like = server.model().map(|model| ("memory-like", model.name()));
+        // The policy never evicts here, but a real server with LRU or LFU needs an object for each small integer.
+        let without_accesses = [
+            "noeviction",
+            "allkeys-random",
+            "volatile-random",
+            "volatile-ttl",
+        ];
+        let used = directives.filter(|(name, value)| match *name {
+            "maxmemory-policy" => without_accesses.contains(value),
+            // It can be more exact than `server`, which is the same for Redis 8.2 and 8.8.
+            "memory-like" => ServerMemory::named(value) == Some(server),
+            _ => types.iter().any(|one| name.starts_with(one)),
+        });
+        let like = server.model().map(|model| {
+            [
+                ("memory-like", model.name()),
+                ("maxmemory-policy", "allkeys-lru"),
+            ]
+        });
         Self {
-            server: Socketless::new(limits.chain(like)),
+            server: Socketless::new(like.into_iter().flatten().chain(used)),
             slots: Vec::new(),
             with_length: Vec::new(),
             deadlines: Deadlines::default(),

@@ -123,6 +123,16 @@ static CHANGES: &[Change] = &[
                 .any(|one| one.special_lookups().is_some())
         },
     },
+    Change {
+        since: 4,
+        before: "its simulations counted the memory of a real server in another way",
+        is_only_memory: false,
+        concerns: |old, _| {
+            let server = &old.recording.server;
+            let counted = server.configuration.get("server");
+            server.target == SIMULATED && counted.is_some_and(|name| name != "embedded")
+        },
+    },
 ];
 
 /// Stands for the changes of releases after this one.

@@ -11,6 +11,7 @@ use super::late_writes::LateWrites;
 use super::request::{BLOCK, KEEP, Kind, NEVER, Request};
 use super::server_policy::ServerPolicy;
 use super::steps::Writes;
+use super::tables::Tables;
 use super::{CacheSize, Counts};
 use crate::loadgen::last_access::AccessTimes;
 use crate::recording::model::Reads;
@@ -27,6 +28,8 @@ struct Cache {
     size: CacheSize,
     /// The memory of each key in bytes; empty if the size of the cache is a number of keys.
     bytes: Vec<u32>,
+    /// The hash tables, if the size of the cache is the memory of a real server.
+    tables: Option<Box<Tables>>,
     /// The hits, misses, evictions and other events, and the number of keys. The memory of all keys is not counted if the size of
     /// the cache is a number of keys.
     counts: Counts,
@@ -112,6 +115,7 @@ impl SimulatedCache {
             cache: Cache {
                 size,
                 bytes: Vec::new(),
+                tables: Tables::of(size),
                 counts: Counts::default(),
                 accesses: None,
                 spaces: Vec::new(),
@@ -287,7 +291,11 @@ impl Cache {
             }
             (Kind::SetTtl, true) => {
                 self.access(policy, request);
-                set_ttl(policy, request);
+                // In a real server, a TTL makes the key larger.
+                match self.tables.is_some() && request.bytes > 0 {
+                    true => self.resize(policy, request),
+                    false => set_ttl(policy, request),
+                }
                 policy.on_modify(key);
             }
             (Kind::Delete, true) => {
@@ -377,6 +385,9 @@ impl Cache {
             *bytes = request.bytes;
         }
         self.counts.used_bytes += u64::from(request.bytes);
+        if let Some(tables) = &mut self.tables {
+            tables.insert(request, self.counts.used_bytes);
+        }
     }
 
     /// Updates the TTL and the memory of an overwritten key, and evicts keys if its new value needs more room.
@@ -386,6 +397,9 @@ impl Cache {
             let before = std::mem::replace(bytes, request.bytes);
             let used = &mut self.counts.used_bytes;
             *used = *used + u64::from(request.bytes) - u64::from(before);
+            if let Some(tables) = &mut self.tables {
+                tables.set_ttl(request, *used);
+            }
             self.make_room(policy, 0);
         }
     }
@@ -416,10 +430,14 @@ impl Cache {
             CacheSize::Unlimited => false,
             CacheSize::Keys(keys) => self.counts.keys + needed > keys,
             CacheSize::Bytes { bytes, server } => {
-                let tables = server.map_or(0, |server| {
-                    server.table_bytes(self.counts.keys)
-                        + server.table_bytes(policy.volatile_keys())
-                });
+                let tables = match (&self.tables, server) {
+                    (Some(tables), _) => tables.bytes(),
+                    (None, Some(server)) => {
+                        server.table_bytes(self.counts.keys)
+                            + server.table_bytes(policy.volatile_keys())
+                    }
+                    (None, None) => 0,
+                };
                 self.counts.used_bytes + needed + tables + self.reserved_bytes > bytes
             }
         }
@@ -436,6 +454,9 @@ impl Cache {
         let bytes = self.bytes.get(key as usize).copied().unwrap_or(0);
         self.counts.used_bytes -= u64::from(bytes);
         self.counts.keys -= 1;
+        if let Some(tables) = &mut self.tables {
+            tables.remove(key);
+        }
     }
 }
 

@@ -29,6 +29,7 @@ mod request;
 mod server_policy;
 mod setting;
 mod steps;
+mod tables;
 mod timing;
 mod to_recording;
 mod turns;
@@ -45,8 +46,8 @@ use crate::runner;
 use crate::sizing::server_memory::ServerMemory;
 use crate::trace::TraceError;
 use crate::trace::replayed::Coverage;
-use crate::workload::plan::Plan;
-use caches::{add_optimal, caches};
+use crate::workload::plan::{Plan, Space};
+use caches::{Simulated, add_optimal, caches};
 use key_sampling::KeySampling;
 use operations::KeyForms;
 use value_sizes::ValueSizes;
@@ -57,8 +58,8 @@ pub use crate::old_paths::in_simulate::*;
 /// Maximum number of keys in a workload. Each of them takes up to 16 bytes in every cache, and more if the cache contains the key.
 const KEYS_MAX: u64 = 1 << 28;
 
-/// Number of connections that a run opens besides those of the workload's clients.
-const OWN_CLIENTS: u64 = 2;
+/// Number of connections that a run keeps busy besides those of the workload's clients.
+const OWN_CLIENTS: u64 = 1;
 
 /// The hits, misses, evictions and other events in a simulated cache since the start of the simulation.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
@@ -168,15 +169,7 @@ pub fn simulate(
     } else {
         &[]
     };
-    let (server, needs_bytes) = bytes_of(settings);
-    let executes = reading::executes(plan, needs_bytes);
-    let mut caches = caches(plan, &miniatures, spaces, executes);
-    let run = match executes {
-        true => executing_caches::run,
-        false => caches::run,
-    };
-    let sizes = ValueSizes::new(plan, server, needs_bytes);
-    let mut processed = run(plan, (&mut caches, settings.len()), sizes, sampling)?;
+    let (caches, mut processed) = process(plan, &miniatures, spaces, sampling)?;
     add_optimal(&caches, &mut processed.turns);
     let phases = by_phase(&processed.turns, plan.phases.len(), settings.len());
     if processed.sizes.are_missing() {
@@ -242,6 +235,52 @@ fn by_phase(turns: &[Turn], phases: usize, caches: usize) -> Vec<Vec<Counts>> {
         counts.map(|counts| sampling.estimate(counts)).collect()
     };
     (0..phases).map(sum_up).collect()
+}
+
+/// Runs all phases of `plan` in caches with these `settings`. A pass over the requests has the sizes of keys on one server, so the
+/// caches of each further server get a pass of their own.
+fn process(
+    plan: &Plan,
+    settings: &[CacheSetting],
+    spaces: &[Space],
+    sampling: KeySampling,
+) -> Result<(Vec<Simulated>, Processed), SimulateError> {
+    let (first, needs_bytes) = bytes_of(settings);
+    let executes = reading::executes(plan, needs_bytes);
+    let run = match executes {
+        true => executing_caches::run,
+        false => caches::run,
+    };
+    let server_of = |setting: &CacheSetting| match setting.size {
+        CacheSize::Bytes { server, .. } => server,
+        CacheSize::Keys(_) | CacheSize::Unlimited => first,
+    };
+    let pass = |server: Option<ServerMemory>| {
+        let mut caches = caches(plan, settings, spaces, executes);
+        caches.retain(|cache| match cache {
+            Simulated::One(index, _) => settings.get(*index).map(server_of) == Some(server),
+            Simulated::Lru(..) | Simulated::Optimal(..) => server == first,
+        });
+        let sizes = ValueSizes::new(plan, server, needs_bytes);
+        let processed = run(plan, (&mut caches, settings.len()), sizes, sampling)?;
+        Ok::<_, SimulateError>((caches, processed))
+    };
+    let (mut caches, mut processed) = pass(first)?;
+    let mut done = vec![first];
+    for server in settings.iter().map(server_of) {
+        if done.contains(&server) {
+            continue;
+        }
+        done.push(server);
+        let (more, theirs) = pass(server)?;
+        caches.extend(more);
+        for (turn, theirs) in processed.turns.iter_mut().zip(theirs.turns) {
+            let all = turn.counts.iter_mut().zip(theirs.counts).zip(settings);
+            all.filter(|(_, setting)| server_of(setting) == server)
+                .for_each(|((own, theirs), _)| *own = theirs);
+        }
+    }
+    Ok((caches, processed))
 }
 
 /// Returns an error if `plan` cannot be simulated in caches with these settings.

@@ -15,7 +15,9 @@ use crate::recording::model::{
 use crate::runner::{Look, assumed_rate, host, reads_by_space};
 use crate::survival::score;
 use crate::workload::directive;
-use crate::workload::plan::{Directive, Expectation, Measure, Metric, Operand, Phase, Plan};
+use crate::workload::plan::{
+    Directive, Expectation, MEMORY_LIKE, Measure, Metric, Operand, Phase, Plan,
+};
 
 /// Creates the recording of a simulation. `phases` holds for each phase the counts of all caches at its end.
 pub(super) fn recording(
@@ -59,6 +61,7 @@ pub(super) fn recording(
             unknown.join(", ")
         ));
     }
+    let configuration = configuration(&plan, settings, share);
     Recording {
         schema: SCHEMA.to_owned(),
         cachebench: env!("CARGO_PKG_VERSION").to_owned(),
@@ -71,7 +74,7 @@ pub(super) fn recording(
             version: String::new(),
             clock: crate::workload::plan::ClockKind::Virtual.name().to_owned(),
             run_id: String::new(),
-            configuration: configuration(settings, share),
+            configuration,
         },
         machine: host::machine(),
         expectations,
@@ -87,10 +90,19 @@ pub(super) fn recording(
 
 /// Returns what a comparison with another recording must show: the server whose memory per key counts and the share of the keys
 /// that were simulated. If there is only one cache, its policy and its size follow.
-fn configuration(settings: &[CacheSetting], share: f64) -> BTreeMap<String, String> {
+fn configuration(plan: &Plan, settings: &[CacheSetting], share: f64) -> BTreeMap<String, String> {
     let mut all = BTreeMap::new();
     if let (Some(server), _) = bytes_of(settings) {
-        all.insert("server".to_owned(), server.name().to_owned());
+        let like = plan
+            .variants
+            .iter()
+            .filter_map(|variant| directive(plan, variant, MEMORY_LIKE));
+        let names: BTreeSet<&str> = like.filter(|name| *name != "none").collect();
+        let names = match names.is_empty() {
+            true => server.name().to_owned(),
+            false => Vec::from_iter(names).join(", "),
+        };
+        all.insert("server".to_owned(), names);
     }
     if share < 1.0 {
         all.insert(SAMPLE.to_owned(), format!("{}%", share * 100.0));

@@ -13,7 +13,7 @@ use super::to_recording::directives;
 use super::{CacheSetting, CacheSize, Policy, SimulateError};
 use crate::sizing::server_memory::ServerMemory;
 use crate::workload;
-use crate::workload::plan::{Capacity, Choice, Directive, Plan, Variant};
+use crate::workload::plan::{Capacity, Choice, Directive, MEMORY_LIKE, Plan, Variant};
 use crate::workload::{POLICY, directive, nominal_rate};
 
 /// The sizes of caches if neither the user nor the workload gives any, in percent of the number of keys.
@@ -90,7 +90,9 @@ fn combine(
             for policy in or_none(policies) {
                 let setting = CacheSetting {
                     policy: policy.unwrap_or(own),
-                    size: size.unwrap_or(written.size),
+                    size: size.map_or(written.size, |size| {
+                        self::size(capacity(size), server_of(plan, variant, server_in(size)))
+                    }),
                     ..written
                 };
                 let mut all = kept.directives.clone();
@@ -159,7 +161,10 @@ fn of_variant(
     let name = directive(POLICY).unwrap_or("noeviction");
     Ok(CacheSetting {
         policy: Policy::named(name).map_err(SimulateError::Directive)?,
-        size: size(limit.map_or(plan.capacity, Capacity::Bytes), server),
+        size: size(
+            limit.map_or(plan.capacity, Capacity::Bytes),
+            server_of(plan, variant, server),
+        ),
         parameters: PolicyParameters {
             samples: number(directive("maxmemory-samples"), 5),
             lfu_log_factor: number(directive("lfu-log-factor"), 10),
@@ -167,6 +172,19 @@ fn of_variant(
             lru_clock_resolution_ms: number(directive("lru-clock-resolution"), 1000),
         },
     })
+}
+
+/// Returns the server whose memory counts in a variant: that of its directive `memory-like`, or else `server`.
+fn server_of(plan: &Plan, variant: &Variant, server: Option<ServerMemory>) -> Option<ServerMemory> {
+    let like = directive(plan, variant, MEMORY_LIKE);
+    like.and_then(ServerMemory::named).or(server)
+}
+
+fn server_in(size: CacheSize) -> Option<ServerMemory> {
+    match size {
+        CacheSize::Bytes { server, .. } => server,
+        CacheSize::Keys(_) | CacheSize::Unlimited => None,
+    }
 }
 
 fn number<T: FromStr>(value: Option<&str>, default: T) -> T {
@@ -223,7 +241,7 @@ fn labels(all: &[(CacheSetting, Vec<Directive>)]) -> Vec<String> {
             .any(|(one, _)| first.is_some_and(|(first, _)| !is_same(first, one)))
     };
     let has_policies = differ(|a, b| a.policy == b.policy);
-    let has_sizes = differ(|a, b| a.size == b.size);
+    let has_sizes = differ(|a, b| capacity(a.size) == capacity(b.size));
     let is_common = |one: &Directive| all.iter().all(|(_, directives)| directives.contains(one));
     let label = |(setting, directives): &(CacheSetting, Vec<Directive>)| {
         let others = directives

@@ -3,6 +3,7 @@
 //! The formulas for real servers are those of the embedded server's module `memory_model`.
 
 use embedded_server::memory_model::Model;
+pub(crate) use embedded_server::memory_model::{KeyTables, TableOf};
 use eviction::alloc_size::{heap_bytes, memory_of_string};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};

@@ -141,3 +141,41 @@ phases:
     let [run, simulated] = miss_ratios(yaml);
     assert!((run - simulated).abs() < 0.003, "{run} {simulated}");
 }
+
+/// The servers need different memory for small sets, and for the hash tables of short strings with a TTL.
+#[test]
+fn a_simulation_follows_the_memory_like_of_each_variant() {
+    for fill in [
+        "SADD {key} a b c d e f g h {value}",
+        "SET {key} {value} EX 3600",
+    ] {
+        let yaml = format!(
+            "
+target: {{ embedded: {{ maxmemory-policy: allkeys-random }} }}
+keys: {{ count: 5000 }}
+values: {{ fixed: 40b }}
+capacity: {{ bytes: 1400kb }}
+compare: {{ memory-like: [redis-7.0, valkey-9.1] }}
+phases:
+  - read: {{ count: 1 }}   # a simulation assumes the latency histograms of a read and a write command
+  - mix: {{ count: 5000, keys: sequential, pipeline: 16, operations: {{ fill: {{ share: 100%, send: '{fill}' }} }} }}
+"
+        );
+        let plan = workload::parse(&yaml).expect("a workload without flaws");
+        let settings = variants::of_workload(&plan, Some(ServerMemory::Embedded)).expect("caches");
+        let simulated = simulate(&plan, &settings, 1.0, Vec::new()).expect("a recording");
+        let [run, simulated] = [run(&plan, |_| ()).expect("a recording"), simulated].map(|one| {
+            let keys = |index: usize| {
+                one.variants[index].repetitions[0]
+                    .samples
+                    .last()
+                    .map(|last| last.keys)
+            };
+            [0, 1].map(|index| keys(index).expect("a sample") as f64 / 5000.0)
+        });
+        assert!(run[0] + 0.1 < run[1] && run[1] < 1.0, "{fill}: {run:?}");
+        for (run, simulated) in run.into_iter().zip(simulated) {
+            assert!((run - simulated).abs() < 0.01, "{fill}: {run} {simulated}");
+        }
+    }
+}

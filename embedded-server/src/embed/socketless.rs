@@ -182,7 +182,13 @@ impl Socketless {
             let _ = options.config.set(name, value);
         }
         let databases = DATABASES.to_string();
-        for (name, value) in [("databases", &*databases), ("maxmemory", "0"), ("save", "")] {
+        // The limit is never reached. A real server with a limit stores small integers differently, which `memory-like` follows.
+        let limit = i64::MAX.to_string();
+        for (name, value) in [
+            ("databases", &*databases),
+            ("maxmemory", &limit),
+            ("save", ""),
+        ] {
             // These directives exist, and the values are valid.
             let _ = options.config.set(name, value);
         }
