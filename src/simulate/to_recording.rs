@@ -248,7 +248,7 @@ fn phase_record(name: &str, before: Counts, after: Counts) -> PhaseRecord {
     let (hits, misses) = (after.hits - before.hits, after.misses - before.misses);
     let operations = hits + misses + after.writes - before.writes;
     let rejected = after.rejected - before.rejected;
-    PhaseRecord {
+    let mut record = PhaseRecord {
         name: name.to_owned(),
         operations,
         errors: (rejected > 0)
@@ -260,7 +260,9 @@ fn phase_record(name: &str, before: Counts, after: Counts) -> PhaseRecord {
         misses,
         latency: Latency::none(),
         ..PhaseRecord::default()
-    }
+    };
+    record.set_missing_fields(after.missing_fields - before.missing_fields);
+    record
 }
 
 /// Returns the state of a cache at the end, like a sample of the server's INFO.
