@@ -85,6 +85,7 @@ pub mod traffic;
 mod url;
 mod usage;
 pub mod workload;
+mod workload_writer;
 
 mod old_paths;
 

@@ -8,6 +8,7 @@
 //! ```text
 //! cargo bench --bench peers                                  everything, about ten minutes
 //! cargo bench --bench peers -- --rounds 9 --keys 1000000 cpu memory client lateness cluster simulate
+//! cargo bench --bench peers -- sale                          only on request: a plan and its sale with a cache of 4 GB
 //! ```
 
 #![allow(
@@ -26,6 +27,7 @@ mod logs;
 mod memory;
 mod proxy;
 mod ratio;
+mod sale;
 mod simulate;
 
 #[path = "../../tests/common/mod.rs"]
@@ -41,7 +43,10 @@ struct Options {
     rounds: usize,
     /// Number of keys in each server.
     keys: u64,
-    /// The measurements to run: `cpu`, `flood`, `memory`, `client`, `lateness`, `cluster`, `simulate`, `proxy`, `logs`. Empty for all.
+    /// The size of the cache in the measurement `sale`.
+    sale_mb: u64,
+    /// The measurements to run: `cpu`, `flood`, `memory`, `client`, `lateness`, `cluster`, `simulate`, `proxy`, `logs`, `sale`. Empty for
+    /// all but `sale`.
     parts: Vec<String>,
 }
 
@@ -50,6 +55,7 @@ impl Options {
         let mut options = Self {
             rounds: 5,
             keys: 1_000_000,
+            sale_mb: 4096,
             parts: Vec::new(),
         };
         let mut arguments = arguments.filter(|argument| argument != "--bench");
@@ -60,11 +66,16 @@ impl Options {
                     options.rounds = number().filter(|n| *n > 0).ok_or("--rounds N")? as usize
                 }
                 "--keys" => options.keys = number().filter(|n| *n > 0).ok_or("--keys N")?,
+                "--sale-mb" => {
+                    options.sale_mb = number()
+                        .filter(|n| *n >= 32)
+                        .ok_or("--sale-mb N, at least 32")?
+                }
                 "cpu" | "flood" | "memory" | "client" | "lateness" | "cluster" | "simulate"
-                | "proxy" | "logs" => options.parts.push(argument),
+                | "proxy" | "logs" | "sale" => options.parts.push(argument),
                 other => {
                     return Err(format!(
-                        "{other}: [--rounds N] [--keys N] [cpu] [flood] [memory] [client] [lateness] [cluster] [simulate] [proxy] [logs]"
+                        "{other}: [--rounds N] [--keys N] [--sale-mb N] [cpu] [flood] [memory] [client] [lateness] [cluster] [simulate] [proxy] [logs] [sale]"
                     ));
                 }
             }
@@ -108,6 +119,9 @@ fn main() {
     }
     if options.wants("cluster") {
         cluster::measure(options.rounds);
+    }
+    if options.parts.iter().any(|part| part == "sale") {
+        sale::measure(options.sale_mb);
     }
     if options.wants("proxy") {
         proxy::measure(options.rounds);

@@ -10,6 +10,7 @@ mod daemon;
 mod examples;
 mod exit_code;
 mod export;
+mod fit;
 mod form_cluster;
 mod gate;
 mod health;
@@ -29,6 +30,7 @@ mod plan_files;
 mod plan_log;
 mod plan_patterns;
 mod plan_policy;
+mod plan_sale;
 mod plan_sources;
 mod program_name;
 mod progress;
@@ -101,6 +103,8 @@ enum Command {
     Capture(capture::Arguments),
     /// Say how much cache to order for more traffic, from a trace, a dump.rdb or a sample of a running server
     Plan(plan::Arguments),
+    /// Write the traffic of a cache as a workload without its data, from the same sources as `plan`
+    Fit(fit::Arguments),
     /// Run only the embedded server, cachebench's own Redis-compatible cache, with the command line of redis-server
     #[command(disable_help_flag = true, alias = "redis-server")]
     Serve(serve::Arguments),
@@ -169,6 +173,7 @@ fn dispatch(command: Command) -> anyhow::Result<Exit> {
         Command::Record(arguments) => record::run(&arguments),
         Command::Capture(arguments) => capture::run(&arguments),
         Command::Plan(arguments) => plan::run(&arguments),
+        Command::Fit(arguments) => fit::run(&arguments),
         Command::Serve(arguments) => serve::run(&arguments),
         Command::Cluster(arguments) => cluster::run(&arguments),
         Command::RedisCli(arguments) => redis_cli::run(&arguments),

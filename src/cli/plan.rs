@@ -8,7 +8,7 @@ use super::long_step::LongStep;
 use super::output_format::ReportFormat;
 use super::plan_patterns::PatternRules;
 use super::plan_sources::{SourceArgs, policy, rate};
-use super::{Exit, plan_policy, run, terminal};
+use super::{Exit, plan_policy, plan_sale, run, terminal};
 use crate::input::read_text;
 use crate::report::plan as report;
 use crate::sizing::details::DetailedAnswer;
@@ -73,11 +73,7 @@ enum Repeats {
 const PRICE_LIST_BYTES_MAX: usize = 4 << 20;
 
 pub(super) fn run(arguments: &Arguments) -> anyhow::Result<Exit> {
-    let Planned {
-        mut answer,
-        details,
-        ..
-    } = planned(arguments)?;
+    let planned = planned(arguments)?;
     let name = arguments
         .sources
         .source
@@ -85,13 +81,18 @@ pub(super) fn run(arguments: &Arguments) -> anyhow::Result<Exit> {
         .unwrap_or_default()
         .to_string_lossy();
     let folder = run::folder(arguments.out.as_deref(), &format!("plan-{name}"));
-    let files = report::write_detailed(&answer, &details, &folder)?;
+    let mut files = report::write_detailed(&planned.answer, &planned.details, &folder)?;
+    let workloads = plan_sale::write(&planned, &folder)?;
+    let names = workloads.iter().filter_map(|path| path.file_name());
+    let names: String = names.map(|name| format!("{}, ", name.display())).collect();
+    files.extend(workloads);
+    let (mut answer, details) = (planned.answer, planned.details);
     answer.files = files
         .iter()
         .map(|file| file.display().to_string())
         .collect();
     let written = format!(
-        "Written to {}: {}, plots",
+        "Written to {}: {}, {names}plots",
         folder.display(),
         report::PAGE_FILE
     );

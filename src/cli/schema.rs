@@ -4,6 +4,7 @@ use super::check::Findings;
 use super::cluster::ClusterStarted;
 use super::completions::Printed;
 use super::examples::Examples;
+use super::fit::Written;
 use super::init::Copied;
 use super::output_format::Format;
 use super::simulate::SimulationOutput;
@@ -53,6 +54,8 @@ enum Of {
     Simulation,
     /// JSON output of `cachebench plan`
     Plan,
+    /// JSON output of `cachebench fit`
+    Fit,
     /// The file that `cachebench capture` writes
     Capture,
     /// JSON output of `cachebench cluster`
@@ -75,6 +78,7 @@ pub(super) fn run(arguments: &Arguments) -> anyhow::Result<Exit> {
         Of::Trend => schema_of::<History>().to_value(),
         Of::Simulation => schema_of::<SimulationOutput>().to_value(),
         Of::Plan => schema_of::<DetailedAnswer>().to_value(),
+        Of::Fit => schema_of::<Written>().to_value(),
         Of::Capture => schema_of::<Capture>().to_value(),
         Of::Cluster => schema_of::<ClusterStarted>().to_value(),
         Of::Printed => schema_of::<Printed>().to_value(),

@@ -59,7 +59,6 @@ pub(crate) struct Planned {
     pub(crate) answer: Answer,
     pub(crate) details: Details,
     /// The traffic of the sale for which the order is.
-    #[cfg_attr(not(test), expect(dead_code, reason = "sale.yaml will be made of it"))]
     pub(crate) sale: Model,
 }
 

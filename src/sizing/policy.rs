@@ -18,12 +18,12 @@ impl Policy {
         self.0 == "noeviction"
     }
 
-    pub(super) fn evicts_only_with_ttl(&self) -> bool {
+    pub(crate) fn evicts_only_with_ttl(&self) -> bool {
         self.0.starts_with("volatile-")
     }
 
     /// Whether keys without a TTL are evicted too.
-    pub(super) fn evicts_all(&self) -> bool {
+    pub(crate) fn evicts_all(&self) -> bool {
         !self.evicts_nothing() && !self.evicts_only_with_ttl()
     }
 

@@ -5,6 +5,8 @@ use super::fitted::{Fitted, FittedPattern};
 use super::forecast::Forecast;
 use super::model::members::{MEMBERS, Members};
 use super::model::{Class, Model, Pattern, Usage};
+use super::policy::Policy;
+use super::server_memory::ServerMemory;
 
 /// A class is left out if it has less than this share of the touches of its pattern, unless its keys are a fixed set.
 const TOUCHES_MIN: f64 = 2e-5;
@@ -13,9 +15,30 @@ const HOT: f64 = 1.0;
 /// Reads that no class explains go in equal parts to these numbers of hot keys.
 const HOT_KEYS: [f64; 3] = [8.0, 24.0, 72.0];
 
+/// Today's cache, as far as the sources show it.
+pub(crate) struct TodayCache {
+    pub(crate) server: ServerMemory,
+    pub(crate) policy: Policy,
+    /// The room for keys; absent without a limit.
+    pub(crate) bytes: Option<u64>,
+    /// For how many seconds it keeps a key that is not used.
+    pub(crate) age_s: f64,
+}
+
 impl Fitted {
+    pub(crate) fn cache(&self) -> TodayCache {
+        let limit = self.maxmemory_bytes.filter(|bytes| *bytes > 0);
+        let room = limit.map(|bytes| bytes.saturating_sub(self.other_bytes.unwrap_or(0)));
+        let stored = self.check.memory_bytes.unwrap_or(0.0) as u64;
+        TodayCache {
+            server: self.server,
+            policy: self.scenario(1.0).policy,
+            bytes: room.map(|room| room.max(stored)),
+            age_s: self.age_s,
+        }
+    }
+
     /// Returns today's traffic at its busiest time.
-    #[cfg_attr(not(test), expect(dead_code, reason = "`cachebench fit` will use it"))]
     pub(crate) fn model(&self) -> Model {
         let bytes = self.check.memory_bytes.unwrap_or(f64::INFINITY);
         self.model_of(&self.forecast(&self.scenario(1.0)), bytes)

@@ -43,7 +43,7 @@ mod target_url;
 #[cfg(test)]
 mod tests;
 pub(crate) mod tolerance;
-mod traffic_commands;
+pub(crate) mod traffic_commands;
 mod ttl;
 mod warnings;
 #[doc(hidden)]

@@ -157,6 +157,26 @@ fn written(key_type: KeyType, elements: u32) -> Vec<Argument> {
     [on_key(command, &[]), arguments].concat()
 }
 
+/// The same command as a template of a workload, such as `SADD {key} 0:{value} 1:{value}`. Its words contain no spaces.
+pub(crate) fn write_template(key_type: KeyType, elements: u32) -> String {
+    let part = |part: &ArgumentPart| match part {
+        ArgumentPart::Text(text) => text.clone(),
+        ArgumentPart::Key => "{key}".to_owned(),
+        _ => "{value}".to_owned(),
+    };
+    let words = |word: Argument| match word {
+        Argument::One(parts) => vec![parts.iter().map(part).collect()],
+        _ => (0..elements)
+            .map(|field| format!("field{field} {{value}}"))
+            .collect(),
+    };
+    let words: Vec<String> = written(key_type, elements)
+        .into_iter()
+        .flat_map(words)
+        .collect();
+    words.join(" ")
+}
+
 /// The TTL in milliseconds as an argument of a command.
 fn ttl(ttl: Ttl) -> Option<Argument> {
     match ttl {

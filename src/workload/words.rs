@@ -80,7 +80,7 @@ fn normalized(name: &str) -> String {
 }
 
 /// A number with its noun, such as `1 key` or `2 keys`.
-pub(super) fn counted(count: u64, noun: &str) -> String {
+pub(crate) fn counted(count: u64, noun: &str) -> String {
     format!("{count} {noun}{}", if count == 1 { "" } else { "s" })
 }
 
@@ -90,7 +90,7 @@ pub(super) fn max_below_min(max: &str, min: &str) -> String {
 }
 
 /// A duration as in a workload file, such as `30s`.
-pub(super) fn time(time: Duration) -> String {
+pub(crate) fn time(time: Duration) -> String {
     let units = [(86_400, "d"), (3600, "h"), (60, "m")];
     let (seconds, is_whole) = (time.as_secs(), time.subsec_nanos() == 0);
     let fits = |unit: u64| is_whole && seconds >= unit && seconds.is_multiple_of(unit);

@@ -36,6 +36,7 @@ mod promises;
 mod record;
 mod redis_cli;
 mod regressions;
+mod sale;
 mod saved_files;
 mod screen;
 mod secrets;

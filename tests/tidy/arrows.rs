@@ -248,6 +248,10 @@ const ROOT: &[Arrows] = &[
         ],
     ),
     (
+        "workload_writer",
+        &["execution", "sizing", "stats", "trace", "workload"],
+    ),
+    (
         "cli",
         &[
             "capture",
@@ -270,6 +274,7 @@ const ROOT: &[Arrows] = &[
             "url",
             "usage",
             "workload",
+            "workload_writer",
         ],
     ),
 ];

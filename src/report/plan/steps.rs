@@ -6,11 +6,14 @@ use crate::stats::format;
 
 const MEGABYTE: u64 = 1 << 20;
 const GIGABYTE: u64 = 1 << 30;
+const PROOF: &str = "Check the order on the new nodes before the sale: `cachebench run sale.yaml --target redis://HOST`, in the folder \
+                     of this plan. `cachebench run sale-small.yaml` checks the hit ratio without nodes.";
 
 /// Returns the next steps, the most important first.
 pub(super) fn steps(answer: &Answer, details: &Details) -> Vec<String> {
     let steps = [
         Some(settings(answer, details)),
+        Some(PROOF.to_owned()),
         node_loss(answer),
         growth(answer),
         database_limit(answer),

@@ -3,7 +3,7 @@
 //! An LRU cache evicts every key after about the same idle time, here called its *age* (H. Che et al., "Hierarchical web caching
 //! systems: modeling, design and experimental results", IEEE JSAC 20:7, 2002). For a given age, keys do not affect each other.
 
-use super::Usage;
+use super::{Class, Pattern, Usage};
 
 /// Keys that have expired but still take memory, for each key that will expire. Redis removes expired keys until about a tenth of
 /// those that it samples has expired.
@@ -215,6 +215,30 @@ impl Cached {
             },
             lost_per_s,
         }
+    }
+}
+
+impl Class {
+    /// Returns the stored keys and the misses per second in an exact LRU cache that evicts keys after `age_s` idle seconds.
+    pub(crate) fn keys_and_misses(self, usage: Usage, age_s: f64) -> [f64; 2] {
+        let rates = Rates {
+            touches: self.touches_per_s,
+            deaths: self.deaths_per_s,
+            first_reads: usage.first_reads,
+        };
+        let effect = Cached::new(rates, usage, age_s).effect();
+        [self.keys * effect.keys, self.keys * effect.misses_per_s]
+    }
+}
+
+impl Pattern {
+    /// Returns the number of stored keys in an exact LRU cache that evicts keys after `age_s` idle seconds.
+    pub(crate) fn stored_keys(&self, age_s: f64) -> f64 {
+        let keys = |class: &Class| match self.is_preloaded {
+            true => class.keys,
+            false => class.keys_and_misses(self.usage, age_s)[0],
+        };
+        self.classes.iter().map(keys).sum()
     }
 }
 

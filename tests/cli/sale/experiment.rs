@@ -1,0 +1,135 @@
+//! Plans a sale from a real server under a [`Shop`], and then runs that sale on a real server of the ordered size: once with the shop,
+//! and once with `sale.yaml`. A test and a benchmark use this.
+
+use std::fs;
+use std::path::Path;
+use std::process::{Command, Output};
+use std::thread;
+
+use serde_json::Value;
+
+use super::shop::Shop;
+use crate::common::{Kind, Server};
+
+/// The sale has this many times today's visitors.
+const TRAFFIC: f64 = 3.0;
+
+pub(crate) struct Experiment {
+    pub(crate) today: Shop,
+    pub(crate) today_bytes: u64,
+    /// The memory of the only node that can be ordered.
+    pub(crate) node_bytes: u64,
+    /// The shop warms a cache for this time, and is then captured or measured for the other.
+    pub(crate) warm_up_s: f64,
+    pub(crate) measured_s: f64,
+    /// Whether the two sales run at the same time, which needs the memory twice.
+    pub(crate) in_parallel: bool,
+}
+
+/// The hit ratios of the sale.
+#[derive(Debug)]
+pub(crate) struct Outcome {
+    pub(crate) maxmemory_bytes: u64,
+    /// The lower end of the plan's interval, its prediction, and the upper end.
+    pub(crate) predicted: [f64; 3],
+    pub(crate) shop: f64,
+    pub(crate) workload: f64,
+    /// The exit code of `cachebench run sale.yaml`.
+    pub(crate) exit_code: Option<i32>,
+}
+
+fn redis(maxmemory_bytes: u64) -> Option<Server> {
+    let bytes = maxmemory_bytes.to_string();
+    Server::start(
+        Kind::Redis,
+        &["--maxmemory", &bytes, "--maxmemory-policy", "allkeys-lru"],
+    )
+}
+
+/// Runs cachebench in `folder`. It must not fail, but may miss an expectation.
+fn cachebench(folder: &Path, line: &str) -> Output {
+    let mut command = Command::new(env!("CARGO_BIN_EXE_cachebench"));
+    let output = command
+        .current_dir(folder)
+        .args(line.split_whitespace())
+        .output();
+    let output = output.expect("cachebench runs");
+    let errors = String::from_utf8_lossy(&output.stderr);
+    assert!(
+        matches!(output.status.code(), Some(0 | 3)),
+        "{line}: {errors}"
+    );
+    output
+}
+
+impl Experiment {
+    /// Leaves the captured files and the folder `plan` in `folder`. Returns `None` if redis-server is not installed.
+    pub(crate) fn run(&self, folder: &Path) -> Option<Outcome> {
+        let order = self.plan(folder)?["order"].clone();
+        assert_eq!(order["masters"], 1);
+        let maxmemory_bytes = order["maxmemory_bytes"].as_u64().expect("a size");
+        let with_shop = || {
+            let (server, mut sale) = (redis(maxmemory_bytes)?, self.today);
+            sale.visitors_per_s *= TRAFFIC;
+            sale.seed += 1;
+            let mut shop = sale.open(server.connect());
+            shop.serve(self.warm_up_s);
+            Some(shop.serve(self.measured_s))
+        };
+        let with_workload = || {
+            let server = redis(maxmemory_bytes)?;
+            let url = server.url();
+            let output = cachebench(
+                folder,
+                &format!("run plan/sale.yaml --target {url} --out sale"),
+            );
+            let recording =
+                cachebench::recording::read::read(&folder.join("sale")).expect("a recording");
+            let phase = recording.variants[0].repetitions[0].phases.last()?;
+            Some((
+                phase.hits as f64 / (phase.hits + phase.misses) as f64,
+                output.status.code(),
+            ))
+        };
+        let (shop, workload) = match self.in_parallel {
+            true => thread::scope(|scope| {
+                let shop = scope.spawn(with_shop);
+                let workload = with_workload();
+                (shop.join().expect("the shop"), workload)
+            }),
+            false => (with_shop(), with_workload()),
+        };
+        Some(Outcome {
+            maxmemory_bytes,
+            predicted: ["low", "value", "high"]
+                .map(|end| order["hit_ratio"][end].as_f64().expect("a share")),
+            shop: shop?,
+            workload: workload?.0,
+            exit_code: workload?.1,
+        })
+    }
+
+    /// Captures today's server while the shop is open, and returns the plan.
+    fn plan(&self, folder: &Path) -> Option<Value> {
+        let server = redis(self.today_bytes)?;
+        let (url, seconds) = (server.url(), self.measured_s);
+        let mut shop = self.today.open(server.connect());
+        shop.serve(self.warm_up_s);
+        thread::scope(|scope| {
+            let line =
+                format!("capture {url} --for {seconds}s --rate 300 --with-log --out keys.json");
+            let capture = scope.spawn(move || cachebench(folder, &line));
+            while !capture.is_finished() {
+                shop.serve(0.1);
+            }
+        });
+        // The price list has one node, and the database has no limit that would need a second master.
+        let nodes = format!("name,memory,price\nnode,{}b,1\n", self.node_bytes);
+        fs::write(folder.join("nodes.csv"), nodes).expect("room for a file");
+        let line = format!(
+            "plan keys.json keys.monitor --traffic {TRAFFIC}x --nodes nodes.csv --database-limit 1M/s --server redis-7.0 \
+             --growth page:*=same --growth session:*=per_visitor --growth cart:*=per_visitor --out plan --output-format json"
+        );
+        Some(serde_json::from_slice(&cachebench(folder, &line).stdout).expect("JSON"))
+    }
+}

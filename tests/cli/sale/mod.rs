@@ -1,0 +1,130 @@
+//! The workloads that `plan` and `fit` write, and whether a plan comes true on a real server.
+
+mod experiment;
+mod shop;
+
+use std::fmt::Write as _;
+use std::fs;
+
+use cachebench::recording::read::read;
+
+use crate::tool::Place;
+use experiment::Experiment;
+use shop::Shop;
+
+/// Returns the hit ratio of the last phase of the recording in `folder`.
+fn hit_ratio(place: &Place, folder: &str) -> f64 {
+    let recording = read(&place.folder().join(folder)).unwrap();
+    let phase = recording.variants[0].repetitions[0].phases.last().unwrap();
+    phase.hits as f64 / (phase.hits + phase.misses) as f64
+}
+
+/// The rates are so low that a busy machine keeps them, and keys stay for several seconds, so that a delay hardly changes a hit.
+#[test]
+fn a_plan_comes_true_with_the_shop_and_with_its_workload() {
+    let experiment = Experiment {
+        today: Shop {
+            visitors_per_s: 50.0,
+            pages: 20_000,
+            page_bytes: 2000,
+            page_ttl_s: 60,
+            session_ttl_s: 6,
+            pause_s: 0.8,
+            seed: 7,
+        },
+        today_bytes: 4 << 20,
+        node_bytes: 10 << 20,
+        warm_up_s: 18.0,
+        measured_s: 12.0,
+        in_parallel: true,
+    };
+    let place = Place::with("");
+    let Some(outcome) = experiment.run(place.folder()) else {
+        return;
+    };
+    let workload = place.text("plan/sale.yaml");
+    println!("{outcome:?}\n{workload}");
+    let [low, _, high] = outcome.predicted;
+    assert!(outcome.maxmemory_bytes > experiment.today_bytes);
+    assert!((low..=high).contains(&outcome.shop));
+    assert!((outcome.workload - outcome.shop).abs() <= 0.02);
+    assert_eq!(outcome.exit_code, Some(0));
+    for part in [
+        "  page:",
+        "  session:",
+        "type: hash",
+        "sliding: true",
+        "ttl: 6s",
+        "lifetime: ",
+    ] {
+        assert!(workload.contains(part), "{part}");
+    }
+}
+
+/// A log of 200 s, in which each of 200 pages is read every 10 s at random, and stored for 10 s after a miss. So half of the reads hit.
+fn log() -> String {
+    let (mut log, mut expires, mut random) = (String::from("OK\n"), [0; 200], 1_u64);
+    for tick in 0..4000 {
+        random = random
+            .wrapping_mul(6_364_136_223_846_793_005)
+            .wrapping_add(1);
+        let page = (random >> 33) as usize % expires.len();
+        let time = format!(
+            "{}.{:02}0000 [0 127.0.0.1:5]",
+            1_700_000_000 + tick / 20,
+            tick % 20 * 5
+        );
+        let key = format!("\"page:jane{page}@example.com\"");
+        writeln!(log, "{time} \"GET\" {key}").unwrap();
+        if expires[page] <= tick {
+            expires[page] = tick + 200;
+            let value = "secret".repeat(50);
+            writeln!(log, "{time} \"SET\" {key} \"{value}\" \"EX\" \"10\"").unwrap();
+        }
+    }
+    log
+}
+
+#[test]
+fn fit_writes_the_traffic_without_its_data_and_overwrites_nothing() {
+    let place = Place::with("");
+    fs::write(place.folder().join("today.monitor"), log()).unwrap();
+    place.must_end(0, "fit today.monitor --out my.yaml");
+    let text = place.text("my.yaml");
+    assert!(
+        text.contains("ttl: 10s") && text.contains("fixed: 300b"),
+        "{text}"
+    );
+    assert!(
+        !text.contains("jane") && !text.contains("example") && !text.contains("secret"),
+        "{text}"
+    );
+    place.must_end(0, "simulate my.yaml --capacity 1000 --policy lru --out out");
+    let found = hit_ratio(&place, "out");
+    assert!((found - 0.5).abs() < 0.02, "{found}\n{text}");
+
+    let refused = place.must_end(2, "fit today.monitor --out my.yaml");
+    refused.must_be(2, &["my.yaml exists already"]);
+    assert_eq!(place.text("my.yaml"), text);
+}
+
+#[test]
+fn the_small_sale_meets_the_prediction_and_an_edited_sale_is_kept() {
+    let place = Place::with("");
+    fs::write(place.folder().join("today.monitor"), log()).unwrap();
+    fs::create_dir(place.folder().join("plan")).unwrap();
+    fs::write(place.folder().join("plan/sale.yaml"), "# mine").unwrap();
+    let planned = place.must_end(
+        0,
+        "plan today.monitor --traffic 3x --growth page:*=same --out plan",
+    );
+    planned.must_be(0, &["is now plan/sale.old-1.yaml"]);
+    assert_eq!(place.text("plan/sale.old-1.yaml"), "# mine");
+    place.must_end(
+        0,
+        "run plan/sale-small.yaml --out out --set phases.sale.for=100s",
+    );
+    // With three times the reads, each miss is followed by three hits.
+    let found = hit_ratio(&place, "out");
+    assert!((found - 0.75).abs() < 0.02, "{found}");
+}
