@@ -74,7 +74,10 @@ fn gone(pair: &Pair<'_>) -> Option<Change> {
 }
 
 fn of_keys_without_ttl(pair: &Pair<'_>, sentence: String) -> Change {
-    let [before, now] = pair.both(|one| one.stored.keys_without_ttl);
+    without_ttl(pair, pair.both(|one| one.stored.keys_without_ttl), sentence)
+}
+
+fn without_ttl(pair: &Pair<'_>, [before, now]: [u64; 2], sentence: String) -> Change {
     let figures = format!(
         "{} without a TTL instead of {}",
         counted(now, "key"),
@@ -93,7 +96,7 @@ fn new_without_ttl(pair: &Pair<'_>) -> Option<Change> {
 
 fn lost_ttl(pair: &Pair<'_>) -> Option<Change> {
     let ([before, now], name) = (pair.both(|one| &one.stored), pair.name());
-    let more = now.keys_without_ttl.checked_sub(before.keys_without_ttl)?;
+    let more = now.keys_without_ttl.saturating_sub(before.keys_without_ttl);
     let fewer_with_ttl = before.keys_with_ttl.saturating_sub(now.keys_with_ttl);
     let fewer_deleted = before.deleted_keys.saturating_sub(now.deleted_keys);
     // A trace can end while a worker has a job whose key would get a TTL or be deleted.
@@ -105,21 +108,34 @@ fn lost_ttl(pair: &Pair<'_>) -> Option<Change> {
         }
     };
     let sentence = if more == 0 {
-        return None;
+        // Tests delete their keys, but in production a session often ends without a logout.
+        let counts = pair.both(|one| one.stored.keys_without_ttl + one.stored.deleted_keys);
+        let lost = counts[1].saturating_sub(counts[0]).min(fewer_with_ttl);
+        let sentence = match now.keys_with_ttl {
+            0 => format!("`{name}` no longer has a TTL"),
+            kept => on_some_keys(name, counts[1], kept),
+        };
+        return (lost > least(before.keys_with_ttl)).then(|| without_ttl(pair, counts, sentence));
     } else if now.keys_with_ttl == 0 && before.keys_with_ttl > 0 {
         format!("`{name}` no longer has a TTL")
     } else if more.min(fewer_with_ttl) > least(before.keys_with_ttl)
         || before.keys_without_ttl == 0 && before.keys_with_ttl > 0 && !pair.is_polled()
     {
-        let all = counted(now.keys_with_ttl + now.keys_without_ttl, "key");
-        let some = format::count(now.keys_without_ttl);
-        format!("`{name}` no longer has a TTL on {some} of {all}")
+        on_some_keys(name, now.keys_without_ttl, now.keys_with_ttl)
     } else if more.min(fewer_deleted) > least(before.deleted_keys).max(FEW) {
         format!("`{name}` is no longer deleted, and has no TTL")
     } else {
         return None;
     };
     Some(of_keys_without_ttl(pair, sentence))
+}
+
+fn on_some_keys(name: &str, without_ttl: u64, with_ttl: u64) -> String {
+    let (some, all) = (
+        format::count(without_ttl),
+        counted(without_ttl + with_ttl, "key"),
+    );
+    format!("`{name}` no longer has a TTL on {some} of {all}")
 }
 
 fn other_ttl(pair: &Pair<'_>) -> Option<Change> {

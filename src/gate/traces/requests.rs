@@ -1,6 +1,7 @@
 //! The rules for round trips and commands.
 
 use std::cmp::Reverse;
+use std::collections::BTreeSet;
 
 use super::finding::{Change, Metric, Verdict, counted, upper};
 use super::pairs::Pair;
@@ -178,7 +179,8 @@ fn split_batch(traces: [&Usage; 2], pair: &Pair<'_>) -> Option<Change> {
     };
     let (batched, alone) = (of_kind(|one| one.batched), of_kind(|one| one.alone));
     // What a client sends at the same time is partly a matter of timing, unlike the keys of an MGET.
-    let lost_min = match (pair.is_polled(), batch.is_pipeline) {
+    let resized = resized_pipelines(pair, batch);
+    let lost_min = match (pair.is_polled() || resized >= 2, batch.is_pipeline) {
         (true, _) => batched[0] * 3 / 4,
         (_, true) => batched[0] / 10,
         (_, false) => 0,
@@ -199,7 +201,8 @@ fn split_batch(traces: [&Usage; 2], pair: &Pair<'_>) -> Option<Change> {
         let sentence =
             format!("`{name}`: several smaller batches where there was one {whole} of {keys}");
         let change = of_round_trips(pair, sentence).beyond(UNEXPLAINED_GROWTH_MAX, EXTRA_MAX);
-        let is_split = lost > 0 && !pair.is_polled() && extra as f64 > change.accepted_by_default;
+        let is_by_chance = pair.is_polled() || resized >= 3;
+        let is_split = lost > 0 && !is_by_chance && extra as f64 > change.accepted_by_default;
         return is_split.then_some(change);
     }
     let (command, _) = most_risen(pair, |one| {
@@ -223,6 +226,24 @@ fn split_batch(traces: [&Usage; 2], pair: &Pair<'_>) -> Option<Change> {
         };
     }
     Some(change.beyond(0.0, if batch.keys == 1 { EXTRA_MAX } else { 0.0 }))
+}
+
+/// The number of lengths of which the two traces have different numbers of pipelines like `batch`. A client that writes concurrent
+/// calls one by one, as ioredis does, gets the first replies before it has written the last call. So its pipelines break at random
+/// places, while a change of the code removes pipelines of one length, or replaces them by those of another.
+fn resized_pipelines(pair: &Pair<'_>, batch: Batch) -> usize {
+    let all = pair
+        .before
+        .sent
+        .batches
+        .keys()
+        .chain(pair.now.sent.batches.keys());
+    let alike =
+        all.filter(|one| batch.is_pipeline && one.is_pipeline && one.command == batch.command);
+    let differs =
+        |one: &&Batch| pair.before.sent.batches.get(one) != pair.now.sent.batches.get(one);
+    let lengths: BTreeSet<u64> = alike.filter(differs).map(|one| one.keys).collect();
+    lengths.len()
 }
 
 fn single_calls(pattern: &str, command: &str, keys: u64, whole: &str) -> String {

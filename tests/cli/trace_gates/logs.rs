@@ -60,6 +60,13 @@ fn suite() -> String {
 }
 
 #[test]
+fn a_lost_ttl_fails_although_the_tests_delete_their_keys() {
+    let before = each(0..10, "SET session:# a EX 60; GET session:#; DEL session:#");
+    let sentence = "`session:*` no longer has a TTL";
+    gate(&before, &before.replace(" EX 60", ""), 3, &[sentence]);
+}
+
+#[test]
 fn regressions_are_named() {
     for (old, new, sentence) in [
         (

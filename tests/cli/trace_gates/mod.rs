@@ -1,6 +1,7 @@
 //! Tests the gate of two traces, and the table by key pattern.
 
 mod logs;
+mod pipelines;
 mod shop;
 
 use serde_json::Value;
