@@ -23,6 +23,10 @@ const OTHER_POLICY_ERROR: f64 = 0.15;
 const LONGER_TTL_ERROR: f64 = 0.2;
 /// The same for each factor of e by which a cache has more keys than a sampled server that evicts, if there is no log.
 const LARGER_CACHE_ERROR: f64 = 0.1;
+/// If a server evicts keys after fewer seconds, its idle times in whole seconds do not show how popular keys are. A cache with
+/// [`UNSEEN_FROM`] times its keys may then hold all that are read.
+const SHOWN_AGE_MIN_S: f64 = 5.0;
+const UNSEEN_FROM: f64 = 1.5;
 
 /// The traffic and the settings for which caches are computed.
 #[derive(Debug, Clone, PartialEq)]
@@ -405,12 +409,18 @@ impl Forecast {
                     .clamp(0.1, 10.0)
                     .powf(weight)
             });
+            let is_unseen = larger > UNSEEN_FROM && fitted.age_s < SHOWN_AGE_MIN_S;
+            let [misses, database] = [misses, database].map(|members| {
+                let estimate = self.estimate(members.times(blend), error, fitted.unknown_reads);
+                let low = if is_unseen { 0.0 } else { estimate.low };
+                Estimate { low, ..estimate }
+            });
             MissPoint {
                 seconds,
                 keys,
                 bytes,
-                misses: self.estimate(misses.times(blend), error, fitted.unknown_reads),
-                database: self.estimate(database.times(blend), error, fitted.unknown_reads),
+                misses,
+                database,
             }
         };
         let mut curve = MissCurve::from_bytes(self.protected_bytes, self.protected_keys());

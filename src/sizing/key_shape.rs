@@ -112,8 +112,9 @@ mod tests {
             let [same, other] = [ServerMemory::Redis70, ServerMemory::Valkey91]
                 .map(|server| measured.on(server, String::new()).memory_bytes);
             assert!((same - on_redis).abs() < 1e-6, "{same}");
+            // The memory shows the length of a value only to a size class of the allocator, which can be the next one on Valkey.
             assert!(
-                (other / on_valkey - 1.0).abs() < 0.05,
+                (other - on_valkey).abs() < f64::max(8.5, 0.05 * on_valkey),
                 "{other} {on_valkey}"
             );
         }

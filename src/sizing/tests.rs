@@ -326,9 +326,10 @@ fn sample(requests: &[u32]) -> KeySample {
     let idle = (0..KEYS as u32)
         .filter_map(last)
         .map(|last| (requests.len() - last) as f64 / 1000.0);
-    let sampled = idle.map(|idle_s| SampledKey {
+    // A server subtracts two readings of a clock of whole seconds, and a capture asks at any time within a second.
+    let sampled = idle.enumerate().map(|(number, idle_s)| SampledKey {
         pattern: "product:*".to_owned(),
-        idle_s: Some(idle_s.floor()),
+        idle_s: Some((idle_s + (number as f64 * 0.618).fract()).floor()),
         frequency: None,
         memory_bytes: 180,
         ttl_s: None,
@@ -387,7 +388,7 @@ fn a_sample_of_a_server_that_evicts_calls_no_limit_impossible() {
     assert!(!answer.order.satisfies_goal && answer.order.database_per_s.low < 10.0);
     let note = &answer.notes[0];
     assert!(
-        note.starts_with("The server evicts keys") && note.contains("--monitor"),
+        note.starts_with("The server evicts keys") && note.contains("--with-log"),
         "{note}"
     );
 }
