@@ -221,8 +221,11 @@ pub(super) fn drop_invalid_optimum(record: &mut PhaseRecord, load: &Load, expire
     let Some(ideal) = &mut drawn.ideal else {
         return;
     };
+    let searches = record.operations_by_kind.get("searches");
     let why = if expired > 0 {
         "no optimal hit ratio, because keys expired"
+    } else if load.recorded.is_some() && searches.is_some_and(|count| *count > 0) {
+        "no optimal hit ratio, because the log reads more than whole strings; `cachebench simulate --policy belady` computes it"
     } else if followers(load).any(|one| one.effect.may_miss()) {
         "no optimal hit ratio, because some reads are sent after another operation (`on_miss` or `then`)"
     } else if measured > ideal.hit_ratio + ORDER {

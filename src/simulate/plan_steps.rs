@@ -47,6 +47,7 @@ impl<'a> PlanSteps<'a> {
                 names: KeyNames::new(&plan.keys),
                 values: ValueGenerator::of(&plan.keys, &plan.values, plan.seed),
                 sizes,
+                written: Default::default(),
             },
             turns: Turns::new(plan),
             coverage: Vec::new(),

@@ -6,7 +6,9 @@ use super::timing::ReplayClock;
 use super::value_sizes::ValueSizes;
 use crate::execution::{Executable, for_each_executable};
 use crate::loadgen::replay::{KeyUse, number};
-use crate::trace::replayed::{self, Commands, Replayed, recorded_ttl_ms, shorten_ttls};
+use crate::trace::replayed::{
+    self, Commands, Replayed, WrittenLengths, recorded_ttl_ms, shorten_ttls,
+};
 use crate::trace::{Access, Action, Key, Trace, TraceError};
 use crate::traffic::belady::Use;
 use crate::traffic::{KeyNames, ValueGenerator};
@@ -29,6 +31,7 @@ pub(super) struct Defaults {
     pub(super) names: KeyNames,
     pub(super) values: ValueGenerator,
     pub(super) sizes: ValueSizes,
+    pub(super) written: WrittenLengths,
 }
 
 impl RecordedSteps {
@@ -86,6 +89,9 @@ impl Conversion<'_> {
             return;
         }
         self.steps.note_command(command);
+        if self.fills {
+            self.defaults.written.note(replayed);
+        }
         if !self.steps.sampling.is_exact() {
             let sampling = &mut self.steps.sampling;
             sampling.reads += replayed.looked_up().count() as u64;
@@ -165,6 +171,7 @@ impl Conversion<'_> {
             let (Some(fill), Some(_)) = (replayed.fill(index), key) else {
                 continue;
             };
+            let fill = self.defaults.written.complete(name, fill);
             let bytes = self.defaults.values.length(number(name));
             self.steps.follow_up(FollowUpCondition::Miss, key, |steps| {
                 fill.commands(name, (bytes, ttl_ms), stand_in, &mut |words| {
@@ -182,6 +189,7 @@ impl Conversion<'_> {
             let kind = Kind::Read;
             return self.string(StringRequest { kind, ..read });
         };
+        let fill = self.defaults.written.complete(read.name, fill);
         let bytes = self.default_length(number(read.name));
         let mut length = bytes;
         fill.commands(read.name, (bytes.unwrap_or(0), 0), stand_in, &mut |words| {

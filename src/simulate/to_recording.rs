@@ -192,15 +192,14 @@ fn is_about_speed(expectation: &Expectation) -> bool {
         .any(|operand| matches!(operand, Operand::Metric(metric) if FigureKind::of(metric) == FigureKind::Speed))
 }
 
+/// Whether an expectation needs no other metrics than hit ratios.
 fn is_about_hit_ratio(expectation: &Expectation) -> bool {
-    [expectation.left, expectation.right]
-        .into_iter()
-        .any(|operand| {
-            matches!(
-                operand,
-                Operand::Metric(Metric::Phase(_, Measure::HitRatio))
-            )
-        })
+    let sides = [expectation.left, expectation.right];
+    let metrics = sides.into_iter().filter_map(|operand| match operand {
+        Operand::Metric(metric) => Some(matches!(metric, Metric::Phase(_, Measure::HitRatio))),
+        _ => None,
+    });
+    metrics.reduce(|one, other| one && other) == Some(true)
 }
 
 fn repetition(
@@ -219,10 +218,10 @@ fn repetition(
     for (number, (phase, counts)) in plan.phases.iter().zip(phases).enumerate() {
         let counts = counts.get(index).copied().unwrap_or_default();
         let reads = cache.map_or(&[][..], |cache| cache.reads_by_space(number));
-        records.push(PhaseRecord {
-            reads_by_space: reads_by_space(&plan.keys, reads),
-            ..phase_record(&phase.name, before, counts)
-        });
+        let mut record = phase_record(&phase.name, before, counts);
+        let by_space = reads_by_space(&plan.keys, reads);
+        record.reads_by_space.extend(by_space);
+        records.push(record);
         before = counts;
     }
     let survival = cache.and_then(|cache| cache.survival());

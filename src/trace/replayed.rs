@@ -13,7 +13,7 @@ mod ttl;
 use std::ops::ControlFlow;
 
 pub(crate) use coverage::{Coverage, Reason};
-pub(crate) use fill::{COUNTER_DIGITS, Fill};
+pub(crate) use fill::{COUNTER_DIGITS, Fill, WrittenLengths};
 pub(crate) use purpose::is_of_a_cache;
 pub(crate) use ttl::{recorded_ttl_ms, shorten_ttls};
 

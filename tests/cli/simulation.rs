@@ -176,6 +176,24 @@ fn the_settings_of_a_replay_mean_what_they_mean_in_a_run() {
     must_agree("", &replay("ttl: 13s, limit: 700"), 0.0);
 }
 
+/// Twenty values of 20 kB are read in turn, and fewer than ten fit, so LRU has always evicted the next one.
+#[test]
+fn an_evicted_string_comes_back_with_its_size_in_the_log() {
+    let value = "x".repeat(20_000);
+    let writes = (0..20).map(|key| format!("0 0 SETEX page:{key} 600 {value}"));
+    let reads_of_pages = (0..60).map(|read| format!("1 0 GET page:{}", read % 20));
+    let workload = "
+target: { embedded: { maxmemory-policy: allkeys-lru-exact } }
+capacity: { bytes: 200kb }
+values: { fixed: 50b }
+phases: [ replay: { file: t.log, format: monitor, on_miss: set, speed: as_fast_as_possible } ]
+";
+    let place = with_log(workload, writes.chain(reads_of_pages));
+    for subcommand in ["run", "simulate"] {
+        assert_eq!(reads(&place, subcommand, ""), [(0, 60)], "{subcommand}");
+    }
+}
+
 #[test]
 fn the_values_of_a_workload_decide_how_many_keys_of_a_replay_fit() {
     let workload = format!(

@@ -5,7 +5,7 @@ use std::collections::HashMap;
 use super::number;
 use super::order::Lock;
 use crate::loadgen::resp::encode::append_command;
-use crate::trace::replayed::{self, Fill, Reason, Replayed, shorten_ttls};
+use crate::trace::replayed::{self, Fill, Reason, Replayed, WrittenLengths, shorten_ttls};
 use crate::workload::command_table::{Flag, Lookup, Miss};
 use crate::workload::plan::Effect;
 
@@ -65,6 +65,7 @@ pub(crate) struct Databases {
     names: usize,
     /// Whether keys are missing in `written`, because there are too many.
     is_incomplete: bool,
+    lengths: WrittenLengths,
 }
 
 impl Databases {
@@ -141,6 +142,9 @@ impl Sending {
             may_fail: one.command.name == "move",
             ..self.lookups(one, home, databases)
         };
+        if self.fills {
+            databases.lengths.note(one);
+        }
         let writes = one.command.has(Flag::Write);
         let mut filled = logged.looked_up.iter();
         let is_exclusive = writes || self.awaits_fills && filled.any(|key| key.fill.is_some());
@@ -170,6 +174,7 @@ impl Sending {
         let is = |miss| lookup.is_some_and(|lookup| lookup.miss == miss);
         let looked_up = one.looked_up().enumerate().map(|(index, name)| {
             let fill = self.fills.then(|| one.fill(index)).flatten();
+            let fill = fill.map(|fill| databases.lengths.complete(name, fill));
             if let Some(fill) = &fill {
                 databases.add(home, name, !fill.is_string());
             }

@@ -1,8 +1,12 @@
 //! The write that follows a miss with `on_miss: set`. It stands for an application that loads the key from its database.
 
+use std::collections::HashMap;
+
+use xxhash_rust::xxh3::xxh3_64;
+
 use super::Replayed;
 use crate::trace::{Outcome, Reply, SIZE_MAX};
-use crate::workload::command_table::{KeyType, Miss};
+use crate::workload::command_table::{Flag, KeyType, Miss};
 
 /// Values up to this length consist of digits, because they may be counters. A longer one could exceed the range of INCR.
 pub(crate) const COUNTER_DIGITS: usize = 18;
@@ -22,6 +26,37 @@ pub(crate) struct Fill {
     elements: usize,
     /// The size of all values together, if the log shows it.
     bytes: Option<usize>,
+}
+
+/// The lengths of the strings that a log has written, by a hash of their keys. A key that a smaller cache than the recorded one has
+/// evicted comes back with this length. Collections do not, because the log may add its own elements to them after the same miss.
+#[derive(Debug, Default)]
+pub(crate) struct WrittenLengths(HashMap<u64, usize>);
+
+impl WrittenLengths {
+    /// They take about 500 MB.
+    const KEYS_MAX: usize = 1 << 24;
+
+    pub(crate) fn note(&mut self, one: &Replayed<'_>) {
+        if !one.command.has(Flag::WholeValue) || self.0.len() >= Self::KEYS_MAX {
+            return;
+        }
+        // SETEX has its TTL between the key and the value.
+        let distance = 1 + usize::from(one.command.in_ms.is_some());
+        for place in one.keys {
+            if let Some((key, value)) = one.words.get(*place).zip(one.words.get(place + distance)) {
+                self.0.insert(xxh3_64(key), value.len());
+            }
+        }
+    }
+
+    /// Gives the `fill` of `key` the length that the key last had, unless the recorded reply has one.
+    pub(crate) fn complete(&self, key: &[u8], mut fill: Fill) -> Fill {
+        if fill.key_type == KeyType::String && fill.bytes.is_none() {
+            fill.bytes = self.0.get(&xxh3_64(key)).copied();
+        }
+        fill
+    }
 }
 
 impl Replayed<'_> {
