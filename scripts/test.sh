@@ -86,7 +86,7 @@ fi
 threads=$((2 * $(getconf _NPROCESSORS_ONLN)))
 options=(--show-output --test-threads "$threads")
 if $is_quick; then
-    for slow in fuzz_smoke:: traces:: _panics damaged_recordings:: traffic::distribution:: origin::postgres::; do options+=(--skip "$slow"); done
+    for slow in fuzz_smoke:: traces:: _panics damaged_recordings:: traffic::distribution:: origin::postgres:: sizing::; do options+=(--skip "$slow"); done
 fi
 run_tests() { "${cargo_test[@]}" --no-fail-fast "$@" -- "${options[@]}" 2>&1 </dev/null; }
 

@@ -10,6 +10,7 @@
 #   cachebench fit keys.json --out mine.yaml      writes such a file for your own cache
 name: visitors
 question: "Which data does a full cache lose: pages, sessions or carts?"
+answer: [day.pages.hit_ratio, day.sessions.hit_ratio, day.carts.hit_ratio]
 seed: 42
 
 target: { embedded: { maxmemory-policy: allkeys-lru } }

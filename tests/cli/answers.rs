@@ -260,6 +260,21 @@ fn the_key_space_that_loses_comes_first() {
 }
 
 #[test]
+fn key_spaces_with_their_own_traffic() {
+    let short = ["phases.morning.for=20s", "phases.day.for=20s"];
+    let visitors = run(
+        "visitors",
+        1,
+        &[short[0], short[1], "compare.maxmemory=[500kb, 12mb]"],
+    );
+    for space in ["pages", "sessions", "carts"] {
+        for (_, one) in visitors.each() {
+            visitors.has([space, &percent(hits_of(one, "day", space))]);
+        }
+    }
+}
+
+#[test]
 fn hit_ratios_of_single_runs() {
     let two = run("zipf_definitions", 200, &[]);
     two.has(["zipf", "ycsb"].map(|name| {
