@@ -1,7 +1,7 @@
 //! The memory that a real server needs for the hash tables of the keys in a simulated cache.
 
-use super::CacheSize;
 use super::request::{KEEP, NEVER, Request};
+use super::setting::CacheSize;
 use crate::sizing::server_memory::{KeyTables, TableOf};
 
 /// The hash tables of a simulated cache.

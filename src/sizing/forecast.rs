@@ -27,6 +27,30 @@ const LARGER_CACHE_ERROR: f64 = 0.1;
 /// [`UNSEEN_FROM`] times its keys may then hold all that are read.
 const SHOWN_AGE_MIN_S: f64 = 5.0;
 const UNSEEN_FROM: f64 = 1.5;
+/// Where the footprint of a real trace is continued, both methods see too few rare keys, and the misses were up to this factor above
+/// their interval.
+const CONTINUED_MISSES: f64 = 1.15;
+
+/// What makes the misses of one cache size uncertain, beyond the spread of the members.
+#[derive(Clone, Copy)]
+struct Doubt {
+    error: f64,
+    unknown_reads: f64,
+    is_unseen: bool,
+    is_footprint_continued: bool,
+}
+
+impl Doubt {
+    /// The cache has `larger` times the keys of a sampled server that evicts, and the footprint has `weight`.
+    fn of(fitted: &Fitted, error: f64, larger: f64, weight: f64) -> Self {
+        Self {
+            error,
+            unknown_reads: fitted.unknown_reads,
+            is_unseen: larger > UNSEEN_FROM && fitted.age_s < SHOWN_AGE_MIN_S,
+            is_footprint_continued: fitted.footprints.is_some() && weight <= 0.5,
+        }
+    }
+}
 
 /// The traffic and the settings for which caches are computed.
 #[derive(Debug, Clone, PartialEq)]
@@ -361,6 +385,24 @@ impl Forecast {
         }
     }
 
+    /// Returns the estimate of the model's misses times `blend`, which is the correction by the footprint.
+    fn blended(&self, misses_per_s: Members, blend: f64, doubt: Doubt) -> Estimate {
+        let mut all = self.estimate(misses_per_s.times(blend), doubt.error, doubt.unknown_reads);
+        if doubt.is_footprint_continued {
+            all.high = (all.high * CONTINUED_MISSES).min(1.0);
+        }
+        if doubt.is_unseen {
+            all.low = 0.0;
+        }
+        all
+    }
+
+    fn continues_a_catalogue(&self, fitted: &Fitted) -> bool {
+        let is_catalogue = |one: &FittedPattern| self.scenario.growth(one) == KeyGrowth::Same;
+        self.scenario.factor * fitted.today.busier != 1.0
+            && fitted.patterns.iter().any(is_catalogue)
+    }
+
     /// Returns the misses of caches of all sizes.
     pub(super) fn curve(&self, fitted: &Fitted) -> MissCurve {
         let scenario = &self.scenario;
@@ -381,17 +423,13 @@ impl Forecast {
                 scenario.unknown_growth,
             )
         });
-        let is_catalogue = |one: &FittedPattern| scenario.growth(one) == KeyGrowth::Same;
-        let is_continued = scenario.factor * fitted.today.busier != 1.0
-            && fitted.patterns.iter().any(is_catalogue);
+        let is_continued = self.continues_a_catalogue(fitted);
         let seen = footprints
             .iter()
             .flatten()
             .rfind(|point| point.is_seen && !is_continued);
-        let sampled_keys = fitted
-            .check
-            .keys
-            .filter(|_| fitted.reading.evicts && fitted.basis.source == SourceKind::KeySample);
+        let is_sample = fitted.reading.evicts && fitted.basis.source == SourceKind::KeySample;
+        let sampled_keys = fitted.check.keys.filter(|_| is_sample);
         let point = |seconds: f64, keys: f64, bytes: f64| {
             let larger = sampled_keys.map_or(1.0, |today| (keys / today.server).clamp(1.0, 10.0));
             let error = self.error(fitted).hypot(LARGER_CACHE_ERROR * larger.ln());
@@ -409,12 +447,8 @@ impl Forecast {
                     .clamp(0.1, 10.0)
                     .powf(weight)
             });
-            let is_unseen = larger > UNSEEN_FROM && fitted.age_s < SHOWN_AGE_MIN_S;
-            let [misses, database] = [misses, database].map(|members| {
-                let estimate = self.estimate(members.times(blend), error, fitted.unknown_reads);
-                let low = if is_unseen { 0.0 } else { estimate.low };
-                Estimate { low, ..estimate }
-            });
+            let doubt = Doubt::of(fitted, error, larger, weight);
+            let [misses, database] = [misses, database].map(|one| self.blended(one, blend, doubt));
             MissPoint {
                 seconds,
                 keys,

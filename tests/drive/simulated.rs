@@ -142,7 +142,8 @@ phases:
     assert!((run - simulated).abs() < 0.003, "{run} {simulated}");
 }
 
-/// The servers need different memory for small sets, and for the hash tables of short strings with a TTL.
+/// The servers need different memory for small sets, and for the hash tables of short strings with a TTL. A run has up to 50 KB
+/// more for its own connections and commands than a simulation assumes, which is less than a point of so many keys.
 #[test]
 fn a_simulation_follows_the_memory_like_of_each_variant() {
     for fill in [
@@ -152,13 +153,13 @@ fn a_simulation_follows_the_memory_like_of_each_variant() {
         let yaml = format!(
             "
 target: {{ embedded: {{ maxmemory-policy: allkeys-random }} }}
-keys: {{ count: 5000 }}
+keys: {{ count: 30000 }}
 values: {{ fixed: 40b }}
-capacity: {{ bytes: 1400kb }}
+capacity: {{ bytes: 3mb }}
 compare: {{ memory-like: [redis-7.0, valkey-9.1] }}
 phases:
   - read: {{ count: 1 }}   # a simulation assumes the latency histograms of a read and a write command
-  - mix: {{ count: 5000, keys: sequential, pipeline: 16, operations: {{ fill: {{ share: 100%, send: '{fill}' }} }} }}
+  - mix: {{ count: 30000, keys: sequential, pipeline: 64, operations: {{ fill: {{ share: 100%, send: '{fill}' }} }} }}
 "
         );
         let plan = workload::parse(&yaml).expect("a workload without flaws");
@@ -171,7 +172,7 @@ phases:
                     .last()
                     .map(|last| last.keys)
             };
-            [0, 1].map(|index| keys(index).expect("a sample") as f64 / 5000.0)
+            [0, 1].map(|index| keys(index).expect("a sample") as f64 / 30_000.0)
         });
         assert!(run[0] + 0.1 < run[1] && run[1] < 1.0, "{fill}: {run:?}");
         for (run, simulated) in run.into_iter().zip(simulated) {

@@ -217,6 +217,9 @@ fn each_workload_runs_unchanged_on_a_spawned_server() {
             None => program,
         };
         assert_eq!(there.target, expected);
+        // A real server counts its own memory.
+        let mut here = here;
+        here.directives.retain(|one| one.name != "memory-like");
         assert_eq!(
             Plan {
                 target: here.target.clone(),
