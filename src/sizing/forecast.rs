@@ -389,7 +389,8 @@ impl Forecast {
     fn blended(&self, misses_per_s: Members, blend: f64, doubt: Doubt) -> Estimate {
         let mut all = self.estimate(misses_per_s.times(blend), doubt.error, doubt.unknown_reads);
         if doubt.is_footprint_continued {
-            all.high = (all.high * CONTINUED_MISSES).min(1.0);
+            let of_known = (all.high - doubt.unknown_reads).max(0.0);
+            all.high = (all.high + of_known * (CONTINUED_MISSES - 1.0)).min(1.0);
         }
         if doubt.is_unseen {
             all.low = 0.0;

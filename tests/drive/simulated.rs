@@ -153,13 +153,13 @@ fn a_simulation_follows_the_memory_like_of_each_variant() {
         let yaml = format!(
             "
 target: {{ embedded: {{ maxmemory-policy: allkeys-random }} }}
-keys: {{ count: 30000 }}
+keys: {{ count: 40000 }}
 values: {{ fixed: 40b }}
 capacity: {{ bytes: 3mb }}
 compare: {{ memory-like: [redis-7.0, valkey-9.1] }}
 phases:
   - read: {{ count: 1 }}   # a simulation assumes the latency histograms of a read and a write command
-  - mix: {{ count: 30000, keys: sequential, pipeline: 64, operations: {{ fill: {{ share: 100%, send: '{fill}' }} }} }}
+  - mix: {{ count: 40000, keys: sequential, pipeline: 64, operations: {{ fill: {{ share: 100%, send: '{fill}' }} }} }}
 "
         );
         let plan = workload::parse(&yaml).expect("a workload without flaws");
@@ -172,7 +172,7 @@ phases:
                     .last()
                     .map(|last| last.keys)
             };
-            [0, 1].map(|index| keys(index).expect("a sample") as f64 / 30_000.0)
+            [0, 1].map(|index| keys(index).expect("a sample") as f64 / 40_000.0)
         });
         assert!(run[0] + 0.1 < run[1] && run[1] < 1.0, "{fill}: {run:?}");
         for (run, simulated) in run.into_iter().zip(simulated) {
