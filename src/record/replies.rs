@@ -50,7 +50,7 @@ impl Element {
 /// An aggregate whose elements are being read.
 struct Open {
     left: u64,
-    /// Its index in `elements` and its offset in the reply, if it is described.
+    /// The index of this aggregate in `elements`, and its byte offset in the reply; `None` if it has no entry there.
     place: Option<(usize, u64)>,
     are_elements_described: bool,
     /// Attributes come before an element, and do not count as one.

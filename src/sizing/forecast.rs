@@ -23,12 +23,12 @@ const OTHER_POLICY_ERROR: f64 = 0.15;
 const LONGER_TTL_ERROR: f64 = 0.2;
 /// The same for each factor of e by which a cache has more keys than a sampled server that evicts, if there is no log.
 const LARGER_CACHE_ERROR: f64 = 0.1;
-/// If a server evicts keys after fewer seconds, its idle times in whole seconds do not show how popular keys are. A cache with
-/// [`UNSEEN_FROM`] times its keys may then hold all that are read.
+/// OBJECT IDLETIME counts whole seconds, so it does not show how popular keys are if the server evicts them sooner than this. For a
+/// cache with more than [`UNSEEN_FROM`] times today's keys, the interval then reaches a hit ratio of 100%.
 const SHOWN_AGE_MIN_S: f64 = 5.0;
 const UNSEEN_FROM: f64 = 1.5;
-/// Where the footprint of a real trace is continued, both methods see too few rare keys, and the misses were up to this factor above
-/// their interval.
+/// Raises the upper bound of the misses where a trace's footprint is extrapolated. On real traces, the true misses were up to this
+/// factor above that bound.
 const CONTINUED_MISSES: f64 = 1.15;
 
 /// What makes the misses of one cache size uncertain, beyond the spread of the members.

@@ -142,7 +142,7 @@ fn growth(fitted: &Fitted) -> Option<Question> {
     })
 }
 
-/// A server that evicts its keys without a TTL like the others has shown its policy.
+/// Asks for `maxmemory-policy`, unless it is known or the server also evicts keys without a TTL, as `allkeys-*` does.
 fn policy(fitted: &Fitted) -> Option<Question> {
     let is_shown =
         fitted.policy.is_some() || fitted.reading.evicts && !fitted.reading.has_fixed_keys;

@@ -113,7 +113,8 @@ fn most_risen(
         .max_by_key(|(_, counts)| (rise(*counts), Reverse(counts[0])))
 }
 
-/// By how much the visits have become longer. A single visit grows whenever a test is added that uses the same key.
+/// How many more requests there are in visits, which are consecutive round trips of one connection for the same key. One longer visit
+/// alone usually does not count, because a new test that uses the same key has this effect too.
 fn longer([before, now]: [&Histogram; 2], has_new_command: bool) -> f64 {
     let pairs = before.paired_with(now);
     let is_general = pairs.larger >= 2 || has_new_command && pairs.larger == before.count();

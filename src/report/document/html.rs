@@ -51,7 +51,7 @@ pub(crate) fn render(document: &Document) -> String {
 
 /// A PNG is drawn from an image of the plot, which the script holds as a blob.
 fn policy() -> String {
-    // Browsers hash the script with the line ends of Unix, whatever a checkout has made of them.
+    // Browsers convert CRLF to LF before they hash a script, and a Git checkout on Windows may have CRLF.
     let sum = ring::digest::digest(&ring::digest::SHA256, SCRIPT.replace('\r', "").as_bytes());
     let sum = base64::engine::general_purpose::STANDARD.encode(sum);
     format!(

@@ -78,7 +78,7 @@ impl<'a> Outline<'a> {
     }
 }
 
-/// Returns the title of a section, or for notices their number: `2 warnings`.
+/// Returns the title of a section. A section of warnings is named by their count, as in `2 warnings`.
 fn name(section: &Section, blocks: &[&Block]) -> String {
     match (section.role, blocks) {
         (Role::Warnings, [Block::Notice(one)]) => format!("1 {}", one.label),

@@ -52,7 +52,7 @@ pub(crate) struct Open {
     shop: Shop,
     connection: Connection,
     random: Random,
-    /// For each page, the sum of the popularity of the pages up to it.
+    /// The cumulative popularity of the pages.
     popularity: Vec<f64>,
     /// The next click of each visitor, with its time in microseconds.
     clicks: BinaryHeap<Reverse<(u64, Visitor)>>,

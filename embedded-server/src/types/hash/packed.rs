@@ -58,7 +58,6 @@ impl PackedFields {
         Iter(self.0.bytes())
     }
 
-    /// Returns the value of a field.
     #[inline]
     pub(super) fn get(&self, field: &[u8]) -> Option<&[u8]> {
         let found = self.iter().find(|(name, _)| are_equal(name, field));

@@ -96,7 +96,7 @@ fn random_log(server: &Server, seed: u64, lines: &[&str], expiring: bool) -> Log
                     .chain([rare[(seed as usize + 3 * round) % 7].to_owned()]),
             );
             if expiring {
-                // The server's clock is not ours, so nothing is sent until these keys have certainly expired.
+                // The test cannot move a real server's clock, so it sends nothing more until these keys have expired.
                 client.send(draws.commands(
                     "PEXPIRE $k 2 NX; PEXPIRE $k 2 XX; PEXPIRE $k 2 LT; SET brief 1 PX 2",
                 ));
