@@ -175,6 +175,18 @@ fn endpoint(text: &str) -> Result<Endpoint, String> {
                 .to_owned(),
         );
     }
+    // In a connection string of StackExchange.Redis, an `@` in the password would make its rest the host.
+    let hosts = match url::is_bare(text) {
+        true => text.split('?').next().unwrap_or(text),
+        false => url.hosts,
+    };
+    if hosts.split(',').skip(1).any(|part| part.contains('=')) {
+        return Err(
+            "the address has options after a comma, as in a connection string for .NET; write redis://:PASSWORD@HOST:PORT, or \
+             rediss://… for TLS"
+                .to_owned(),
+        );
+    }
     if url.is_torn() {
         return Err(TORN_PASSWORD.to_owned());
     }
@@ -386,6 +398,8 @@ mod tests {
             "host:",
             "host:x",
             "host:70000",
+            "host:6380,password=a@b",
+            "rediss://host:6380,ssl=True",
             "embedded-cluster:3",
             "redis://host?protocol=4",
         ] {

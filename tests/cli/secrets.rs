@@ -37,6 +37,7 @@ fn errors_about_arguments_show_no_password() {
         "unix://ann:Hush/Hush@/absent",
         "redis://:Hush=Hush,Hush@127.0.0.1:0",
         "redis:/ann:Hush@127.0.0.1:0",
+        "127.0.0.1:1,password=Hush/Hush=,ssl=True",
     ] {
         for line in [
             "check workload.yaml --target URL",
