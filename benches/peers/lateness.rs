@@ -1,14 +1,10 @@
 //! Measures how late requests are sent in an open loop, with the client on one core and redis-server on the other.
 
-use std::fs;
-use std::path::Path;
-use std::process::Stdio;
-
 use cachebench::recording::model::Latency;
-use cachebench::recording::read;
 
+use crate::client::last_phase;
 use crate::common::{Kind, Server};
-use crate::{command, on_core};
+use crate::on_core;
 
 /// The rates at which requests are scheduled.
 const RATES: [&str; 3] = ["1k/s", "10k/s", "50k/s"];
@@ -22,26 +18,11 @@ pub(crate) fn measure() {
         "\nLateness of requests on an open loop, microseconds: 50 connections, redis-server answers"
     );
     for rate in RATES {
-        let folder = tempfile::tempdir().expect("a temporary folder");
-        let (workload, out) = (folder.path().join("l.yaml"), folder.path().join("out"));
         let text = format!(
             "name: l\nkeys: {{ count: 10k }}\nphases:\n  - save: {{ keys: all, pipeline: 64 }}\n  \
              - mix: {{ operations: get, keys: uniform, rate: {rate}, for: 5s, clients: 50 }}\n"
         );
-        fs::write(&workload, text).expect("room for a workload");
-        let mut run = command(&on_core("1"), Path::new(env!("CARGO_BIN_EXE_cachebench")));
-        run.arg("run")
-            .arg(&workload)
-            .arg("--quiet")
-            .arg("--out")
-            .arg(&out);
-        run.args(["--target", &server.url()]).stdout(Stdio::null());
-        assert!(
-            run.status().expect("cachebench runs").success(),
-            "cachebench run"
-        );
-        let recording = read::read(&out).unwrap_or_else(|error| panic!("{error}"));
-        let phase = &recording.variants[0].repetitions[0].phases[1];
+        let phase = last_phase(&text, &server.url());
         let lateness = phase.lateness.as_ref().expect("an open loop");
         println!(
             "{rate:>6}   lateness p50 {:6.1} p99 {:6.1}   response time p50 {:6.1} p99 {:6.1}   core busy {:3.0} %, \

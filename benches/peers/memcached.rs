@@ -4,13 +4,10 @@
 //! The CPU time of cachebench is that of its worker thread, as written in its recording; for memtier_benchmark it is that of the whole
 //! process. memtier_benchmark is the program in the environment variable `CACHEBENCH_MEMTIER`, or else that in PATH.
 
-use std::fs;
 use std::path::Path;
 use std::process::Stdio;
 
-use cachebench::recording::read;
-
-use crate::client::{cpu_of_children, succeed};
+use crate::client::{cpu_of_children, last_phase, succeed};
 use crate::common::memcached::Memcached;
 use crate::ratio::Spread;
 use crate::{command, on_core, peer};
@@ -37,7 +34,6 @@ pub(crate) fn measure(rounds: usize) {
     let Some(server) = Memcached::start_behind(&on_core("0"), "-m 256") else {
         return;
     };
-    let folder = tempfile::tempdir().expect("a temporary folder");
     let fill = "--ratio 1:0 --key-pattern P:P -n allkeys --pipeline 16 -P memcache_text";
     run_memtier(&memtier, &server, fill);
 
@@ -55,7 +51,7 @@ pub(crate) fn measure(rounds: usize) {
             );
             let each_us = |seconds: f64| seconds * 1e6 / requests as f64;
             let round = |_| {
-                let own = run_cachebench(folder.path(), &server, ours, (pipeline, requests));
+                let own = run_cachebench(&server, ours, (pipeline, requests));
                 (
                     each_us(own),
                     each_us(run_memtier(&memtier, &server, &options)),
@@ -73,28 +69,13 @@ pub(crate) fn measure(rounds: usize) {
 }
 
 /// Returns the CPU time of the measured phase in seconds.
-fn run_cachebench(
-    folder: &Path,
-    server: &Memcached,
-    protocol: &str,
-    (pipeline, requests): (u32, u64),
-) -> f64 {
-    let (workload, out) = (folder.join("c.yaml"), folder.join("out"));
+fn run_cachebench(server: &Memcached, protocol: &str, (pipeline, requests): (u32, u64)) -> f64 {
     let text = format!(
         "name: c\nthreads: 1\nkeys: {{ count: {KEYS} }}\nvalues: {{ fixed: 64b }}\nphases:\n  - save: {{ keys: all, pipeline: 64 }}\n  \
          - mix: {{ operations: {{ get: 90%, set: 10% }}, keys: uniform, count: {requests}, clients: {CONNECTIONS}, pipeline: {pipeline} }}\n"
     );
-    fs::write(&workload, text).expect("room for a workload");
-    let mut run = command(&on_core("1"), Path::new(env!("CARGO_BIN_EXE_cachebench")));
-    run.arg("run")
-        .arg(&workload)
-        .arg("--quiet")
-        .arg("--out")
-        .arg(&out);
-    run.stdout(Stdio::null());
-    succeed(run.args(["--target", &format!("{}?protocol={protocol}", server.url())]));
-    let recording = read::read(&out).unwrap_or_else(|error| panic!("{error}"));
-    let phase = &recording.variants[0].repetitions[0].phases[1];
+    let target = format!("{}?protocol={protocol}", server.url());
+    let phase = last_phase(&text, &target);
     assert!(phase.errors.is_empty() && phase.misses == 0, "{phase:?}");
     phase.client_cpu_s
 }

@@ -123,10 +123,10 @@ fn memtier_sends_what_memtier_benchmark_was_seen_to_send() {
     must_be_as_observed(&summaries(|server, line| ours("memtier", server, line)));
 }
 
-/// The variable MEMTIER_BENCHMARK can name the program, because it has no package in many distributions.
+/// The variable CACHEBENCH_MEMTIER can name the program, because it has no package in many distributions.
 #[test]
 fn memtier_benchmark_still_sends_that() {
-    let named = std::env::var_os("MEMTIER_BENCHMARK").map(PathBuf::from);
+    let named = std::env::var_os("CACHEBENCH_MEMTIER").map(PathBuf::from);
     let Some(program) =
         named.or_else(|| program_or_skip("memtier_benchmark", "memtier beside the original"))
     else {
