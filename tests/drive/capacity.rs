@@ -194,9 +194,15 @@ phases: [ {phases} ]
     }
 }
 
-/// The latency histogram of one command takes the room of 300 of these keys. The second repetition has a new server.
+/// The latency histograms of the eight commands that read take the room of 700 of these keys. The buffers of the connections, which
+/// shrink whenever a client is idle, are worth up to 150. The second repetition has a new server.
 #[test]
 fn the_wanted_number_of_small_keys_fits_into_real_servers() {
+    let reads = "GET STRLEN TTL PTTL TYPE EXPIRETIME BITCOUNT DUMP".split(' ');
+    let reads: Vec<_> = reads
+        .map(|name| format!("'{name} {{key}}': 12.5%"))
+        .collect();
+    let reads = reads.join(", ");
     for program in [Kind::Redis, Kind::Valkey]
         .map(Kind::program)
         .iter()
@@ -206,9 +212,12 @@ fn the_wanted_number_of_small_keys_fits_into_real_servers() {
             "
 target: {{ spawn: {{ program: '{}', maxmemory-policy: allkeys-lru }} }}
 keys: {{ count: 10000 }}
-values: {{ template: 'value-{{i}}' }}
+values: {{ fixed: 200b }}
 capacity: {{ keys: 6000 }}
-phases: [ save: {{ keys: 0..5000 }}, read: {{ keys: 0..1000 }}, flood: {{ keys: 5000..10000, count: 20k }} ]
+phases:
+  - save: {{ keys: 0..5000 }}
+  - mix: {{ keys: uniform, count: 800, operations: {{ {reads} }} }}
+  - flood: {{ keys: 5000..10000, count: 10k }}
 survival: {{}}
 repeat: 2
 ",
