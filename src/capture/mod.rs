@@ -14,5 +14,6 @@ pub(crate) mod names;
 mod node;
 pub mod rdb;
 pub mod server;
+pub(crate) mod slowdown;
 
 pub use error::CaptureError;

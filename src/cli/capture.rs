@@ -12,12 +12,13 @@ use super::exit_code::BadInput;
 use super::workload_source::is_server;
 use super::{Exit, password, signals, terminal};
 use crate::capture::server::{Pace, capture_all};
-use crate::capture::{CaptureError, monitor, rdb};
+use crate::capture::{CaptureError, monitor, rdb, slowdown};
 use crate::recording::write::write_file;
 use crate::runner::StopFlag;
 use crate::sizing::capture::Capture;
 use crate::sizing::key_sample::KeySample;
 use crate::sizing::sampled_keys::KEYS_MIN;
+use crate::sizing::today::Disagreement;
 use crate::stats::format;
 use crate::trace::decompressed;
 use crate::workload;
@@ -135,7 +136,7 @@ fn sample(arguments: &Arguments, endpoint: &Endpoint, interrupt: &StopFlag) -> a
         let mut sample = || capture_all(endpoint, pace, interrupt, &mut show);
         let sample = match arguments.with_log {
             true => with_logs(
-                arguments.length,
+                (arguments.length, pace),
                 endpoint,
                 (&path, &mut logs),
                 interrupt,
@@ -153,18 +154,26 @@ fn sample(arguments: &Arguments, endpoint: &Endpoint, interrupt: &StopFlag) -> a
             .into());
         }
         serde_json::to_writer(file, &sample)?;
-        Ok(sample.sample)
+        Ok(sample)
     })?;
-    let remarks = sample.remarks.iter();
+    let remarks = sample.sample.remarks.iter();
     remarks.for_each(|remark| terminal::warning(remark));
-    terminal::result(&summary(&sample, &path, &logs))?;
+    let text = match sample.activity.and_then(|one| one.slowed_to) {
+        Some(share) => format!(
+            "{}\nNo plan can be made from it: {}",
+            contents(&sample.sample, &path),
+            Disagreement::SlowedDown { share }
+        ),
+        None => summary(&sample.sample, &path, &logs),
+    };
+    terminal::result(&text)?;
     Ok(())
 }
 
 /// Records the commands of all masters while `sample` runs, into files next to `path`, which are added to `logs`. A log that fails
 /// is a warning, because the sample is of use without it.
 fn with_logs(
-    length: Duration,
+    (length, pace): (Duration, Pace),
     endpoint: &Endpoint,
     (path, logs): (&Path, &mut Vec<PathBuf>),
     interrupt: &StopFlag,
@@ -186,7 +195,7 @@ fn with_logs(
         )
         .into());
     }
-    let failed = StopFlag::new();
+    let (failed, before) = (StopFlag::new(), slowdown::Before::now(&masters));
     let (sample, recorded) = std::thread::scope(|scope| {
         let recorders = masters.iter().zip(&paths).map(|(master, path)| {
             let failed = &failed;
@@ -202,7 +211,10 @@ fn with_logs(
             scope.spawn(move || save(path, record))
         });
         let recorders: Vec<_> = recorders.collect();
-        let sample = sample();
+        let mut sample = sample();
+        if let Some(activity) = sample.as_mut().ok().and_then(|one| one.activity.as_mut()) {
+            activity.slowed_to = before.slowed_to(pace.commands_per_s());
+        }
         if sample.is_err() || interrupt.is_stopped() {
             failed.pull();
         }
@@ -237,7 +249,7 @@ fn has_content(path: &Path) -> bool {
         .is_ok_and(|file| file.is_file() && file.len() > 0)
 }
 
-fn summary(sample: &KeySample, path: &Path, logs: &[PathBuf]) -> String {
+fn contents(sample: &KeySample, path: &Path) -> String {
     let mut text = format!(
         "{}: a sample of {} keys; all {} keys together need {}",
         path.display(),
@@ -251,6 +263,12 @@ fn summary(sample: &KeySample, path: &Path, logs: &[PathBuf]) -> String {
     if let Some(hit_ratio) = sample.hit_ratio {
         text.push_str(&format!(", hit ratio {}", format::percent(hit_ratio)));
     }
+    text
+}
+
+/// Returns the contents of the sample, and the next step.
+fn summary(sample: &KeySample, path: &Path, logs: &[PathBuf]) -> String {
+    let mut text = contents(sample, path);
     if sample.sampled.is_empty() {
         text.push_str("\nThe sample has no keys from which the size of a cache could be planned; capture a server with its usual data");
         return text;

@@ -44,6 +44,9 @@ pub(crate) struct Activity {
     /// By how many all keys grew from the start of the sample to its end; absent if unknown.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) new_keys: Option<i64>,
+    /// The share of their commands that the clients still sent, if the log of the capture has overloaded a server.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) slowed_to: Option<f64>,
     /// Seconds since the start of the youngest node; absent if unknown.
     pub(crate) uptime_s: Option<u64>,
     /// The memory of one node that counts towards `maxmemory` but belongs to no key, in bytes.
@@ -190,6 +193,7 @@ impl Activity {
                 .new_keys
                 .zip(other.new_keys)
                 .map(|(a, b)| a.saturating_add(b)),
+            slowed_to: (self.slowed_to.into_iter().chain(other.slowed_to)).min_by(f64::total_cmp),
             uptime_s: self.uptime_s.zip(other.uptime_s).map(|(a, b)| a.min(b)),
             other_bytes: self.other_bytes.max(other.other_bytes),
             run_ids: self.run_ids,

@@ -36,7 +36,9 @@ impl Fitted {
                 self.today.reads_per_s,
                 used_per_s,
             ),
-            Disagreement::Figure { .. } | Disagreement::Misfit { .. } => None,
+            Disagreement::Figure { .. }
+            | Disagreement::Misfit { .. }
+            | Disagreement::SlowedDown { .. } => None,
         };
         let today = plain.forecast(&self.scenario(1.0 / self.today.busier));
         Some(Mismatch {

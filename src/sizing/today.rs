@@ -34,6 +34,12 @@ pub(crate) enum Disagreement {
     )]
     AboveLimit { keys_bytes: f64, limit_bytes: f64 },
     #[error(
+        "MONITOR has overloaded a server during the capture, and its clients sent only {} of the commands that they had sent \
+         before, so neither the log nor the sample shows the usual traffic; capture again without `--with-log`",
+        format::percent(*share)
+    )]
+    SlowedDown { share: f64 },
+    #[error(
         "the log has {} reads per second, but the server counted {} during the sample, so the log lacks some nodes or is from a \
          quieter time; {RECORD}, or give today's rate, as in `--rate 35k/s`",
         format::estimated_count(*logged),
@@ -167,6 +173,12 @@ impl Today {
         sources: &Sources<'_>,
         patterns: &[Known<'_>],
     ) -> Option<Disagreement> {
+        let activity = sources.capture.and_then(|one| one.activity.as_ref());
+        if let Some(share) = activity.and_then(|one| one.slowed_to)
+            && !sources.is_for_sizes
+        {
+            return Some(Disagreement::SlowedDown { share });
+        }
         let keys_bytes: f64 = patterns.iter().map(|one| one.keys * one.bytes_today).sum();
         let limit_bytes = sources.given.maxmemory_bytes.unwrap_or(0) as f64;
         if limit_bytes > 0.0 && keys_bytes > MEMORY_ERROR * limit_bytes {

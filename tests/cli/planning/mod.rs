@@ -394,6 +394,20 @@ fn figures_that_contradict_a_dump_get_no_order() {
 }
 
 #[test]
+fn a_capture_whose_log_has_overloaded_the_server_gives_only_sizes() {
+    let shop = Shop::new(300.0, 5000, 0.9);
+    let today = shop.traffic(1.0, 80.0).recorded(1000.0, 30.0);
+    let (place, mut capture) = (place_with(&today, 1000), today.capture(1000));
+    capture["activity"]["slowed_to"] = json!(0.65);
+    save(&place, "keys.json", capture.to_string());
+    for files in ["keys.json", "keys.json today.monitor"] {
+        let words = ["only 65% of the commands", "without `--with-log`"];
+        refused(&place, &format!("{files} --traffic 3x"), &words);
+    }
+    plan(&place, "today.monitor --sizes keys.json --traffic 3x");
+}
+
+#[test]
 fn the_dump_of_an_idle_replica_gets_no_order() {
     let shop = Shop {
         ttl_s: 60.0,
