@@ -1,10 +1,11 @@
-//! Checks a plan at a real size: plans a sale from redis-server under a shop, and runs it on a redis-server of the ordered size.
+//! Checks a plan at a real size: plans a sale from Valkey under a shop, and runs it on a Valkey of the ordered size.
 
 #[path = "../../tests/cli/sale/experiment.rs"]
 mod experiment;
 #[path = "../../tests/cli/sale/shop.rs"]
 mod shop;
 
+use crate::common::Kind;
 use experiment::Experiment;
 use shop::Shop;
 
@@ -12,6 +13,8 @@ use shop::Shop;
 pub(crate) fn measure(megabytes: u64) {
     let gigabytes = megabytes as f64 / 1024.0;
     let experiment = Experiment {
+        // MONITOR of Redis 7.0 writes 13 MB of values per second, which is less than this shop stores.
+        server: Kind::Valkey,
         today: Shop {
             visitors_per_s: 100.0 * gigabytes,
             pages: (500_000.0 * gigabytes) as usize,

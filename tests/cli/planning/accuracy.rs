@@ -8,7 +8,7 @@ use super::shop::Shop;
 use super::{GROWTH, curve, place_with, plan};
 
 /// The seeds of shops that had no part in the tuning.
-const SHOPS: std::ops::Range<u64> = 5000..5040;
+const SHOPS: std::ops::Range<u64> = 5000..5200;
 /// The sources, each with the highest allowed mean error of the hit ratio.
 const SOURCES: [(&str, f64); 3] = [
     ("keys.json today.monitor", 0.01),

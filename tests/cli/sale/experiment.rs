@@ -15,6 +15,7 @@ use crate::common::{Kind, Server};
 const TRAFFIC: f64 = 3.0;
 
 pub(crate) struct Experiment {
+    pub(crate) server: Kind,
     pub(crate) today: Shop,
     pub(crate) today_bytes: u64,
     /// The memory of the only node that can be ordered.
@@ -40,14 +41,6 @@ pub(crate) struct Outcome {
     pub(crate) exit_code: Option<i32>,
 }
 
-fn redis(maxmemory_bytes: u64) -> Option<Server> {
-    let bytes = maxmemory_bytes.to_string();
-    Server::start(
-        Kind::Redis,
-        &["--maxmemory", &bytes, "--maxmemory-policy", "allkeys-lru"],
-    )
-}
-
 /// Runs cachebench in `folder`. It must not fail, but may miss an expectation.
 fn cachebench(folder: &Path, line: &str) -> Output {
     let mut command = Command::new(env!("CARGO_BIN_EXE_cachebench"));
@@ -65,13 +58,19 @@ fn cachebench(folder: &Path, line: &str) -> Output {
 }
 
 impl Experiment {
-    /// Leaves the captured files and the folder `plan` in `folder`. Returns `None` if redis-server is not installed.
+    fn start(&self, maxmemory_bytes: u64) -> Option<Server> {
+        let bytes = maxmemory_bytes.to_string();
+        let directives = ["--maxmemory", &bytes, "--maxmemory-policy", "allkeys-lru"];
+        Server::start(self.server, &directives)
+    }
+
+    /// Leaves the captured files and the folder `plan` in `folder`. Returns `None` if the server is not installed.
     pub(crate) fn run(&self, folder: &Path) -> Option<Outcome> {
         let order = self.plan(folder)?["order"].clone();
         assert_eq!(order["masters"], 1);
         let maxmemory_bytes = order["maxmemory_bytes"].as_u64().expect("a size");
         let with_shop = || {
-            let (server, mut sale) = (redis(maxmemory_bytes)?, self.today);
+            let (server, mut sale) = (self.start(maxmemory_bytes)?, self.today);
             sale.visitors_per_s *= TRAFFIC;
             sale.seed += 1;
             let mut shop = sale.open(server.connect());
@@ -79,7 +78,7 @@ impl Experiment {
             Some(shop.serve(self.measured_s))
         };
         let with_workload = || {
-            let server = redis(maxmemory_bytes)?;
+            let server = self.start(maxmemory_bytes)?;
             let url = server.url();
             let output = cachebench(
                 folder,
@@ -113,7 +112,7 @@ impl Experiment {
 
     /// Captures today's server while the shop is open, and returns the plan.
     fn plan(&self, folder: &Path) -> Option<Value> {
-        let server = redis(self.today_bytes)?;
+        let server = self.start(self.today_bytes)?;
         let (url, seconds) = (server.url(), self.measured_s);
         let mut shop = self.today.open(server.connect());
         shop.serve(self.warm_up_s);
@@ -126,10 +125,10 @@ impl Experiment {
             }
         });
         // The price list has one node, and the database has no limit that would need a second master.
-        let nodes = format!("name,memory,price\nnode,{}b,1\n", self.node_bytes);
+        let nodes = format!("name,memory,price\nnode,{}b,100\n", self.node_bytes);
         fs::write(folder.join("nodes.csv"), nodes).expect("room for a file");
         let line = format!(
-            "plan keys.json keys.monitor --traffic {TRAFFIC}x --nodes nodes.csv --database-limit 1M/s --server redis-7.0 \
+            "plan keys.json keys.monitor --traffic {TRAFFIC}x --nodes nodes.csv --database-limit 1M/s \
              --growth page:*=same --growth session:*=per_visitor --growth cart:*=per_visitor --out plan --output-format json"
         );
         Some(serde_json::from_slice(&cachebench(folder, &line).stdout).expect("JSON"))

@@ -8,6 +8,7 @@ use std::fs;
 
 use cachebench::recording::read::read;
 
+use crate::common::Kind;
 use crate::tool::Place;
 use experiment::Experiment;
 use shop::Shop;
@@ -24,6 +25,7 @@ fn hit_ratio(place: &Place, folder: &str) -> f64 {
 #[test]
 fn a_plan_comes_true_with_the_shop_and_with_its_workload() {
     let experiment = Experiment {
+        server: Kind::Redis,
         today: Shop {
             visitors_per_s: 20.0,
             pages: 8000,
