@@ -26,7 +26,7 @@ pub(crate) fn measure(megabytes: u64) {
         },
         today_bytes: (megabytes << 20) / 4,
         // A node needs memory besides the keys.
-        node_bytes: (megabytes << 20) * 7 / 4,
+        node_bytes: (megabytes << 20) * 15 / 8,
         warm_up_s: 150.0,
         measured_s: 40.0,
         sale_warm_up_s: 150.0,
