@@ -314,9 +314,11 @@ fn with_a_full_disk_the_recording_is_saved_elsewhere() {
 /// and not be killed by a signal.
 #[test]
 fn a_file_size_limit_causes_an_error_message() {
-    let place = Place::with(&LONG.replace("for: 10m", "rate: 10k/s, count: 1000"));
+    // A recording grows with the time that the run takes, so there are few round trips.
+    let short = LONG.replace("for: 10m", "count: 4");
+    let place = Place::with(&short.replace("keys: all", "keys: all, pipeline: 500"));
     let mut limited = Command::new("sh");
-    limited.args(["-c", "ulimit -f 200; exec \"$@\"", "sh"]);
+    limited.args(["-c", "ulimit -f 160; exec \"$@\"", "sh"]);
     let ending = Ending::of(&mut through(limited, &place.run()));
     ending.must_be(1, &["cannot write", "report.html", "ulimit -f"]);
     assert_eq!(ending.stderr.matches("os error").count(), 1);
