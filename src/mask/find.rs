@@ -154,16 +154,17 @@ pub(super) fn in_rules(rules: &str, start: usize) -> impl Iterator<Item = Range<
 /// The place in `line` of the password of a URL in `word`. `last_at` is the place of the line's last `@`.
 fn in_url(line: &str, word: &str, last_at: Option<usize>) -> Option<Range<usize>> {
     let (scheme, rest) = match word.split_once("://") {
-        Some((before, rest)) => (last_word(before), rest),
+        Some((before, rest)) => (before.to_ascii_lowercase(), rest),
         // The scheme is missing or misspelt. Key names and paths of programs can look the same.
         None if word.contains('{') || word.contains("spawn:") || !word.contains('@') => {
             return None;
         }
-        None => ("", word),
+        None => (String::new(), word),
     };
     let start = offset(line, rest);
     let before_query = url::without_query(rest);
     if let Some((login, _)) = before_query.rsplit_once('@') {
+        let scheme = last_word(scheme.strip_suffix("+sentinel").unwrap_or(&scheme));
         // redis-cli takes a login without a colon for a password.
         let alone = (scheme.starts_with("redis") || scheme.starts_with("valkey")).then_some(0);
         let password = login.find(':').map(|colon| colon + 1).or(alone)?;
@@ -264,6 +265,8 @@ mod tests {
             "target: redis://ann:«p@s/s#?:»@host:1/0",
             "{ url: 'redis://:«two words»@host', allow: [config] }",
             "redis://«alone»@host",
+            "Valkey://«alone»@host",
+            "--target=redis+sentinel://«alone»@host/name",
             "redis://ann:«no-host»",
             "ann:«p»@host:6379",
             "redis//:«p»@host",

@@ -41,7 +41,7 @@ mod rate;
 pub mod schema;
 mod servers;
 mod syntax;
-mod target_url;
+pub(crate) mod target_url;
 #[cfg(test)]
 mod tests;
 pub(crate) mod tolerance;

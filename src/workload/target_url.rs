@@ -134,6 +134,16 @@ fn usual_scheme(written: &str) -> Option<&'static str> {
     }
 }
 
+/// The scheme with TLS for the same kind of server as `written`, or none if there is no such scheme.
+pub(crate) fn scheme_with_tls(written: &str) -> Option<&'static str> {
+    match usual_scheme(written)? {
+        "redis" | "rediss" => Some("rediss"),
+        "redis+sentinel" | "rediss+sentinel" => Some("rediss+sentinel"),
+        "memcached" | "memcacheds" => Some("memcacheds"),
+        _ => None,
+    }
+}
+
 fn split(text: &str) -> Option<Url<'_>> {
     if url::is_bare(text) {
         return Some(Url::with_scheme("redis", text));

@@ -8,6 +8,7 @@ use super::yaml::{Map, Yaml};
 use crate::cli::exit_code::BadInput;
 use crate::mask::{self, MASK};
 use crate::url::{Url, host_and_port};
+use crate::workload::target_url::scheme_with_tls;
 
 /// The characters that are encoded in the name of a user and in a path.
 const ENCODED: &AsciiSet = &NON_ALPHANUMERIC
@@ -86,8 +87,9 @@ impl Server {
         let mut url = match (self.named(), &self.socket) {
             (Some(target), _) if is_started(target) => return None,
             (Some(url), _) if self.tls.tls => match url.split_once("://") {
-                Some(("redis" | "valkey", rest)) => format!("rediss://{rest}"),
-                Some(_) => url.to_owned(),
+                Some((written, rest)) => {
+                    format!("{}://{rest}", scheme_with_tls(written).unwrap_or(written))
+                }
                 None => format!("{scheme}://{url}"),
             },
             (Some(url), _) if url.contains("://") => url.to_owned(),
@@ -134,8 +136,17 @@ impl Server {
         let Some(url) = self.url() else {
             return self.started(variable.is_some() || !allow.is_empty());
         };
-        let shown = without_password(&url);
+        let mut shown = without_password(&url);
         let has_password = self.password.is_some() || shown != url;
+        // Beside another password, a single word before the host is the user. There it would be masked like a password.
+        if (variable.is_some() || self.password.is_some())
+            && let Some(parts) = Url::split(&url).filter(|parts| parts.password.is_empty())
+            && !parts.user.is_empty()
+            && Url::split(&shown).is_some_and(|left| left.user.is_empty())
+        {
+            let separator = if shown.contains('?') { '&' } else { '?' };
+            shown = format!("{shown}{separator}username={}", parts.user);
+        }
         let variable = variable.or(has_password.then_some(crate::cli::password::FALLBACK));
         let allow: Vec<String> = allow.to_vec();
         let endpoint = Map::of("url", shown)
@@ -216,5 +227,42 @@ fn without_password(url: &str) -> String {
     match settings.collect::<Vec<_>>().join("&") {
         query if query.is_empty() => address.to_owned(),
         query => format!("{address}?{query}"),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn at(url: &str) -> Server {
+        Server {
+            target: Some(url.to_owned()),
+            port: PORT,
+            ..Server::default()
+        }
+    }
+
+    #[test]
+    fn tls_applies_to_every_kind_of_address() {
+        for (written, encrypted) in [
+            ("REDIS://h", "rediss://h"),
+            ("valkeys://h", "rediss://h"),
+            ("redis+sentinel://h/m", "rediss+sentinel://h/m"),
+            ("memcached://h", "memcacheds://h"),
+        ] {
+            let mut server = at(written);
+            server.tls.tls = true;
+            assert_eq!(server.url().unwrap(), encrypted);
+        }
+    }
+
+    #[test]
+    fn a_printed_workload_keeps_the_user_beside_another_password() {
+        let printed = |variable| {
+            let target = at("redis://ann@h").setting(&[], variable).unwrap();
+            Map::of("target", target).lines(0).join("\n")
+        };
+        assert!(printed(Some("PW")).contains("redis://h?username=ann"));
+        assert!(!printed(None).contains("ann"));
     }
 }
