@@ -5,7 +5,7 @@ use crate::loadgen::StopFlag;
 use crate::stats::format;
 use crate::targets::{KeyNumbers, Room, RunningTarget, TargetError, memcached};
 use crate::traffic::{KeyNames, ValueGenerator};
-
+use crate::workload::command_table::Growth;
 use crate::workload::plan::{
     Action, Argument, ArgumentPart, Choice, Endpoint, KeySpace, Load, Operation, Plan, Target,
     Template, Values,
@@ -19,13 +19,6 @@ pub(super) const OVERHEAD_BYTES: u64 = 64;
 const BUFFERS_IGNORED_BYTES: u64 = 1 << 20;
 /// Fraction of the free memory that is left to other clients, as a divisor: 10 means one tenth.
 const LEFT_TO_OTHERS: u64 = 10;
-/// Commands that make a value longer each time they are sent.
-const GROWING: [&str; 11] = [
-    "append", "rpush", "lpush", "rpushx", "lpushx", "linsert", "xadd", "sadd", "zadd", "pfadd",
-    "geoadd",
-];
-/// Commands that extend a value up to an offset, with the number of offset units per byte: SETBIT counts bits.
-pub(super) const LENGTHENING: [(&str, u64); 3] = [("setrange", 1), ("setbit", 8), ("bitfield", 8)];
 /// Estimated memory that a server needs per connection, in bytes.
 const CONNECTION_BYTES: u64 = 20 << 10;
 /// A run that needs no more than this may use a server that tells neither its memory nor its keys. The connections with which
@@ -363,22 +356,22 @@ impl Sizes {
                 let request = self.of_request(operation);
                 let requests = load.until.count().unwrap_or(u64::MAX);
                 let writes = requests.saturating_mul(u64::from(operation.keys()));
-                let command = operation.command().to_ascii_lowercase();
-                if command.ends_with("store") {
-                    return None;
-                }
-                if let Some((_, units)) = LENGTHENING.iter().find(|(name, _)| *name == command) {
-                    let value = request.saturating_add(largest_number(operation) / units);
-                    stored.add(operation, value.saturating_mul(plan.keys.count));
-                    sent = sent.saturating_add(value.saturating_mul(writes));
-                } else if GROWING.contains(&command.as_str()) {
-                    added = added.saturating_add(request.saturating_mul(load.until.count()?));
-                } else {
-                    // A hash field or set member that is written again replaces its old value, so each one is counted
-                    // once.
-                    let fields = fields(operation).saturating_mul(plan.keys.count);
-                    stored.add(operation, request.saturating_mul(fields));
-                    sent = sent.saturating_add(request.saturating_mul(writes));
+                match operation.growth() {
+                    Some(Growth::Unknown) => return None,
+                    Some(Growth::ToOffset(units)) => {
+                        let value = request.saturating_add(largest_number(operation) / units);
+                        stored.add(operation, value.saturating_mul(plan.keys.count));
+                        sent = sent.saturating_add(value.saturating_mul(writes));
+                    }
+                    Some(Growth::Appends | Growth::Members) => {
+                        added = added.saturating_add(request.saturating_mul(load.until.count()?));
+                    }
+                    None => {
+                        // A hash field that is written again replaces its old value, so each one is counted once.
+                        let fields = fields(operation).saturating_mul(plan.keys.count);
+                        stored.add(operation, request.saturating_mul(fields));
+                        sent = sent.saturating_add(request.saturating_mul(writes));
+                    }
                 }
             }
         }

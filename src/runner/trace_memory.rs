@@ -4,26 +4,14 @@ use std::collections::HashMap;
 use std::hash::{BuildHasher as _, RandomState};
 use std::ops::ControlFlow;
 
-use super::free_memory::{LENGTHENING, OVERHEAD_BYTES};
+use super::free_memory::OVERHEAD_BYTES;
 use super::key_names::for_each_replayed_write;
 use crate::loadgen::replay::writes::Stored;
+use crate::workload::command_table::{Command, Growth};
 use crate::workload::plan::Plan;
 
 /// The number of different writes that are told apart, which takes about 300 MB. Each further one counts in full.
 const WRITES_MAX: usize = 14_000_000;
-/// Commands that make a value longer even if the same command was sent before.
-const APPENDING: [&str; 7] = [
-    "append", "rpush", "lpush", "rpushx", "lpushx", "linsert", "xadd",
-];
-/// Commands whose result can be much larger than their arguments, besides those that end with `store`.
-const COPYING: [&str; 6] = [
-    "copy",
-    "sort",
-    "bitop",
-    "pfmerge",
-    "georadius",
-    "georadiusbymember",
-];
 
 /// Returns the bytes that the traces of `plan` store, or none if that is unknown. Reading ends when they are more than `enough`.
 pub(super) fn needed_bytes(plan: &Plan, enough: u64) -> Option<u64> {
@@ -35,14 +23,16 @@ pub(super) fn needed_bytes(plan: &Plan, enough: u64) -> Option<u64> {
                 Some(hasher.hash_one(name)),
                 bytes + elements * OVERHEAD_BYTES,
             ),
-            Stored::By { command, .. }
-                if command.ends_with("store") || COPYING.contains(&command) =>
-            {
-                return ControlFlow::Break(());
-            }
             Stored::By { command, words } => {
-                let id = (!APPENDING.contains(&command)).then(|| hasher.hash_one((name, words)));
-                (id, added_bytes(command, words))
+                let has_option = |option: &str| {
+                    (words.iter()).any(|word| word.eq_ignore_ascii_case(option.as_bytes()))
+                };
+                let growth = Command::named(command).and_then(|one| one.growth(has_option));
+                if growth == Some(Growth::Unknown) {
+                    return ControlFlow::Break(());
+                }
+                let id = (growth != Some(Growth::Appends)).then(|| hasher.hash_one((name, words)));
+                (id, added_bytes(growth, words))
             }
         };
         let bytes = bytes.saturating_add(name.len() as u64 + OVERHEAD_BYTES);
@@ -63,7 +53,7 @@ pub(super) fn needed_bytes(plan: &Plan, enough: u64) -> Option<u64> {
 }
 
 /// The memory for the arguments after the first key, and for the gap that a command with an offset leaves.
-fn added_bytes(command: &str, words: &[Vec<u8>]) -> u64 {
+fn added_bytes(growth: Option<Growth>, words: &[Vec<u8>]) -> u64 {
     let data = words.get(2..).unwrap_or_default();
     let number = |word: &Vec<u8>| {
         let text = std::str::from_utf8(word).ok()?;
@@ -73,8 +63,10 @@ fn added_bytes(command: &str, words: &[Vec<u8>]) -> u64 {
             .map_or((text, 1), |digits| (digits, 64));
         Some(digits.parse::<u64>().ok()?.saturating_mul(factor))
     };
-    let units = LENGTHENING.iter().find(|(name, _)| *name == command);
-    let gap = units.and_then(|(_, units)| Some(data.iter().filter_map(number).max()? / units));
+    let gap = match growth {
+        Some(Growth::ToOffset(units)) => data.iter().filter_map(number).max().unwrap_or(0) / units,
+        _ => 0,
+    };
     let bytes = data.iter().map(|word| word.len() as u64 + OVERHEAD_BYTES);
-    bytes.fold(gap.unwrap_or(0), u64::saturating_add)
+    bytes.fold(gap, u64::saturating_add)
 }

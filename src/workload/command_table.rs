@@ -48,6 +48,23 @@ pub(crate) struct Command {
     lookup: Lookup,
     /// `args=`: which arguments are values, members or passwords.
     pub(crate) arguments: ArgumentRoles,
+    /// `grows=`: how the command can store more than its arguments, which otherwise replace what it has written before.
+    growth: Option<Growth>,
+    /// `grows=with_store`: the growth needs the option `STORE` or `STOREDIST`.
+    grows_with_store: bool,
+}
+
+/// How a command makes a value larger.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Growth {
+    /// `appends`: also if the same command was sent before.
+    Appends,
+    /// `members`: by each member that is new.
+    Members,
+    /// `to_byte` and `to_bit`: up to an offset, of which so many units make a byte.
+    ToOffset(u64),
+    /// `unknown`: by an amount that its arguments do not show, such as the contents of other keys.
+    Unknown,
 }
 
 /// A property of a command. Those up to `Blocking` are flags or ACL categories that servers report.
@@ -225,6 +242,12 @@ impl Command {
         self.flags & 1 << flag as u16 != 0
     }
 
+    /// How the command makes a value larger. `has_option` says whether the request has a word, in any case.
+    pub(crate) fn growth(&self, has_option: impl Fn(&str) -> bool) -> Option<Growth> {
+        self.growth
+            .filter(|_| !self.grows_with_store || has_option("store") || has_option("storedist"))
+    }
+
     /// What the command takes, such as `2 arguments`, if every server rejects it with this number of `words`, which include its name.
     pub(super) fn other_arity(&self, words: usize) -> Option<String> {
         let least = self.arity.unsigned_abs();
@@ -272,6 +295,8 @@ impl Command {
                 false => Lookup::default(),
             },
             arguments: ArgumentRoles::default(),
+            growth: None,
+            grows_with_store: false,
         };
         for word in flags.split(',').chain(added.split_whitespace()) {
             match word.split_once('=') {
@@ -281,6 +306,10 @@ impl Command {
                     command.effect = Some(serde_json::from_value(name.into()).ok()?)
                 }
                 Some(("args", text)) => command.arguments = ArgumentRoles::parse(text)?,
+                Some(("grows", name)) => {
+                    command.growth = Some(growth(name)?);
+                    command.grows_with_store = name == "with_store";
+                }
                 Some(("split", "list")) => command.split = Some(Merge::List),
                 Some(("split", "sum")) => command.split = Some(Merge::Sum),
                 Some(("split", "status")) => command.split = Some(Merge::Status),
@@ -297,6 +326,17 @@ impl Command {
         }
         Some(command)
     }
+}
+
+fn growth(word: &str) -> Option<Growth> {
+    Some(match word {
+        "appends" => Growth::Appends,
+        "members" => Growth::Members,
+        "to_byte" => Growth::ToOffset(1),
+        "to_bit" => Growth::ToOffset(8),
+        "unknown" | "with_store" => Growth::Unknown,
+        _ => return None,
+    })
 }
 
 fn flag(word: &str) -> Option<Flag> {
@@ -342,6 +382,19 @@ mod tests {
     #[test]
     fn no_command_has_two_lines() {
         assert!(Command::all().is_sorted_by(|one, next| one.name < next.name));
+    }
+
+    #[test]
+    fn what_commands_store_of_other_keys_is_unknown() {
+        let growth =
+            |name: &str, option: &str| Command::named(name).unwrap().growth(|word| word == option);
+        for command in Command::all() {
+            if command.name.ends_with("store") && command.has_keys() {
+                assert_eq!(growth(command.name, ""), Some(Growth::Unknown));
+            }
+        }
+        assert_eq!(growth("georadius", "storedist"), Some(Growth::Unknown));
+        assert_eq!(growth("georadius", "asc"), None);
     }
 
     #[test]

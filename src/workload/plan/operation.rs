@@ -5,7 +5,7 @@ use std::ops::Range;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use crate::workload::command_table::{Command, Flag};
+use crate::workload::command_table::{Command, Flag, Growth};
 
 /// A command that a phase sends, and its share of the requests.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
@@ -352,6 +352,18 @@ impl Operation {
             |command: &Command| command.has(Flag::Write) || command.has(Flag::Scripting);
         matches!(self.effect, Effect::Write | Effect::Alter | Effect::Delete)
             || Command::named(self.command()).is_none_or(may_write)
+    }
+
+    /// How the command makes a value larger, if it does not just replace it or a part of it.
+    pub(crate) fn growth(&self) -> Option<Growth> {
+        Command::named(self.command())?.growth(|option| {
+            self.words.iter().any(|word| match word {
+                Argument::One(parts) => {
+                    matches!(parts.as_slice(), [ArgumentPart::Text(text)] if text.eq_ignore_ascii_case(option))
+                }
+                _ => false,
+            })
+        })
     }
 
     fn has(&self, flag: Flag) -> bool {

@@ -107,6 +107,11 @@ fn a_replay_runs_beside_keys_of_others_only_if_it_fits() {
             .must_end(2, &format!("{line} {log}"))
             .must_be(2, &[why]);
     }
+    // The same holds for the commands of a workload.
+    let copying = "keys: { count: 5 }\nphases: [ mix: { operations: { \"COPY {key} {key}:b\": 100% }, count: 5 } ]\n";
+    Place::with(copying)
+        .must_end(2, &line)
+        .must_be(2, &["is unknown"]);
     assert_eq!(calls(&server, "set"), 1);
     place.must_end(0, &line);
     assert_eq!(
