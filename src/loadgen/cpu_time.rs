@@ -49,13 +49,17 @@ impl Sub for ThreadUsage {
 
 #[cfg(test)]
 mod tests {
+    use std::time::{Duration, Instant};
+
     use super::*;
+
+    const LIMIT: Duration = Duration::from_secs(120);
 
     #[test]
     fn work_takes_cpu_time() {
-        let before = ThreadUsage::now();
+        let (before, began) = (ThreadUsage::now(), Instant::now());
         let mut word = 1_u64;
-        while (ThreadUsage::now() - before).cpu_s == 0.0 {
+        while (ThreadUsage::now() - before).cpu_s == 0.0 && began.elapsed() < LIMIT {
             word = std::hint::black_box(word.wrapping_mul(3));
         }
         assert!((ThreadUsage::now() - before).cpu_s > 0.0);
@@ -67,7 +71,7 @@ mod tests {
         use std::sync::atomic::{AtomicBool, Ordering};
         use std::thread;
 
-        let before = ThreadUsage::now();
+        let (before, began) = (ThreadUsage::now(), Instant::now());
         let done = AtomicBool::new(false);
         thread::scope(|scope| {
             for _ in 0..thread::available_parallelism().map_or(1, usize::from) {
@@ -77,7 +81,7 @@ mod tests {
                     }
                 });
             }
-            while (ThreadUsage::now() - before).delayed_s == 0.0 {
+            while (ThreadUsage::now() - before).delayed_s == 0.0 && began.elapsed() < LIMIT {
                 std::hint::spin_loop();
             }
             done.store(true, Ordering::Relaxed);

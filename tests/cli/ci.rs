@@ -45,6 +45,7 @@ fn words(command: &str) -> Vec<String> {
 
 /// Creates a folder with the workload `bench/cache.yaml`.
 fn folder_with_workload() -> TempDir {
+    crate::common::wait::limit_blocking();
     let folder = tempfile::tempdir().unwrap();
     let bench = folder.path().join("bench");
     std::fs::create_dir_all(&bench).unwrap();

@@ -23,6 +23,7 @@ struct Folder(tempfile::TempDir);
 
 impl Folder {
     fn new() -> Self {
+        crate::common::wait::limit_blocking();
         let folder = Self(tempfile::tempdir().unwrap());
         fs::write(folder.path("w.yaml"), WORKLOAD).unwrap();
         folder

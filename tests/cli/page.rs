@@ -74,11 +74,12 @@ const PAGES: [(&str, &str); 8] = [
 ];
 
 fn cachebench(folder: &Path, line: &str) {
+    crate::common::wait::limit_blocking();
     let mut command = Command::new(env!("CARGO_BIN_EXE_cachebench"));
     let command = command.current_dir(folder).args(line.split(' '));
     let output = command.env_remove("GITHUB_STEP_SUMMARY").output().unwrap();
     // The verdict of an A/B test this short is up to the machine. Only its page is of interest.
-    let has_verdict = line.starts_with("gate") && folder.join("gated/gate.html").is_file();
+    let has_verdict = line.starts_with("gate") && output.status.code() == Some(3);
     let said = String::from_utf8_lossy(&output.stderr);
     assert!(output.status.success() || has_verdict, "{line}: {said}");
 }

@@ -8,6 +8,7 @@ use std::process::Command;
 use std::ptr::null_mut;
 
 fn command(folder: &Path, line: &str) -> Command {
+    crate::common::wait::limit_blocking();
     let mut command = Command::new(env!("CARGO_BIN_EXE_cachebench"));
     command.current_dir(folder).args(line.split(' '));
     command

@@ -32,6 +32,7 @@ fn measured(mut plan: Plan) -> (Recording, f64) {
 }
 
 #[test]
+#[cfg_attr(target_os = "macos", ignore = "macOS has no /proc")]
 fn that_of_an_external_server_is_what_the_system_counts() {
     let Some(server) = redis(&[]) else { return };
     let before = server.cpu();

@@ -41,7 +41,7 @@ pub(crate) struct Outcome {
     pub(crate) exit_code: Option<i32>,
 }
 
-/// Runs cachebench in `folder`. It must not fail, but may miss an expectation.
+/// Runs cachebench in `folder`. It must succeed, except that `run` may miss an expectation, which the [`Outcome`] tells.
 fn cachebench(folder: &Path, line: &str) -> Output {
     let mut command = Command::new(env!("CARGO_BIN_EXE_cachebench"));
     let output = command
@@ -50,10 +50,8 @@ fn cachebench(folder: &Path, line: &str) -> Output {
         .output();
     let output = output.expect("cachebench runs");
     let errors = String::from_utf8_lossy(&output.stderr);
-    assert!(
-        matches!(output.status.code(), Some(0 | 3)),
-        "{line}: {errors}"
-    );
+    let has_missed = line.starts_with("run ") && output.status.code() == Some(3);
+    assert!(output.status.success() || has_missed, "{line}: {errors}");
     output
 }
 
