@@ -3,40 +3,74 @@
 //! The idle times of a sample then show the usual traffic, while the rates and the log show less. A model that is fitted to both
 //! takes the catalogue for smaller than it is, and promises too many hits.
 
-use std::time::Instant;
+use std::time::{Duration, Instant};
 
-use crate::loadgen::Access;
+use crate::loadgen::{Access, StopFlag};
 use crate::targets::{Control, Info};
 
-/// A server that uses less than this share of a core does not hold its clients up, so fewer commands have another cause.
-const BUSY: f64 = 0.5;
-/// With more than this share of the commands from before, a capture shows the usual traffic.
+/// A server that uses less than this share of a core does not hold its clients up, even if it shares that core.
+const BUSY: f64 = 0.2;
+/// MONITOR is the cause of fewer commands only if each takes this many times the CPU time that it took before.
+const DEARER: f64 = 1.5;
+/// With more than this share of the usual commands, a capture shows the usual traffic.
 const USUAL: f64 = 0.85;
+/// The usual traffic is measured for this share of the length of the capture.
+const USUAL_LENGTH: u32 = 10;
+const USUAL_MAX: Duration = Duration::from_secs(10);
 
-/// The masters just before their logs begin.
-pub(crate) struct Before<'a> {
+/// What a master does per second.
+#[derive(Debug, Clone, Copy)]
+struct Load {
+    commands: f64,
+    cpu_s: f64,
+}
+
+/// Watches the masters from before their logs begin.
+pub(crate) struct Watch<'a> {
     masters: &'a [Access],
     infos: Vec<Info>,
     at: Instant,
+    usual: Vec<Option<Load>>,
 }
 
-impl<'a> Before<'a> {
-    pub(crate) fn now(masters: &'a [Access]) -> Self {
-        Self {
+impl<'a> Watch<'a> {
+    /// Waits for a part of the `length` of the capture, to measure the usual traffic.
+    pub(crate) fn start(masters: &'a [Access], length: Duration, interrupt: &StopFlag) -> Self {
+        let mut watch = Self {
             masters,
             infos: masters.iter().map(info).collect(),
             at: Instant::now(),
-        }
+            usual: Vec::new(),
+        };
+        let _ = interrupt.wait((length / USUAL_LENGTH).min(USUAL_MAX));
+        watch.usual = watch.loads();
+        watch
+    }
+
+    /// Returns the loads since the last call.
+    fn loads(&mut self) -> Vec<Option<Load>> {
+        let now = self.masters.iter().map(info).collect();
+        let before = std::mem::replace(&mut self.infos, now);
+        let seconds = std::mem::replace(&mut self.at, Instant::now())
+            .elapsed()
+            .as_secs_f64();
+        let load = |(before, after): (&Info, &Info)| {
+            let [first, last] = [before, after].map(|info| info.count("total_commands_processed"));
+            Some(Load {
+                commands: last.checked_sub(first)? as f64 / seconds,
+                cpu_s: (after.cpu_s()? - before.cpu_s()?) / seconds,
+            })
+        };
+        before.iter().zip(&self.infos).map(load).collect()
     }
 
     /// Returns to which share the commands of the clients have fallen on the master that is slowed down most, if any is.
     /// `own_per_s` are the commands of the capture to all masters.
-    pub(crate) fn slowed_to(&self, own_per_s: u32) -> Option<f64> {
-        let seconds = self.at.elapsed().as_secs_f64();
+    pub(crate) fn slowed_to(mut self, own_per_s: u32) -> Option<f64> {
         let own_per_s = f64::from(own_per_s) / self.masters.len() as f64;
-        let masters = self.masters.iter().zip(&self.infos);
-        masters
-            .filter_map(|(master, before)| slowed_to(before, &info(master), seconds, own_per_s))
+        let loads = self.loads().into_iter().zip(self.usual);
+        loads
+            .filter_map(|(logged, usual)| slowed_to(usual?, logged?, own_per_s))
             .min_by(f64::total_cmp)
     }
 }
@@ -47,12 +81,11 @@ fn info(master: &Access) -> Info {
     info.unwrap_or_default()
 }
 
-fn slowed_to(before: &Info, after: &Info, seconds: f64, own_per_s: f64) -> Option<f64> {
-    let [first, last] = [before, after].map(|info| info.count("total_commands_processed"));
-    let per_s = (last.checked_sub(first)? as f64 / seconds - own_per_s).max(0.0);
-    let share = per_s / before.count("instantaneous_ops_per_sec") as f64;
-    let is_busy = after.cpu_s()? - before.cpu_s()? > BUSY * seconds;
-    (is_busy && share < USUAL).then_some(share)
+fn slowed_to(usual: Load, logged: Load, own_per_s: f64) -> Option<f64> {
+    let commands = (logged.commands - own_per_s).max(0.0);
+    let share = commands / usual.commands;
+    let is_dearer = logged.cpu_s > DEARER * share * usual.cpu_s;
+    (logged.cpu_s > BUSY && is_dearer && share < USUAL).then_some(share)
 }
 
 #[cfg(test)]
@@ -60,21 +93,17 @@ mod tests {
     use super::*;
 
     #[test]
-    fn only_a_busy_server_with_fewer_commands_is_slowed_down() {
-        let info = |commands: u32, cpu_s: u32, per_s: u32| {
-            Info::parse(&format!(
-                "total_commands_processed:{commands}\r\ninstantaneous_ops_per_sec:{per_s}\r\nused_cpu_sys:1\r\nused_cpu_user:{cpu_s}\r\n"
-            ))
-        };
-        for (per_s_before, commands, cpu_s, expected) in [
-            (10_000, 70_000, 9, Some(0.65)),
-            (10_000, 70_000, 2, None),
-            (10_000, 100_000, 9, None),
-            (0, 70_000, 9, None),
-            (0, 5000, 9, None),
+    fn only_a_busy_server_with_fewer_and_dearer_commands_is_slowed_down() {
+        let load = |(commands, cpu_s)| Load { commands, cpu_s };
+        for (usual, logged, expected) in [
+            ((10_000.0, 0.1), (7000.0, 0.9), Some(0.65)),
+            ((10_000.0, 0.1), (2500.0, 0.35), Some(0.2)),
+            ((10_000.0, 0.01), (7000.0, 0.1), None),
+            ((10_000.0, 0.8), (7000.0, 0.6), None),
+            ((10_000.0, 0.1), (10_000.0, 0.9), None),
+            ((0.0, 0.0), (500.0, 0.9), None),
         ] {
-            let (before, after) = (info(0, 0, per_s_before), info(commands, cpu_s, 1));
-            assert_eq!(slowed_to(&before, &after, 10.0, 500.0), expected);
+            assert_eq!(slowed_to(load(usual), load(logged), 500.0), expected);
         }
     }
 }

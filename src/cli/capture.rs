@@ -195,7 +195,8 @@ fn with_logs(
         )
         .into());
     }
-    let (failed, before) = (StopFlag::new(), slowdown::Before::now(&masters));
+    let failed = StopFlag::new();
+    let watch = slowdown::Watch::start(&masters, length, interrupt);
     let (sample, recorded) = std::thread::scope(|scope| {
         let recorders = masters.iter().zip(&paths).map(|(master, path)| {
             let failed = &failed;
@@ -213,18 +214,13 @@ fn with_logs(
         let recorders: Vec<_> = recorders.collect();
         let mut sample = sample();
         if let Some(activity) = sample.as_mut().ok().and_then(|one| one.activity.as_mut()) {
-            activity.slowed_to = before.slowed_to(pace.commands_per_s());
+            activity.slowed_to = watch.slowed_to(pace.commands_per_s());
         }
         if sample.is_err() || interrupt.is_stopped() {
             failed.pull();
         }
-        (
-            sample,
-            recorders
-                .into_iter()
-                .map(|one| one.join())
-                .collect::<Vec<_>>(),
-        )
+        let recorded: Vec<_> = recorders.into_iter().map(|one| one.join()).collect();
+        (sample, recorded)
     });
     for (recorded, path) in recorded.into_iter().flatten().zip(paths) {
         match recorded {
