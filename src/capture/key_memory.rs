@@ -1,5 +1,6 @@
 //! The memory of sampled keys, corrected so that all keys together need what the server reports.
 
+use crate::sizing::capture::CHANCE_MAX;
 use crate::targets::Info;
 
 /// The largest difference in bytes per key that is explained by the server's hash tables. MEMORY USAGE omits them, and they cost
@@ -30,7 +31,7 @@ pub(super) fn of_all_keys(info: &Info) -> Option<u64> {
 }
 
 /// Corrects the memory of sampled keys in bytes, so that its mean is `mean`. What the hash tables need is added to each key, and a
-/// larger difference is distributed in proportion.
+/// larger difference is distributed in proportion, unless it is so large that a few large keys must be its cause.
 pub(super) fn corrected(sampled: &mut [u64], mean: f64) {
     let sum: f64 = sampled.iter().map(|bytes| *bytes as f64).sum();
     let found = sum / (sampled.len() as f64).max(1.0);
@@ -38,7 +39,9 @@ pub(super) fn corrected(sampled: &mut [u64], mean: f64) {
     if found + table <= 0.0 {
         return;
     }
-    let factor = mean / (found + table);
+    let factor = Some(mean / (found + table))
+        .filter(|factor| (1.0 / CHANCE_MAX..CHANCE_MAX).contains(factor));
+    let factor = factor.unwrap_or(1.0);
     for bytes in sampled {
         *bytes = ((*bytes as f64 + table) * factor).round() as u64;
     }
@@ -59,8 +62,11 @@ mod tests {
     #[test]
     fn a_larger_difference_is_distributed_in_proportion() {
         let mut sampled = [936, 1936];
-        corrected(&mut sampled, 3000.0);
-        assert_eq!(sampled, [2000, 4000]);
+        corrected(&mut sampled, 1800.0);
+        assert_eq!(sampled, [1200, 2400]);
+        let mut beside_a_large_key = [936, 1936];
+        corrected(&mut beside_a_large_key, 3000.0);
+        assert_eq!(beside_a_large_key, [1000, 2000]);
         let mut empty = [0];
         corrected(&mut empty, 0.0);
         assert_eq!(empty, [0]);

@@ -78,7 +78,7 @@ pub(super) fn read(
     groups: &Groups,
     names: &[Vec<u8>],
 ) -> Result<(Log, Vec<String>), BadInput> {
-    let mut collector = TouchCollector::default();
+    let mut collector = TouchCollector::new(commands(plan).is_some());
     let mut findings = for_each(
         (plan, u64::MAX),
         server,
@@ -92,7 +92,6 @@ pub(super) fn read(
             .map_or(load.is_open_loop(), traces::has_times)
     };
     log.has_times &= plan.loads().any(is_timed);
-    log.is_of_server = commands(plan).is_some();
     log.coverage = names::slot_share(names.iter())
         .filter(|_| log.is_of_server)
         .unwrap_or(1.0);
@@ -106,6 +105,10 @@ pub(super) fn read(
     }));
     for pattern in &mut log.patterns {
         pattern.name_bytes = kinds.get(&pattern.name).map_or(0, |kind| kind.name_bytes);
+        pattern.appended_bytes = findings
+            .appended_bytes
+            .remove(&pattern.place)
+            .unwrap_or(0.0);
         pattern.value_type = findings
             .types
             .remove(&pattern.place)

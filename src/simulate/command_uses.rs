@@ -2,6 +2,7 @@
 
 use std::collections::{HashMap, HashSet};
 
+use super::appended::Appended;
 use crate::execution::{EventKind, Executed, Execution};
 use crate::loadgen::replay::{self, key_uses};
 use crate::runner::traces;
@@ -17,6 +18,8 @@ use crate::workload::plan::RecordedTrace;
 pub(crate) struct LogFindings {
     /// For each class of keys, the type of the key that was changed last.
     pub(crate) types: HashMap<u8, &'static str>,
+    /// For each class of keys, the bytes that were appended to keys which nothing trims.
+    pub(crate) appended_bytes: HashMap<u8, f64>,
     /// What is missing in the log or was left out, as sentences.
     pub(crate) remarks: Vec<String>,
 }
@@ -35,6 +38,7 @@ pub(crate) fn for_each_command_use(
         patterns,
         numbers: HashMap::new(),
         samplers: HashSet::new(),
+        appended: Appended::default(),
         findings: LogFindings::default(),
     };
     for _ in 0..records {
@@ -45,6 +49,7 @@ pub(crate) fn for_each_command_use(
         execution.accept(&request, &exchange, &mut |one| reader.add(one, accept));
     }
     execution.finish(&mut |one| reader.add(one, accept));
+    reader.findings.appended_bytes = reader.appended.bytes_by_pattern();
     let coverage = execution.coverage();
     let left_out = coverage
         .sentence()
@@ -63,6 +68,7 @@ struct Reader<'a> {
     numbers: HashMap<u64, (u32, u8)>,
     /// The connections that sample keys, as `cachebench capture` does.
     samplers: HashSet<u64>,
+    appended: Appended,
     findings: LogFindings,
 }
 
@@ -122,14 +128,16 @@ impl Reader<'_> {
                 Some(Use::Delete) => Action::Delete,
                 None => Action::Expire,
             };
-            accept(KeyUse {
+            let used = KeyUse {
                 at_ms: command.at_ns / 1_000_000,
                 key,
                 pattern,
                 action,
                 ttl_s: one.ttl_ms.map(KeyUse::ttl_s),
                 bytes: u32::try_from(bytes).unwrap_or(u32::MAX),
-            });
+            };
+            self.appended.add(command, &used);
+            accept(used);
         });
     }
 }

@@ -7,6 +7,7 @@
 //! see `reading.rs` and `steps.rs`.
 
 mod accesses;
+mod appended;
 mod cache;
 mod caches;
 mod command_uses;

@@ -98,7 +98,9 @@ fn figures(fitted: &Fitted, forecast: &Forecast, place: usize, bytes: f64) -> Pa
     let keys = median(|row| &row.keys);
     PatternFigures {
         keys,
-        memory_bytes: keys.map(|keys| keys * fitted.patterns[place].shape.memory_bytes),
+        memory_bytes: keys.map(|keys| {
+            keys * fitted.patterns[place].shape.memory_bytes + forecast.appended_bytes[place]
+        }),
         evicted_per_s: median(|row| &row.evicted_per_s),
         lost_per_s: median(|row| &row.lost_per_s),
         ..PatternFigures::default()

@@ -10,6 +10,9 @@ use super::server_memory::{ServerMemory, ServerVersion};
 
 /// Maximum number of patterns with a model of their own, apart from those that options name.
 pub(crate) const PATTERNS_MAX: usize = 10;
+/// Chance and the errors of MEMORY USAGE explain up to this factor between the mean memory of the sampled keys and that of all keys. A
+/// larger one is due to a few large keys.
+pub(crate) const CHANCE_MAX: f64 = 1.3;
 
 /// A sample of the keys of a server.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]

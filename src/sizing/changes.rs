@@ -189,7 +189,8 @@ pub(super) fn consequences(
             )),
             None if !was_safe || is_safe => None,
             None if pattern.fixed.is_some()
-                && value(|row| &row.keys) < 0.99 * pattern.keys_today =>
+                && value(|row| &row.keys)
+                    < (0.99 * pattern.keys_today).min(pattern.keys_today - 1.0) =>
             {
                 Some(format!(
                     "It deletes about {} of the {} keys `{name}`, which have no TTL.",

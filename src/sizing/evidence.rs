@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use super::access_log::KeyGrowth;
+use super::calibration::Calibration;
 use super::capture::{Capture, KeyKind};
 use super::error::SizingError;
 use super::key_sample::SampledKey;
@@ -279,8 +280,11 @@ impl<'a> Known<'a> {
         let capture = sources
             .capture
             .filter(|_| keys.len() >= logged_bytes.len().clamp(1, SPLIT_MIN));
-        let calibration = capture.map_or(1.0, calibration);
-        let sampled_bytes = sorted(keys.iter().map(|key| key.memory_bytes as f64 * calibration));
+        let calibration = capture.map(Calibration::of);
+        let sampled_bytes = sorted(
+            keys.iter()
+                .filter_map(|key| Some(calibration?.bytes(key.memory_bytes))),
+        );
         let sampled_server = capture.and_then(Capture::server).unwrap_or(sources.server);
         if capture.is_some() {
             measured.server = sampled_server.memory();
@@ -319,21 +323,5 @@ impl<'a> Known<'a> {
             .first()
             .filter(|_| self.usage.ttl_s.is_finite());
         soonest.map_or(idle_s, |left_s| idle_s.max(self.usage.ttl_s - left_s))
-    }
-}
-
-/// Returns the factor with which the sampled keys need on average what the server reports for all its keys. That includes the hash
-/// tables, which `MEMORY USAGE` leaves out.
-fn calibration(capture: &Capture) -> f64 {
-    let sample = &capture.sample;
-    let sampled: f64 = sample
-        .sampled
-        .iter()
-        .map(|key| key.memory_bytes as f64)
-        .sum();
-    let reported = sample.dataset_bytes as f64 / sample.keys.max(1) as f64;
-    match sampled > 0.0 && reported > 0.0 {
-        true => reported * sample.sampled.len() as f64 / sampled,
-        false => 1.0,
     }
 }

@@ -4,6 +4,7 @@ use std::cell::RefCell;
 
 use super::access_log::KeyGrowth;
 use super::answer::{Basis, SourceKind};
+use super::calibration::Calibration;
 use super::details::{Compared, TodayCheck};
 use super::error::SizingError;
 use super::evidence::{self, Known, PatternOptions, Sources};
@@ -56,6 +57,8 @@ pub(super) struct FittedPattern {
     /// Its reads and misses per second during the recording, where they are known.
     pub(super) reads_per_s: Option<f64>,
     pub(super) misses_per_s: Option<f64>,
+    /// The bytes per second that are appended to those of its keys that only grow.
+    pub(super) appended_per_s: f64,
     /// Present if its keys are a fixed set.
     pub(super) fixed: Option<FixedKeys>,
 }
@@ -79,6 +82,8 @@ pub(crate) struct Fitted {
     pub(super) server: ServerVersion,
     /// The memory of one of today's nodes that belongs to no key, if it was measured.
     pub(super) other_bytes: Option<u64>,
+    /// The memory of large keys that the sample has missed.
+    pub(super) unsampled_bytes: f64,
     pub(super) policy: Option<Policy>,
     pub(super) maxmemory_bytes: Option<u64>,
     pub(super) reading: Reading,
@@ -182,6 +187,9 @@ impl Fitted {
             popularity: popularity(reader, &patterns),
             server: sources.server,
             other_bytes: activity.map(|one| one.other_bytes),
+            unsampled_bytes: sources.capture.map_or(0.0, |one| {
+                Calibration::of(one).unsampled_bytes / sources.coverage()
+            }),
             policy: sources.policy(),
             maxmemory_bytes: sources.maxmemory_bytes(),
             reading,
@@ -288,7 +296,7 @@ impl Fitted {
             .map(|one| one.keys_today * one.shape.memory_bytes)
             .sum();
         let mut check = TodayCheck {
-            memory_bytes: (keys > 0.0).then_some(memory),
+            memory_bytes: (keys > 0.0).then_some(memory + self.unsampled_bytes),
             misfit: attempt.misfit.0,
             ..TodayCheck::default()
         };
@@ -327,7 +335,7 @@ impl Fitted {
         let counted =
             counted.filter(|_| is_given || reader.log.is_some_and(|log| log.is_of_server))?;
         let curve = self
-            .forecast(&self.scenario(1.0 / self.today.busier))
+            .forecast(&self.scenario_of_today(1.0 / self.today.busier))
             .curve(self);
         let limit = reader
             .sources
@@ -348,6 +356,7 @@ impl Fitted {
                 },
                 model: model.value * self.today.reads_per_s,
                 server: counted,
+                has_both: false,
             });
         }
         check.memory_bytes = memory.or_else(|| curve.bytes_for(|point| point.misses.value, ratio));
@@ -373,11 +382,7 @@ impl FittedPattern {
             misses_per_s =
                 Some(attempt.fit.expected(Quantity::Misses, Some(place)).median() * missed_share);
         }
-        let reads = |log: &Log| {
-            known
-                .logged
-                .map_or(0.0, |one| log.per_s(one.tallies.all.reads))
-        };
+        let reads = |log: &Log| known.logged.map_or(0.0, |one| log.per_s(log.reads_of(one)));
         let is_alone = reader.patterns.len() == 1;
         Self {
             name: known.name.clone(),
@@ -396,6 +401,9 @@ impl FittedPattern {
                 .map(reads)
                 .or(is_alone.then_some(reader.today.reads_per_s)),
             misses_per_s,
+            appended_per_s: (reader.log.zip(known.logged))
+                .filter(|_| known.has_no_ttl())
+                .map_or(0.0, |(log, logged)| log.per_s(logged.appended_bytes)),
             fixed: is_fixed(&known).then(|| FixedKeys {
                 new_per_s: reader.new_without_ttl_per_s().unwrap_or(0.0) * known.keys / fixed_keys,
                 idle_s: known.idle_s.clone(),

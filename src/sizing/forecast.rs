@@ -17,6 +17,9 @@ use super::uncertainty::Extrapolation;
 
 /// The length of a sale if the user does not give one.
 pub(super) const DAY_S: f64 = 86_400.0;
+/// A server evicts the oldest of a few random keys, and now and then all of these are young. It spares keys with a TTL only if it
+/// usually evicts after so many times that TTL.
+const KEPT_TTLS: f64 = 2.0;
 
 /// The traffic and the settings for which caches are computed.
 #[derive(Debug, Clone, PartialEq)]
@@ -29,12 +32,19 @@ pub(super) struct Scenario {
     pub(super) visitors_repeat: bool,
     pub(super) policy: Policy,
     pub(super) lasts_s: f64,
+    /// Whether this is today's server, on which nothing piles up beyond what the sources show.
+    pub(super) is_today: bool,
     /// For each pattern, the TTL that takes the place of today's, and whether its misses reach the database.
     pub(super) ttls_s: Vec<Option<f64>>,
     pub(super) reach_database: Vec<bool>,
 }
 
 impl Scenario {
+    /// For how long the data that is never evicted grows.
+    fn piles_up_s(&self) -> f64 {
+        if self.is_today { 0.0 } else { self.lasts_s }
+    }
+
     pub(super) fn growth(&self, pattern: &FittedPattern) -> KeyGrowth {
         match pattern.options.growth {
             KeyGrowth::Unknown => self.unknown_growth,
@@ -103,7 +113,9 @@ pub(super) struct Forecast {
     pub(super) least_bytes: f64,
     /// The lower end of the interval whose upper end that is.
     pub(super) least_at_best_bytes: f64,
-    /// The memory of the protected patterns.
+    /// For each pattern, the memory that is appended to its keys until the end.
+    pub(super) appended_bytes: Vec<f64>,
+    /// The memory that is no cache: that of the protected patterns, of growing keys, and of large keys that the sample has missed.
     pub(super) protected_bytes: f64,
 }
 
@@ -116,12 +128,20 @@ impl Fitted {
             visitors_repeat: false,
             policy: self.policy.clone().unwrap_or_else(Policy::all_keys),
             lasts_s: DAY_S,
+            is_today: false,
             ttls_s: vec![None; self.patterns.len()],
             reach_database: self
                 .patterns
                 .iter()
                 .map(|one| one.options.reaches_database != Some(false))
                 .collect(),
+        }
+    }
+
+    pub(super) fn scenario_of_today(&self, factor: f64) -> Scenario {
+        Scenario {
+            is_today: true,
+            ..self.scenario(factor)
         }
     }
 
@@ -132,27 +152,36 @@ impl Fitted {
         let ages: Vec<f64> = ages()
             .take_while(|age| *age < oldest_s.max(1.0) * 1.12)
             .collect();
+        let appended = self
+            .patterns
+            .iter()
+            .map(|one| one.appended_per_s * factor * scenario.piles_up_s());
+        let appended_bytes: Vec<f64> = appended.collect();
+        let other_bytes = self.unsampled_bytes + appended_bytes.iter().sum::<f64>();
+        let piled_s = oldest_s - scenario.lasts_s + scenario.piles_up_s();
+        let piled = ages.partition_point(|age| *age < piled_s.max(1.0) * 1.12);
         let mut forecast = Forecast {
             scenario: scenario.clone(),
             patterns: Vec::new(),
             protected: Vec::new(),
-            memory: vec![Members::ZERO; ages.len()],
+            memory: vec![Members::all(other_bytes); ages.len()],
             reads_per_s: self.today.reads_per_s * factor,
             other_misses: self.other_misses.times(factor),
             least_bytes: 0.0,
             least_at_best_bytes: 0.0,
-            protected_bytes: 0.0,
+            appended_bytes,
+            protected_bytes: other_bytes,
             ages,
         };
         // The age up to which no key may be evicted.
-        let mut kept_s = None;
+        let mut kept_s = (other_bytes > 0.0).then_some(0.0);
         for (place, pattern) in self.patterns.iter().enumerate() {
             let grid = scenario.grid(pattern, place);
             let has_no_ttl = grid.ttls.iter().all(|(ttl_s, _)| ttl_s.is_infinite());
             let is_fixed = pattern.fixed.is_some() && scenario.policy.evicts_nothing();
             let is_protected = has_no_ttl && (scenario.policy.evicts_only_with_ttl() || is_fixed);
             let mut rows = self.rows(scenario, place, &grid, &forecast.ages);
-            if is_protected && let Some(all) = rows.last().copied() {
+            if is_protected && let Some(all) = rows.get(piled.wrapping_sub(1)).copied() {
                 let all = pattern.fixed_row(scenario, factor).unwrap_or(all);
                 forecast.protected_bytes += all.keys.median() * pattern.shape.memory_bytes;
                 rows.fill(all);
@@ -160,7 +189,12 @@ impl Fitted {
             if is_protected {
                 kept_s = kept_s.or(Some(0.0));
             } else if pattern.options.is_kept || scenario.policy.evicts_nothing() {
-                kept_s = Some(grid.longest_ttl_s().max(kept_s.unwrap_or(0.0)));
+                // Other policies than LRU evict young keys too, so they spare a key only if they evict none.
+                let spared_s = match scenario.policy.differs_from_lru() {
+                    true => f64::INFINITY,
+                    false => KEPT_TTLS * grid.longest_ttl_s(),
+                };
+                kept_s = Some(spared_s.max(kept_s.unwrap_or(0.0)));
             }
             for (memory, row) in forecast.memory.iter_mut().zip(&rows) {
                 memory.add_scaled(pattern.shape.memory_bytes, &row.keys);
@@ -278,7 +312,7 @@ impl FittedPattern {
         let fixed = self.fixed.as_ref()?;
         let used = fixed
             .idle_s
-            .partition_point(|idle_s| *idle_s < scenario.lasts_s);
+            .partition_point(|idle_s| *idle_s < scenario.piles_up_s());
         let used_share = if fixed.idle_s.is_empty() {
             1.0
         } else {
@@ -288,7 +322,7 @@ impl FittedPattern {
             KeyGrowth::PerVisitor => (factor - 1.0) * used_share * self.keys_today,
             _ => 0.0,
         };
-        let measured = fixed.new_per_s * factor * scenario.lasts_s;
+        let measured = fixed.new_per_s * factor * scenario.piles_up_s();
         Some(Row {
             keys: Members::all(self.keys_today + of_visitors.max(measured)),
             misses_per_s: Members::all(self.misses_per_s.unwrap_or(0.0) * factor),

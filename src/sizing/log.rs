@@ -16,6 +16,13 @@ const TOUCHES_MIN: f64 = 20.0;
 const RENEWS_MIN: f64 = 0.03;
 /// With a larger share of writes to keys that are stored anyway, a write after a read does not mean that the read has missed.
 const UPDATES_MAX: f64 = 0.01;
+/// Up to this share of such writes may be refills after misses that overlap.
+const OVERLAPS_MAX: f64 = 0.1;
+/// Keys take no memory if this share of their touches is followed by a deletion at once.
+const RELEASED_MIN: f64 = 0.8;
+/// New keys begin with a write if this share of the keys that appear late in a log does, and if that is so many times as frequent as
+/// among later touches. The other keys that appear then were stored before the log began.
+const BORN_BY_WRITE: [f64; 2] = [0.2, 4.0];
 /// TTLs that differ by less than this factor are treated as their mean.
 const SIMILAR_TTLS: f64 = 1.5;
 
@@ -61,6 +68,8 @@ pub(crate) struct Logged {
     /// The reply to TYPE; empty if unknown.
     pub(crate) value_type: String,
     pub(crate) place: u8,
+    /// The memory that was added to keys which only grow.
+    pub(crate) appended_bytes: f64,
     pub(super) tallies: Tallies,
     /// The first touches of the keys that appear only in the second half of the log, most of which are new or rare.
     firsts: Tally,
@@ -121,7 +130,7 @@ impl Log {
             has_times: collected.last_ms > 0,
             has_rate: collected.last_ms > 0,
             is_steady: false,
-            is_of_server: false,
+            is_of_server: collected.is_of_server,
             coverage: 1.0,
         }
     }
@@ -145,7 +154,21 @@ impl Log {
     }
 
     pub(super) fn reads(&self) -> f64 {
-        self.patterns.iter().map(|one| one.tallies.all.reads).sum()
+        self.patterns.iter().map(|one| self.reads_of(one)).sum()
+    }
+
+    /// The reads of a pattern without its [`Self::repeated_misses`].
+    pub(super) fn reads_of(&self, pattern: &Logged) -> f64 {
+        pattern.tallies.all.reads + pattern.tallies.repeats - self.repeated_misses(pattern)
+    }
+
+    /// The reads that look for a key again before its miss is refilled. The server counts them as misses, but the database gets no
+    /// further request.
+    pub(super) fn repeated_misses(&self, pattern: &Logged) -> f64 {
+        match pattern.tallies.answered > 0.0 || pattern.updates() <= OVERLAPS_MAX {
+            true => pattern.tallies.repeats_of_misses,
+            false => 0.0,
+        }
     }
 
     /// Converts a number of events in the log to events per second in the whole cluster.
@@ -192,8 +215,7 @@ impl Log {
             return Some(self.per_s(missed)).filter(|_| self.is_of_server);
         }
         let refills = |one: &Logged| one.tallies.all.reads_and_writes > TOUCHES_MIN;
-        let stored = pattern.stored();
-        let only_refills = stored.writes <= UPDATES_MAX * stored.touches;
+        let only_refills = pattern.updates() <= UPDATES_MAX;
         let is_shown = self.is_of_server && only_refills && self.patterns.iter().any(refills);
         is_shown.then(|| self.per_s(tallies.all.reads_and_writes))
     }
@@ -237,6 +259,11 @@ impl Logged {
         }
     }
 
+    /// The share of those touches that write.
+    fn updates(&self) -> f64 {
+        self.stored().writes / self.stored().touches.max(1.0)
+    }
+
     /// The TTL, if keys are removed without a stated reason and nearly all of them at the same age.
     fn removal_ttl_s(&self) -> Option<f64> {
         let mut ages = self.tallies.removal_ages.clone();
@@ -277,6 +304,23 @@ impl Logged {
         }
     }
 
+    /// Whether missing keys are stored again without being read, because the miss of another key has shown that they are gone.
+    /// Django does that with a page whose headers it has not found.
+    fn is_refilled_unread(&self) -> bool {
+        let all = self.tallies.all;
+        self.tallies.later.writes_alone() > TOUCHES_MIN
+            && 2.0 * all.writes_alone() > all.writes
+            && self.stored().touches > TOUCHES_MIN
+            && self.updates() <= OVERLAPS_MAX * all.writes / all.touches
+    }
+
+    fn is_born_by_write(&self) -> bool {
+        let alone = |tally: Tally| tally.writes_alone() / tally.touches.max(1.0);
+        let [least, times] = BORN_BY_WRITE;
+        self.firsts.touches > TOUCHES_MIN
+            && alone(self.firsts) > least.max(times * alone(self.tallies.later))
+    }
+
     /// Returns what touches do, apart from the TTL. Keys of a catalogue are stored after a miss, unless replies show otherwise.
     pub(super) fn usage(&self, is_catalogue: bool) -> Usage {
         let tallies = &self.tallies;
@@ -303,10 +347,20 @@ impl Logged {
         // A cart is looked up by every visitor, but only stored when something is put into it.
         let ignores_misses =
             !is_catalogue && usage.updates > 0.0 && first_writes <= 1.5 * usage.updates;
-        if let Some(refills) = share(tallies.missed, writes).filter(|share| *share < 0.8) {
+        if tallies.releases > TOUCHES_MIN.max(RELEASED_MIN * tallies.all.touches) {
+            (usage.stores, usage.first_stores) = (0.0, 0.0);
+        } else if let Some(refills) = share(tallies.missed, writes).filter(|share| *share < 0.8) {
             usage.stores = 1.0 - usage.reads * (1.0 - refills);
             usage.first_stores = 1.0 - usage.first_reads * (1.0 - refills);
             usage.reads = share(tallies.later, reads).unwrap_or(all_reads);
+        } else if is_catalogue && self.is_refilled_unread() {
+            usage.reads = tallies.all.reads_and_writes / tallies.all.writes;
+            usage.first_reads = usage.reads;
+        } else if self.is_born_by_write() {
+            usage.reads = share(tallies.later, reads).unwrap_or(all_reads);
+            let refills =
+                tallies.all.reads_and_writes > TOUCHES_MIN && self.updates() <= UPDATES_MAX;
+            (usage.stores, usage.first_reads) = (if refills { 1.0 } else { later_writes }, 0.0);
         } else if usage.first_reads < 0.5 || ignores_misses {
             usage.reads = share(tallies.later, reads).unwrap_or(all_reads);
             (usage.stores, usage.first_stores) = (later_writes, first_writes);

@@ -40,7 +40,7 @@ impl Fitted {
             | Disagreement::Misfit { .. }
             | Disagreement::SlowedDown { .. } => None,
         };
-        let today = plain.forecast(&self.scenario(1.0 / self.today.busier));
+        let today = plain.forecast(&self.scenario_of_today(1.0 / self.today.busier));
         Some(Mismatch {
             reason: disagreement.to_string(),
             cause,

@@ -8,6 +8,7 @@ pub mod access_log;
 pub mod answer;
 mod assumptions;
 mod by_pattern;
+mod calibration;
 pub(crate) mod capture;
 mod changes;
 pub(crate) mod details;

@@ -39,6 +39,7 @@ pub(super) fn notes(
     notes.extend(
         [
             never_evicted(situation, outcome),
+            appended(situation, outcome),
             kept(situation, outcome),
             unseen_growth(situation, outcome),
             lost(details),
@@ -75,6 +76,25 @@ fn never_evicted(situation: &Situation<'_>, outcome: &Outcome) -> Option<String>
          memory is a cache.",
         policy.0,
         format::redis_memory(forecast.protected_bytes)
+    ))
+}
+
+/// Only a log shows that a collection grows, and only if it is a list or a stream.
+fn appended(situation: &Situation<'_>, outcome: &Outcome) -> Option<String> {
+    let (fitted, forecast) = (situation.fitted, &outcome.forecast);
+    if let Some(names) = names(fitted, |place, _| forecast.appended_bytes[place] > 0.0) {
+        return Some(format!(
+            "The log appends to the keys {names} and never trims them, so the order has {} for what a sale of {} adds. If they are \
+             trimmed at other times, less is enough.",
+            format::redis_memory(forecast.appended_bytes.iter().sum()),
+            format::long_seconds(outcome.scenario().lasts_s)
+        ));
+    }
+    let names = names(fitted, |place, one| {
+        forecast.protected[place] && !matches!(one.shape.value_type.as_str(), "" | "string")
+    })?;
+    Some(format!(
+        "The collections {names} are taken to keep their size. If elements pile up in them, add that memory to the order."
     ))
 }
 

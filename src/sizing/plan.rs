@@ -165,7 +165,7 @@ pub(crate) fn plan_with(
     };
     let today = fitted.forecast(&Scenario {
         policy: unchanged_policy.clone(),
-        ..fitted.scenario(1.0)
+        ..fitted.scenario_of_today(1.0)
     });
     let (changes, cheapest_change) = changes(&situation, &outcome, unchanged_policy);
     let details = Details {

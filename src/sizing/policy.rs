@@ -14,7 +14,7 @@ impl Policy {
     }
 
     /// Whether a full server rejects writes instead.
-    pub(super) fn evicts_nothing(&self) -> bool {
+    pub(crate) fn evicts_nothing(&self) -> bool {
         self.0 == "noeviction"
     }
 

@@ -106,6 +106,7 @@ impl Attempt {
 
     /// Says what the model does not reproduce.
     pub(super) fn disagreement(&self, patterns: &[Known<'_>]) -> Option<Disagreement> {
+        let has_both = patterns.iter().any(|one| one.logged.is_some());
         let mut of_all = self
             .figures()
             .filter(|(figure, _)| figure.pattern.is_none());
@@ -120,12 +121,13 @@ impl Attempt {
                 what,
                 model,
                 server: figure.value,
+                has_both,
             });
         }
         let (misfit, place) = self.misfit;
         let pattern = patterns.get(place)?.name.clone();
         (self.server.is_some() && (misfit > MISFIT_MAX || misfit.is_nan()))
-            .then_some(Disagreement::Misfit { pattern })
+            .then_some(Disagreement::Misfit { pattern, has_both })
     }
 }
 

@@ -31,6 +31,8 @@ pub(super) fn self_test(
     for pattern in &mut thinned.patterns {
         pattern.tallies.all.reads /= traffic_factor;
         pattern.tallies.all.touches /= traffic_factor;
+        pattern.tallies.repeats /= traffic_factor;
+        pattern.tallies.repeats_of_misses /= traffic_factor;
     }
     // Thinning removes some requests of each visitor, not whole visitors. All keys therefore grow like a catalogue.
     let part = Sources {

@@ -3,12 +3,15 @@
 use super::access_log::KeyGrowth;
 use super::fitted::{Fitted, MISFIT_NOTED};
 use super::popularity::ASSUMED_HOTTEST;
+use super::questions::names;
 use super::reading::{Attempt, Reader};
 use super::today::RECORD;
 use crate::stats::format;
 
 /// A note says so if a larger share of the misses belongs to no pattern.
 const UNEXPLAINED_MAX: f64 = 0.1;
+/// A note says so if a larger share of the reads repeats a miss.
+const REPEATED_MAX: f64 = 0.01;
 /// A note says so if the model's hit ratio for today differs more from that of the server.
 const HIT_RATIO_DIFFERENCE: f64 = 0.03;
 
@@ -23,6 +26,9 @@ pub(super) fn source_notes(reader: &Reader<'_>, attempt: &Attempt, fitted: &Fitt
         part_of_cluster("logs contain", reader.log.map_or(1.0, |log| log.coverage)),
         written(reader, fitted),
         unexplained(fitted),
+        repeated_misses(fitted),
+        unsampled(fitted),
+        missing_fields(fitted),
         misfit(reader, attempt),
         only_sizes(reader, attempt),
         other_hit_ratio(fitted),
@@ -77,6 +83,40 @@ fn unexplained(fitted: &Fitted) -> Option<String> {
             format::percent((share.min(1.0) * 100.0).round() / 100.0)
         )
     })
+}
+
+fn repeated_misses(fitted: &Fitted) -> Option<String> {
+    let per_s = fitted.today.repeated_misses_per_s;
+    (per_s > REPEATED_MAX * fitted.today.reads_per_s).then(|| {
+        format!(
+            "{} reads per second look for a missing key a second time before it is stored. The plan leaves them out, because the \
+             database gets no further request, so its hit ratios are higher than those of INFO.",
+            format::estimated_count(per_s)
+        )
+    })
+}
+
+fn unsampled(fitted: &Fitted) -> Option<String> {
+    (fitted.unsampled_bytes > 0.0).then(|| {
+        format!(
+            "The sampled keys do not explain {} of the server's memory. The plan takes that for a few large keys, which stay as they \
+             are; `redis-cli --memkeys` finds them.",
+            format::redis_memory(fitted.unsampled_bytes)
+        )
+    })
+}
+
+/// No source shows whether a read of a hash has found its field.
+fn missing_fields(fitted: &Fitted) -> Option<String> {
+    let names = names(fitted, |_, one| {
+        one.shape.value_type == "hash"
+            && one.options.growth != KeyGrowth::PerVisitor
+            && one.fixed.is_none()
+    })?;
+    Some(format!(
+        "Like INFO, the plan counts a read of the hashes {names} as a hit if only its field is missing. If their fields are cached \
+         one by one, the database gets more requests than planned, possibly several times as many."
+    ))
 }
 
 fn misfit(reader: &Reader<'_>, attempt: &Attempt) -> Option<String> {

@@ -73,32 +73,49 @@ pub(crate) enum Disagreement {
     },
     #[error(
         "the model does not reproduce today's server, so it cannot predict the sale: it has {} {what}, and the server has {}. \
-         Check the figures that you have given, and that all files are from the same masters at the same time; otherwise {RECORD}",
+         Check the figures that you have given, and that all files are from the same masters at the same time; otherwise {}",
         format::estimated_count(*model),
-        format::estimated_count(*server)
+        format::estimated_count(*server),
+        next_step(*has_both)
     )]
     Figure {
         what: &'static str,
         model: f64,
         server: f64,
+        /// Whether there is a log and a sample.
+        has_both: bool,
     },
     #[error(
         "the model does not reproduce how the keys `{}` are used today, so it cannot predict the sale. This happens after many \
-         keys were loaded at once, with the RDB file of a replica, and with files from different times; {RECORD}",
-        .pattern.escape_debug()
+         keys were loaded at once, with the RDB file of a replica, and with files from different times; {}",
+        .pattern.escape_debug(),
+        next_step(*has_both)
     )]
-    Misfit { pattern: String },
+    Misfit { pattern: String, has_both: bool },
+}
+
+/// Says what to do if the model does not reproduce the sources.
+fn next_step(has_both: bool) -> &'static str {
+    match has_both {
+        true => {
+            "capture again while the traffic is steady. If that fails too, the application does what the model lacks, such as \
+             rewriting keys in a job or caching a hash field by field; then run its own load test on a server of the size in question"
+        }
+        false => RECORD,
+    }
 }
 
 /// Today's traffic.
 #[derive(Debug, Clone)]
 pub(super) struct Today {
-    /// Reads per second while the sources were recorded.
+    /// Reads per second while the sources were recorded, without the next ones.
     pub(super) reads_per_s: f64,
+    /// See [`Log::repeated_misses`].
+    pub(super) repeated_misses_per_s: f64,
     /// The requests at the busiest time, and how many times as many these are as during the recording.
     pub(super) requests_per_s: f64,
     pub(super) busier: f64,
-    /// The hit ratio that the server has counted or the user has given.
+    /// The hit ratio that the server has counted or the user has given, without the repeated misses.
     pub(super) hit_ratio: Option<f64>,
     /// The time over which it was measured.
     pub(super) seconds: f64,
@@ -135,14 +152,26 @@ impl Today {
         }
         let activity = sources.capture.and_then(|one| one.activity.as_ref());
         let removed = |activity: &Activity| activity.evicted_per_s + activity.expired_per_s;
+        let repeated = |log: &Log| {
+            log.per_s(
+                log.patterns
+                    .iter()
+                    .map(|one| log.repeated_misses(one))
+                    .sum(),
+            )
+        };
+        let repeated_misses_per_s = log.map_or(0.0, repeated);
+        let all_reads = reads_per_s + repeated_misses_per_s;
         // MONITOR slows a server down, and all its rates with it.
-        let slower = counted.map(|counted| reads_per_s / counted / sources.coverage());
+        let slower = counted.map(|counted| all_reads / counted / sources.coverage());
         let requests_per_s = given.unwrap_or(recorded * peak);
         Ok(Self {
             reads_per_s,
+            repeated_misses_per_s,
             requests_per_s,
             busier: requests_per_s / recorded,
-            hit_ratio: sources.given.hit_ratio.or(counted_ratio),
+            hit_ratio: (sources.given.hit_ratio.or(counted_ratio))
+                .map(|ratio| (ratio * (all_reads / reads_per_s)).min(1.0)),
             seconds: activity
                 .map(|one| one.seconds)
                 .filter(is_rate)
@@ -163,7 +192,8 @@ impl Today {
     /// traffic.
     pub(super) fn other_traffic(&self, sources: &Sources<'_>) -> Option<f64> {
         let counted = counted_reads(sources).filter(|_| sources.log.is_some())?;
-        let is_same = (1.0 / SAME_TRAFFIC..SAME_TRAFFIC).contains(&(counted / self.reads_per_s));
+        let logged = self.reads_per_s + self.repeated_misses_per_s;
+        let is_same = (1.0 / SAME_TRAFFIC..SAME_TRAFFIC).contains(&(counted / logged));
         (!is_same).then_some(counted)
     }
 

@@ -8,6 +8,13 @@ use super::popularity::scattered;
 
 /// A write belongs to a read of its key that was at most this long ago and has no write yet.
 const REFILL_MS: u64 = 1000;
+/// On a server, that time grows up to this one for a key that was idle for twice as long. Such a key rarely gets an unrelated write so
+/// soon, but the database may be slow.
+const SLOW_REFILL_MS: u64 = 5000;
+/// On a server, a read repeats one that was at most this long ago, as GET does after EXISTS or after taking a lock. The key must have
+/// been idle for so many times as long before, so that another visitor rarely reads it by chance.
+const REPEAT_MS: u64 = 100;
+const IDLE_PER_REPEAT: u64 = 50;
 /// A write belongs to another write of its key that was at most this long ago, as EXPIRE does to HSET.
 const BATCH_MS: u64 = 25;
 /// A key that was written at most this long ago is taken to be still stored.
@@ -71,11 +78,34 @@ pub(super) struct TouchKind {
     updates: bool,
     sets_ttl: bool,
     missed: Option<bool>,
+    /// The reads after its first one, and its writes of the value.
+    repeats: u8,
+    value_writes: u8,
+    /// For how many milliseconds the key was idle before, at most as many as matter. A key that the log has not shown yet is
+    /// taken to be rare.
+    idle_ms: u16,
     is_first: bool,
     follows_pause: bool,
     was_just_written: bool,
     /// Whether the log shows a write of the key whose TTL has not ended.
     was_written: bool,
+}
+
+impl TouchKind {
+    /// Whether a read or a write belongs to this touch if it comes `pause_ms` after its last command.
+    fn is_joined(self, by_read: bool, pause_ms: u64, is_of_server: bool) -> bool {
+        let idle_ms = if is_of_server {
+            u64::from(self.idle_ms)
+        } else {
+            0
+        };
+        match (self.writes || self.sets_ttl, by_read) {
+            (true, true) => false,
+            (true, false) => pause_ms <= BATCH_MS,
+            (false, true) => pause_ms < (idle_ms / IDLE_PER_REPEAT).min(REPEAT_MS),
+            (false, false) => pause_ms <= (idle_ms / 2).clamp(REFILL_MS, SLOW_REFILL_MS),
+        }
+    }
 }
 
 /// How many of some touches do what.
@@ -90,6 +120,11 @@ pub(super) struct Tally {
 }
 
 impl Tally {
+    /// The touches that write without reading first.
+    pub(super) fn writes_alone(self) -> f64 {
+        self.writes - self.reads_and_writes
+    }
+
     pub(super) fn count(&mut self, touch: TouchKind) {
         self.touches += 1.0;
         self.reads += f64::from(touch.reads);
@@ -109,10 +144,15 @@ pub(super) struct Tallies {
     pub(super) after_pause: Tally,
     pub(super) just_written: Tally,
     pub(super) written: Tally,
+    /// Reads that repeat the read of their touch, and those of them after a miss that no write of their own follows.
+    pub(super) repeats: f64,
+    pub(super) repeats_of_misses: f64,
     /// Reads with a recorded reply, and those of them that have missed.
     pub(super) answered: f64,
     pub(super) missed: Tally,
     pub(super) deletes: f64,
+    /// The deletions of keys that were just written, as locks are.
+    pub(super) releases: f64,
     /// For some uses with [`Action::Removal`], the seconds since the key was stored.
     pub(super) removal_ages: Vec<f64>,
 }
@@ -120,6 +160,11 @@ pub(super) struct Tallies {
 impl Tallies {
     fn count(&mut self, touch: TouchKind) {
         self.answered += f64::from(touch.missed.is_some());
+        self.repeats += f64::from(touch.repeats);
+        if touch.missed.unwrap_or(touch.writes) {
+            let with_own_write = touch.value_writes.saturating_sub(1);
+            self.repeats_of_misses += f64::from(touch.repeats.saturating_sub(with_own_write));
+        }
         for (tally, counts) in [
             (&mut self.all, true),
             (&mut self.later, !touch.is_first),
@@ -157,6 +202,8 @@ pub(super) struct Key {
 /// Collects the uses of keys in a log, in the order of time. Takes about 64 bytes for each key.
 #[derive(Debug, Clone, Default)]
 pub(crate) struct TouchCollector {
+    /// See [`Log::is_of_server`].
+    pub(super) is_of_server: bool,
     pub(super) keys: Vec<Key>,
     pub(super) patterns: Vec<Tallies>,
     /// The touches of the keys for which [`Self::is_sampled`] is true, with times in milliseconds.
@@ -172,6 +219,13 @@ pub(crate) struct TouchCollector {
 }
 
 impl TouchCollector {
+    pub(crate) fn new(is_of_server: bool) -> Self {
+        Self {
+            is_of_server,
+            ..Self::default()
+        }
+    }
+
     pub(crate) fn add(&mut self, one: KeyUse) {
         let first_ms = *self.first_ms.get_or_insert(one.at_ms);
         let at_ms = one.at_ms.saturating_sub(first_ms).max(self.last_ms);
@@ -191,7 +245,7 @@ impl TouchCollector {
         if matches!(one.action, Action::Delete | Action::Removal) {
             return key.remove(one.action, at_ms, tallies);
         }
-        if key.accept(one, at_ms, tallies) {
+        if key.accept(one, at_ms, self.is_of_server, tallies) {
             self.keep(Touch {
                 at: at_ms as f64,
                 key: one.key,
@@ -265,6 +319,7 @@ impl Key {
     fn remove(&mut self, action: Action, at_ms: u64, tallies: &mut Tallies) {
         self.close(tallies);
         tallies.deletes += 1.0;
+        tallies.releases += f64::from(self.is_written && at_ms - self.written_ms <= REFILL_MS);
         if action == Action::Removal && tallies.removal_ages.len() < AGES_MAX {
             tallies
                 .removal_ages
@@ -274,17 +329,21 @@ impl Key {
     }
 
     /// Returns whether the use begins a new touch.
-    fn accept(&mut self, one: KeyUse, at_ms: u64, tallies: &mut Tallies) -> bool {
+    fn accept(
+        &mut self,
+        one: KeyUse,
+        at_ms: u64,
+        is_of_server: bool,
+        tallies: &mut Tallies,
+    ) -> bool {
         let (reads, missed) = match one.action {
             Action::Read { missed } => (true, missed),
             _ => (false, None),
         };
         let pause_ms = at_ms - self.last_ms;
-        let joins = |open: &TouchKind| match open.writes || open.sets_ttl {
-            true => !reads && pause_ms <= BATCH_MS,
-            false => !reads && pause_ms <= REFILL_MS,
-        };
-        let joined = self.open.filter(joins);
+        let joined = self
+            .open
+            .filter(|open| open.is_joined(reads, pause_ms, is_of_server));
         let mut touch = joined.unwrap_or_else(|| {
             self.close(tallies);
             let since_ms = at_ms - self.written_ms;
@@ -292,6 +351,9 @@ impl Key {
             TouchKind {
                 reads,
                 missed,
+                idle_ms: (u16::try_from(pause_ms).ok())
+                    .filter(|_| self.requests > 0)
+                    .unwrap_or(u16::MAX),
                 is_first: self.requests == 0,
                 follows_pause: self.requests == 0 || pause_ms > REFILL_MS,
                 was_just_written: self.is_written && lasts && since_ms < SURELY_STORED_MS,
@@ -300,6 +362,10 @@ impl Key {
             }
         });
         let writes = matches!(one.action, Action::Write | Action::Add);
+        touch.repeats = touch
+            .repeats
+            .saturating_add(u8::from(reads && joined.is_some()));
+        touch.value_writes = touch.value_writes.saturating_add(u8::from(writes));
         touch.writes |= writes;
         touch.updates |= one.action == Action::Write;
         let sets_ttl = one.ttl_s.is_some_and(f64::is_finite);

@@ -88,7 +88,12 @@ impl Fitted {
                 .filter(|_| self.patterns.len() > 1)
                 .map(|reads| reads * factor);
             let wanted = logged.unwrap_or(has + missing * weight(parts) / weights);
-            if has > 0.0 && wanted > 0.0 {
+            if let Some(hot) = parts
+                .first()
+                .and_then(|part| hits_apart(part, wanted - has, wanted))
+            {
+                parts.push(hot);
+            } else if has > 0.0 && wanted > 0.0 {
                 parts
                     .iter_mut()
                     .for_each(|part| set_reads(part, part.reads_per_s() * wanted / has));
@@ -189,10 +194,30 @@ fn set_reads(pattern: &mut Pattern, wanted: f64) {
             .filter(|class| is_hot(class))
             .for_each(|class| class.touches_per_s *= factor);
     } else if missing.is_finite() && missing > 0.02 * wanted {
-        pattern.classes.extend(HOT_KEYS.map(|keys| Class {
-            keys,
-            touches_per_s: missing / HOT_KEYS.len() as f64 / keys,
-            deaths_per_s: 0.0,
-        }));
+        pattern.classes.extend(hot_classes(missing));
     }
+}
+
+fn hot_classes(touches_per_s: f64) -> [Class; HOT_KEYS.len()] {
+    HOT_KEYS.map(|keys| Class {
+        keys,
+        touches_per_s: touches_per_s / HOT_KEYS.len() as f64 / keys,
+        deaths_per_s: 0.0,
+    })
+}
+
+/// Returns hot keys for the `missing` reads per second of a pattern, if more touches of its own keys would mostly be writes, or
+/// reads that never store their key.
+fn hits_apart(pattern: &Pattern, missing: f64, wanted: f64) -> Option<Pattern> {
+    let usage = pattern.usage;
+    let is_unfit = usage.reads.min(usage.stores) < 0.2 && !pattern.is_preloaded;
+    (is_unfit && missing > 0.02 * wanted).then(|| Pattern {
+        usage: Usage {
+            ttl_s: usage.ttl_s,
+            renews: 1.0,
+            ..Usage::CACHE_ASIDE
+        },
+        classes: hot_classes(missing).into(),
+        ..pattern.clone()
+    })
 }

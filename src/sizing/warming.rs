@@ -4,7 +4,7 @@ use super::answer::{Goal, Order};
 use super::details::Warming;
 use super::sale::Sale;
 
-/// Nodes are warm when the load of the database is at most this number of times that with the full cache.
+/// Nodes are warm when the load of the database is at most this number of times that with the full cache, and within its limit.
 pub(super) const WARM: f64 = 1.1;
 /// A load that exceeds that of the full cache by less than this share of the reads counts as warm too.
 const WARM_SHARE: f64 = 0.002;
@@ -15,18 +15,15 @@ pub(super) fn warming(sale: &Sale, goal: Goal, order: &Order) -> Warming {
         Goal::DatabaseLimitPerS(limit) => Some(limit),
         Goal::NearBestHitRatio(_) => None,
     };
-    let (seconds, requests) = until(
-        sale,
-        (WARM * warm).max(warm + WARM_SHARE * sale.reads_per_s),
-    );
+    let reachable = limit.filter(|limit| *limit >= warm);
+    let nearly_warm = (WARM * warm).max(warm + WARM_SHARE * sale.reads_per_s);
+    let (seconds, requests) = until(sale, nearly_warm.min(reachable.unwrap_or(f64::INFINITY)));
     let extra_requests = (requests - warm * seconds).max(0.0);
     Warming {
         seconds,
         peak_per_s: sale.database_reads_per_s,
         extra_requests,
-        over_limit_s: limit
-            .filter(|limit| *limit >= warm)
-            .map(|limit| until(sale, limit).0),
+        over_limit_s: reachable.map(|limit| until(sale, limit).0),
         preload_s: limit.map(|limit| extra_requests / limit),
     }
 }

@@ -90,6 +90,8 @@ pub(crate) enum Flag {
     Elements,
     /// It writes only keys that do not exist.
     IfAbsent,
+    /// It takes elements out of a list or a stream.
+    Trims,
 }
 
 /// How to combine the replies to the parts of a split request.
@@ -353,6 +355,7 @@ fn flag(word: &str) -> Option<Flag> {
         "whole_value" => Flag::WholeValue,
         "elements" => Flag::Elements,
         "if_absent" => Flag::IfAbsent,
+        "trims" => Flag::Trims,
         _ => return None,
     })
 }

@@ -54,6 +54,8 @@ pub(crate) struct Traffic<'a> {
     cache_bytes: Option<u64>,
     /// For how long the traffic lasts in seconds, which limits the warm-up.
     length_s: f64,
+    /// Whether the cache has room only for that long, and then rejects writes.
+    rejects_writes: bool,
 }
 
 /// What a plan has ordered and predicted.
@@ -121,6 +123,7 @@ impl<'a> Traffic<'a> {
             length_s: filled_s
                 .max(timing::FIXED_TTLS * longest_s)
                 .min(TODAY_MAX_S),
+            rejects_writes: false,
         }
     }
 
@@ -138,6 +141,7 @@ impl<'a> Traffic<'a> {
             policy: Policy(answer.question.policy.clone()),
             cache_bytes: Some(answer.order.cache_bytes),
             length_s: planned.details.sale_lasts_s,
+            rejects_writes: Policy(answer.question.policy.clone()).evicts_nothing(),
         }
     }
 

@@ -7,6 +7,8 @@ use crate::sizing::model::Pattern;
 pub(super) const SLOW_EVICTION: f64 = 2.0;
 /// Keys with a fixed TTL that were all written at the start also expire together. After this many TTLs, they hardly do any more.
 pub(super) const FIXED_TTLS: f64 = 2.0;
+/// The few keys that stay in use for more than this many TTLs do not lengthen the warm-up.
+const REPLACED_TTLS: f64 = 4.0;
 /// A pattern with a smaller share of the memory and of the requests does not lengthen the warm-up.
 const SHARE_MIN: f64 = 0.01;
 /// So many requests give a hit ratio to about 0.3 points.
@@ -51,6 +53,7 @@ impl Timing {
                 FIXED_TTLS * ttl_s
             };
             steady_s = steady_s.max(evicted_s.min(expired_s).min(filled_s(pattern, length_s)));
+            steady_s = steady_s.max(replaced_s(pattern, length_s));
             if !is_sliding && ttl_s < evicted_s.min(length_s / FIXED_TTLS) {
                 period_s = period_s.max(ttl_s);
             }
@@ -58,9 +61,13 @@ impl Timing {
         let warm_up_s = steady_s.min(length_s);
         let counted_s = MEASURED_REQUESTS / traffic.requests_per_s();
         let measured_s = (warm_up_s / 2.0).max(counted_s).min(MEASURED_S);
+        let measured_s = round_up(measured_s.max(period_s));
         Self {
-            warm_up_s: round_up(warm_up_s),
-            measured_s: round_up(measured_s.max(period_s)),
+            warm_up_s: match traffic.rejects_writes && warm_up_s + measured_s > length_s {
+                true => (length_s - measured_s).floor().max(PHASE_MIN_S),
+                false => round_up(warm_up_s),
+            },
+            measured_s,
             is_cut_short: steady_s > length_s,
         }
     }
@@ -90,6 +97,27 @@ fn filled_s(pattern: &Pattern, length_s: f64) -> f64 {
     // Keys with a fixed TTL have not expired yet when they are all stored.
     let has_fixed_ttl = pattern.usage.ttl_s < length_s && pattern.usage.renews <= 0.9;
     filled.filter(|_| !has_fixed_ttl).unwrap_or(f64::INFINITY)
+}
+
+/// Returns the time after which new keys have replaced nearly all of those that are in use at the start. These were never written, so
+/// they miss for all their life if reads do not store them.
+fn replaced_s(pattern: &Pattern, length_s: f64) -> f64 {
+    let touches = |time_s: f64| {
+        let dying = pattern.classes.iter().filter(|one| one.deaths_per_s > 0.0);
+        dying
+            .map(|one| one.keys * one.touches_per_s * (-one.deaths_per_s * time_s).exp())
+            .sum::<f64>()
+    };
+    let is_early = |time_s: &f64| {
+        pattern.usage.stores < 0.5
+            && *time_s < length_s
+            && touches(*time_s) > SHARE_MIN * touches(0.0)
+    };
+    let longest_s = REPLACED_TTLS * pattern.usage.ttl_s;
+    doublings()
+        .take_while(is_early)
+        .last()
+        .map_or(0.0, |time_s| time_s.min(longest_s))
 }
 
 /// Times from one second upwards, four for each doubling.

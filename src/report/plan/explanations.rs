@@ -132,7 +132,7 @@ pub(super) fn patterns(details: &Details) -> Section {
             literal(&one.pattern)
         })
         .column(Column::figures("TTL").detail(), |one| {
-            one.ttl_s.map_or("none".to_owned(), duration)
+            one.ttl_s.map_or("none".to_owned(), format::long_seconds)
         })
         .column(
             Column::figures("keys").if_room(),

@@ -126,11 +126,16 @@ fn basis(answer: &Answer, details: &Details) -> String {
         SourceKind::KeySample => format!("a sample of {observed} keys"),
     };
     format!(
-        "Goal: {}. Computed from {source}. Today: {} requests/s at the busiest time, and {} keys that need {} each. Server to \
-         order: {}.",
+        "Goal: {}. Computed from {source}. Today: {} requests/s at the busiest time, and {} keys{} that need {} each. Server \
+         to order: {}.",
         goal(answer),
         format::estimated_count(basis.requests_per_s),
         format::short(basis.keys as f64),
+        if basis.source == SourceKind::Requests {
+            " in these requests"
+        } else {
+            ""
+        },
         format::redis_memory(basis.mean_key_bytes),
         details.server_name.unwrap_or(question.server.name()),
     )
