@@ -358,8 +358,10 @@ impl Logged {
             usage.first_reads = usage.reads;
         } else if self.is_born_by_write() {
             usage.reads = share(tallies.later, reads).unwrap_or(all_reads);
-            let refills =
-                tallies.all.reads_and_writes > TOUCHES_MIN && self.updates() <= UPDATES_MAX;
+            // A lost session is begun anew or given up, so it misses only once.
+            let is_session = usage.renews > 0.5;
+            let refills = self.updates() <= UPDATES_MAX
+                && (is_session || tallies.all.reads_and_writes > TOUCHES_MIN);
             (usage.stores, usage.first_reads) = (if refills { 1.0 } else { later_writes }, 0.0);
         } else if usage.first_reads < 0.5 || ignores_misses {
             usage.reads = share(tallies.later, reads).unwrap_or(all_reads);
