@@ -48,10 +48,8 @@ mod tests {
     fn cpu_time_grows_with_work_and_ends_with_the_thread() {
         let clock = ThreadClock::of_this_thread().unwrap();
         let before = clock.read().unwrap();
-        let mut sum = 0u64;
-        while clock.read().unwrap() < before + Duration::from_millis(5) {
-            sum = std::hint::black_box(sum.wrapping_add(1));
-        }
+        let has_worked = |_| clock.read().unwrap() >= before + Duration::from_millis(5);
+        assert!((0..10_000_000).any(has_worked));
         let time = of_this_thread();
         assert!(time.user + time.system > Duration::ZERO);
         let dead = std::thread::spawn(ThreadClock::of_this_thread)
@@ -59,8 +57,9 @@ mod tests {
             .unwrap()
             .unwrap();
         // The thread can exist for a short time after `join` has returned.
-        while dead.read().is_some() {
-            std::thread::yield_now();
-        }
+        assert!((0..120_000).any(|_| {
+            std::thread::sleep(Duration::from_millis(1));
+            dead.read().is_none()
+        }));
     }
 }
