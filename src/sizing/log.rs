@@ -18,6 +18,8 @@ const RENEWS_MIN: f64 = 0.03;
 const UPDATES_MAX: f64 = 0.01;
 /// Up to this share of such writes may be refills after misses that overlap.
 const OVERLAPS_MAX: f64 = 0.1;
+/// Two patterns are written together if their numbers of writes differ by less than this share.
+const SAME_WRITES: f64 = 0.05;
 /// Keys take no memory if this share of their touches is followed by a deletion at once.
 const RELEASED_MIN: f64 = 0.8;
 /// New keys begin with a write if this share of the keys that appear late in a log does, and if that is so many times as frequent as
@@ -73,6 +75,9 @@ pub(crate) struct Logged {
     pub(super) tallies: Tallies,
     /// The first touches of the keys that appear only in the second half of the log, most of which are new or rare.
     firsts: Tally,
+    /// Whether missing keys are stored without being read, because the miss of another key has shown that they are gone. Django does
+    /// that with a page whose headers it has not found.
+    is_refilled_unread: bool,
     pub(super) keys: f64,
     /// Number of keys whose touches [`Log::touches`] contains.
     pub(super) sampled_keys: f64,
@@ -104,7 +109,10 @@ impl Log {
             }
         }
         patterns.retain(|pattern| pattern.keys > 0.0);
-        for pattern in &mut patterns {
+        let unread = |one: &Logged| patterns.iter().any(|other| one.is_refilled_with(other));
+        let unread: Vec<bool> = patterns.iter().map(unread).collect();
+        for (pattern, is_refilled_unread) in patterns.iter_mut().zip(unread) {
+            pattern.is_refilled_unread = is_refilled_unread;
             pattern.bytes.sort_unstable_by(f64::total_cmp);
             pattern.ttls_s.sort_unstable_by(|a, b| a.0.total_cmp(&b.0));
         }
@@ -304,14 +312,14 @@ impl Logged {
         }
     }
 
-    /// Whether missing keys are stored again without being read, because the miss of another key has shown that they are gone.
-    /// Django does that with a page whose headers it has not found.
-    fn is_refilled_unread(&self) -> bool {
-        let all = self.tallies.all;
-        self.tallies.later.writes_alone() > TOUCHES_MIN
-            && 2.0 * all.writes_alone() > all.writes
-            && self.stored().touches > TOUCHES_MIN
-            && self.updates() <= OVERLAPS_MAX * all.writes / all.touches
+    /// Whether its keys are written without a read, once for each refill of the `other` pattern.
+    fn is_refilled_with(&self, other: &Self) -> bool {
+        let (own, other) = (self.tallies.all, other.tallies.all);
+        own.writes_alone() > TOUCHES_MIN.max(own.reads_and_writes)
+            && other.reads_and_writes > other.writes_alone()
+            && (own.writes / other.writes - 1.0).abs() < SAME_WRITES
+            && self.tallies.later.writes_alone() > TOUCHES_MIN
+            && self.updates() <= OVERLAPS_MAX * own.writes / own.touches
     }
 
     fn is_born_by_write(&self) -> bool {
@@ -347,19 +355,19 @@ impl Logged {
         // A cart is looked up by every visitor, but only stored when something is put into it.
         let ignores_misses =
             !is_catalogue && usage.updates > 0.0 && first_writes <= 1.5 * usage.updates;
+        let is_session = usage.renews > 0.5;
         if tallies.releases > TOUCHES_MIN.max(RELEASED_MIN * tallies.all.touches) {
             (usage.stores, usage.first_stores) = (0.0, 0.0);
         } else if let Some(refills) = share(tallies.missed, writes).filter(|share| *share < 0.8) {
             usage.stores = 1.0 - usage.reads * (1.0 - refills);
             usage.first_stores = 1.0 - usage.first_reads * (1.0 - refills);
             usage.reads = share(tallies.later, reads).unwrap_or(all_reads);
-        } else if is_catalogue && self.is_refilled_unread() {
+        } else if is_catalogue && self.is_refilled_unread {
             usage.reads = tallies.all.reads_and_writes / tallies.all.writes;
             usage.first_reads = usage.reads;
-        } else if self.is_born_by_write() {
+        } else if (!is_catalogue || is_session) && self.is_born_by_write() {
             usage.reads = share(tallies.later, reads).unwrap_or(all_reads);
             // A lost session is begun anew or given up, so it misses only once.
-            let is_session = usage.renews > 0.5;
             let refills = self.updates() <= UPDATES_MAX
                 && (is_session || tallies.all.reads_and_writes > TOUCHES_MIN);
             (usage.stores, usage.first_reads) = (if refills { 1.0 } else { later_writes }, 0.0);

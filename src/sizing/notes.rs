@@ -84,8 +84,8 @@ fn appended(situation: &Situation<'_>, outcome: &Outcome) -> Option<String> {
     let (fitted, forecast) = (situation.fitted, &outcome.forecast);
     if let Some(names) = names(fitted, |place, _| forecast.appended_bytes[place] > 0.0) {
         return Some(format!(
-            "The log appends to the keys {names} and never trims them, so the order has {} for what a sale of {} adds. If they are \
-             trimmed at other times, less is enough.",
+            "The log appends to the keys {names} and never trims them, so the order has {} for what a sale of {} adds. Add what is \
+             appended before the sale. If they are trimmed at other times, less is enough.",
             format::redis_memory(forecast.appended_bytes.iter().sum()),
             format::long_seconds(outcome.scenario().lasts_s)
         ));

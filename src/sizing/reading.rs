@@ -316,9 +316,15 @@ impl Reader<'_> {
     fn growing_s(&self) -> f64 {
         let sources = self.sources;
         let activity = sources.capture.and_then(|one| one.activity.as_ref());
-        let is_filling = sources.new_keys() > NEW_KEYS_MIN.max(FILLING * sources.keys());
+        let has_grown = sources.new_keys() > NEW_KEYS_MIN.max(FILLING * sources.keys());
+        // If all keys were replaced during the capture, their number only swings with the expired ones that are not removed yet.
+        let oldest_s = self
+            .patterns
+            .iter()
+            .map(Known::oldest_s)
+            .fold(0.0, f64::max);
         activity
-            .filter(|_| is_filling)
+            .filter(|one| has_grown && 2.0 * oldest_s > one.seconds)
             .map_or(0.0, |one| one.seconds / 2.0)
     }
 

@@ -4,7 +4,8 @@ use serde_json::{Value, json};
 
 use super::shop::{KEY_BYTES, Served, Shop};
 use super::{
-    GROWTH, UNLIMITED, has_note, must_be_near, number, pattern, place_with, plan, room, save,
+    GROWTH, UNLIMITED, has_note, must_be_near, must_contain, number, pattern, place_with, plan,
+    room, save,
 };
 
 const SALE: &str = "--traffic 3x --database-limit 200/s --repeats crowd --growth *=same";
@@ -202,6 +203,22 @@ fn one_large_key_does_not_change_the_size_of_the_others() {
         );
         must_be_near(&answer["least_cache_bytes"], large as f64, 0.1);
     }
+}
+
+/// The number of keys of a real server swings like this, because it removes expired keys in rounds.
+#[test]
+fn a_server_whose_keys_live_for_seconds_is_not_still_filling() {
+    let shop = Shop {
+        ttl_s: 10.0,
+        ..pages()
+    };
+    let today = shop.traffic(1.0, 100.0).served(UNLIMITED, 60.0);
+    let (place, mut capture) = (place_with(&today, 1), today.capture(2000));
+    capture["activity"]["new_keys"] = json!(today.stored.len() * 6 / 100);
+    save(&place, "keys.json", capture.to_string());
+    let answer = plan(&place, "keys.json --traffic 3x --growth *=same");
+    let sale = shop.traffic(3.0, 100.0).served(room(&answer), 60.0);
+    must_contain(&answer["order"]["hit_ratio"], sale.hit_ratio());
 }
 
 #[test]
