@@ -91,7 +91,7 @@ fi
 run_tests() { "${cargo_test[@]}" --no-fail-fast "$@" -- "${options[@]}" 2>&1 </dev/null; }
 
 first_group() {
-    if $is_quick; then run_tests --test pure --test tidy; else run_tests --test cli --test drive; fi
+    if $is_quick; then run_tests --test pure --test tidy; else run_tests --test cli; fi
 }
 
 second_group() {
@@ -104,11 +104,15 @@ second_group() {
     return $status
 }
 
+third_group() {
+    if ! $is_quick; then run_tests --test drive; fi
+}
+
 status=0
-# Tests often wait for servers. So two groups run at the same time, with more threads than there are processors. Nothing goes through the
-# pipe; it only makes Ctrl-C end both.
-{ second_group >target/second.log; } | first_group >"$log" || status=$?
-cat target/second.log >>"$log"
+# Tests often wait for servers. So three groups run at the same time, with more threads than there are processors. Nothing goes through the
+# pipes; they only make Ctrl-C end all.
+{ third_group >target/third.log; } | { second_group >target/second.log; } | first_group >"$log" || status=$?
+cat target/second.log target/third.log >>"$log"
 grep -E '^ +(Running|Doc-tests) |^test result: |^test .* \.\.\. FAILED$|^error' "$log" || true
 if [ "$status" != 0 ]; then
     step "failures"
