@@ -177,7 +177,7 @@ fn the_elements_of_collections_need_the_memory_of_the_planned_server() {
          for i = 2, {WISH_LISTS} do redis.call('restore', 'wishes:' .. i, 0, set, 'idletime', 10 + i % 100) end"
     );
     let needed = |server: &Server| {
-        fill(server, &format!("{sets} redis.call('flushall')"));
+        fill(server, &format!("{sets} redis.call('flushall', 'sync')"));
         let before = server.info("used_memory");
         fill(server, &sets);
         (server.info("used_memory") - before) as f64
