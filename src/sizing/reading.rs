@@ -293,15 +293,15 @@ impl Reader<'_> {
         quantile(&idle_s, share)
     }
 
+    fn oldest_key_s(&self) -> f64 {
+        let oldest = self.patterns.iter().map(Known::oldest_s);
+        oldest.fold(0.0, f64::max)
+    }
+
     /// For how long a server that does not evict has been filled. Its uptime does not tell, because it may have loaded or flushed
     /// its keys. A TTL that the oldest keys have nearly reached counts as reached.
     fn oldest_s(&self) -> f64 {
-        let oldest_s = self
-            .patterns
-            .iter()
-            .map(Known::oldest_s)
-            .fold(0.0, f64::max)
-            + 1.0;
+        let oldest_s = self.oldest_key_s() + 1.0;
         let oldest_s = (oldest_s - self.growing_s()).max(oldest_s / 2.0);
         let ttls = self
             .patterns
@@ -318,13 +318,8 @@ impl Reader<'_> {
         let activity = sources.capture.and_then(|one| one.activity.as_ref());
         let has_grown = sources.new_keys() > NEW_KEYS_MIN.max(FILLING * sources.keys());
         // If all keys were replaced during the capture, their number only swings with the expired ones that are not removed yet.
-        let oldest_s = self
-            .patterns
-            .iter()
-            .map(Known::oldest_s)
-            .fold(0.0, f64::max);
         activity
-            .filter(|one| has_grown && 2.0 * oldest_s > one.seconds)
+            .filter(|one| has_grown && 2.0 * self.oldest_key_s() > one.seconds)
             .map_or(0.0, |one| one.seconds / 2.0)
     }
 
