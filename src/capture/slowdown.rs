@@ -8,13 +8,13 @@ use std::time::{Duration, Instant};
 use crate::loadgen::{Access, StopFlag};
 use crate::targets::{Control, Info};
 
-/// A server that uses less than this share of a core does not hold its clients up, even if it shares that core.
+/// Below this CPU utilization, the server is not the bottleneck. The limit is low because a server may get only part of a core.
 const BUSY: f64 = 0.2;
-/// MONITOR is the cause of fewer commands only if each takes this many times the CPU time that it took before.
+/// A drop in throughput is blamed on MONITOR only if the CPU time per command has risen by this factor.
 const DEARER: f64 = 1.5;
-/// With more than this share of the usual commands, a capture shows the usual traffic.
+/// Throughput has dropped if it is below this share of the throughput before MONITOR.
 const USUAL: f64 = 0.85;
-/// The usual traffic is measured for this share of the length of the capture.
+/// The throughput before MONITOR is measured for the length of the capture divided by this.
 const USUAL_LENGTH: u32 = 10;
 const USUAL_MAX: Duration = Duration::from_secs(10);
 
@@ -25,7 +25,7 @@ struct Load {
     cpu_s: f64,
 }
 
-/// Watches the masters from before their logs begin.
+/// Compares the throughput and CPU time of each master before and during MONITOR.
 pub(crate) struct Watch<'a> {
     masters: &'a [Access],
     infos: Vec<Info>,

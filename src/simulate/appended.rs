@@ -24,7 +24,7 @@ struct Key {
     appends: u32,
     first_ms: u64,
     last_ms: u64,
-    /// The memory of all that the log has appended.
+    /// The memory of the elements that were appended during the log, without older ones.
     bytes: u32,
     /// Whether the key is trimmed, replaced or deleted, or expires.
     is_bounded: bool,

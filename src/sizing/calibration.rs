@@ -1,4 +1,4 @@
-//! Makes the memory of the sampled keys agree with what the server reports for all its keys.
+//! Scales the MEMORY USAGE of the sampled keys, so that all keys together need the memory that INFO reports.
 
 use super::capture::{CHANCE_MAX, Capture};
 
@@ -41,7 +41,7 @@ impl Calibration {
         }
     }
 
-    /// Returns the memory for which a sampled key stands, with its part of the hash tables.
+    /// Returns the scaled memory of a sampled key, including its share of the server's hash tables.
     pub(super) fn bytes(self, sampled_bytes: u64) -> f64 {
         let bytes = sampled_bytes as f64;
         bytes * self.factors[usize::from(bytes > self.large_bytes)]

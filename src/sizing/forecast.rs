@@ -17,8 +17,8 @@ use super::uncertainty::Extrapolation;
 
 /// The length of a sale if the user does not give one.
 pub(super) const DAY_S: f64 = 86_400.0;
-/// A server evicts the oldest of a few random keys, and now and then all of these are young. It spares keys with a TTL only if it
-/// usually evicts after so many times that TTL.
+/// Approximated LRU sometimes evicts a recently used key. So `--keep` needs a cache in which the usual idle time at eviction is this
+/// multiple of the TTL of the kept keys.
 const KEPT_TTLS: f64 = 2.0;
 
 /// The traffic and the settings for which caches are computed.

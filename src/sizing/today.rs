@@ -108,7 +108,7 @@ fn next_step(has_both: bool) -> &'static str {
 /// Today's traffic.
 #[derive(Debug, Clone)]
 pub(super) struct Today {
-    /// Reads per second while the sources were recorded, without the next ones.
+    /// Reads per second while the sources were recorded, without the repeated misses.
     pub(super) reads_per_s: f64,
     /// See [`Log::repeated_misses`].
     pub(super) repeated_misses_per_s: f64,

@@ -54,7 +54,7 @@ pub(crate) struct Command {
     grows_with_store: bool,
 }
 
-/// How a command makes a value larger.
+/// How the memory of a key grows with a write command, for estimates of the memory that a run needs.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Growth {
     /// `appends`: also if the same command was sent before.

@@ -7,7 +7,7 @@ use crate::sizing::model::Pattern;
 pub(super) const SLOW_EVICTION: f64 = 2.0;
 /// Keys with a fixed TTL that were all written at the start also expire together. After this many TTLs, they hardly do any more.
 pub(super) const FIXED_TTLS: f64 = 2.0;
-/// The few keys that stay in use for more than this many TTLs do not lengthen the warm-up.
+/// The warm-up waits at most this many TTLs for the keys from before the run to go out of use.
 const REPLACED_TTLS: f64 = 4.0;
 /// A pattern with a smaller share of the memory and of the requests does not lengthen the warm-up.
 const SHARE_MIN: f64 = 0.01;
@@ -99,8 +99,8 @@ fn filled_s(pattern: &Pattern, length_s: f64) -> f64 {
     filled.filter(|_| !has_fixed_ttl).unwrap_or(f64::INFINITY)
 }
 
-/// Returns the time after which new keys have replaced nearly all of those that are in use at the start. These were never written, so
-/// they miss for all their life if reads do not store them.
+/// Returns the time after which nearly all keys that are in use were created during the run. Older ones were never written, so every
+/// read of them misses if reads do not refill them.
 fn replaced_s(pattern: &Pattern, length_s: f64) -> f64 {
     let touches = |time_s: f64| {
         let dying = pattern.classes.iter().filter(|one| one.deaths_per_s > 0.0);

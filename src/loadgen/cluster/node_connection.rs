@@ -98,7 +98,6 @@ pub(super) struct NodeConnection {
     expected: VecDeque<Id>,
     /// Requests that will be sent when the connection to the node is open.
     waiting: Vec<(Id, Before)>,
-    /// Whether the last attempt to connect has failed.
     has_failed_to_connect: bool,
 }
 

@@ -354,7 +354,7 @@ impl Operation {
             || Command::named(self.command()).is_none_or(may_write)
     }
 
-    /// How the command makes a value larger, if it does not just replace it or a part of it.
+    /// `None` for a command that only overwrites, as SET and HSET do.
     pub(crate) fn growth(&self) -> Option<Growth> {
         Command::named(self.command())?.growth(|option| {
             self.words.iter().any(|word| match word {

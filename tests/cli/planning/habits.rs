@@ -181,7 +181,7 @@ fn the_order_has_room_for_a_stream_that_is_never_trimmed() {
     assert!(has_note(&answer, "never trims them"));
 }
 
-/// The large key needs as much memory as all pages. A sample has it once or not at all, but never a fair share of it.
+/// The large key needs as much memory as all pages. A sample either misses it or overrates it.
 #[test]
 fn one_large_key_does_not_change_the_size_of_the_others() {
     let today = today();
