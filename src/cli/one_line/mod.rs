@@ -170,12 +170,31 @@ impl OwnArgs {
         Ok(plan)
     }
 
+    /// Prints the workload in `text`. What a file cannot say about the login is named in a comment, and in a warning for a user who
+    /// redirects the output.
+    fn print(&self, text: &str, server: &Server) -> anyhow::Result<()> {
+        let missing = [
+            (self.password.command().is_some()).then_some(
+                "a workload cannot name a password command; give `cachebench run` the options --target and --password-command",
+            ),
+            server.has_sentinel_password().then_some(
+                "the password of the Sentinels is left out; give `cachebench run` the whole address with --target",
+            ),
+        ];
+        let mut comments = String::new();
+        for advice in missing.into_iter().flatten() {
+            terminal::warning(advice);
+            comments += &format!("# Note: {advice}.\n");
+        }
+        Ok(terminal::result(&format!("{comments}{text}"))?)
+    }
+
     /// Returns the plan of `translation`, or prints its workload if the user has asked for that.
     fn prepare(&self, translation: &Translation, is_quiet: bool) -> anyhow::Result<Option<Plan>> {
         let text = self.workload(translation)?;
         let mut plan = self.plan(&text, &translation.server)?;
         if self.print_workload {
-            terminal::result(&text)?;
+            self.print(&text, &translation.server)?;
             return Ok(None);
         }
         if plan.target.is_external() {

@@ -136,6 +136,7 @@ impl Server {
         let Some(url) = self.url() else {
             return self.started(variable.is_some() || !allow.is_empty());
         };
+        let url = without_settings(&url, is_sentinel_password);
         let mut shown = without_password(&url);
         let has_password = self.password.is_some() || shown != url;
         // Beside another password, a single word before the host is the user. There it would be masked like a password.
@@ -155,6 +156,11 @@ impl Server {
             .maybe("cluster", self.is_cluster.then_some("true"))
             .maybe("allow", (!allow.is_empty()).then_some(allow));
         Ok(Map::of("endpoint", endpoint).into())
+    }
+
+    /// Whether the address has a password for the Sentinels, for which a workload has no variable.
+    pub(super) fn has_sentinel_password(&self) -> bool {
+        (self.url()).is_some_and(|url| without_settings(&url, is_sentinel_password) != url)
     }
 
     fn started(&self, has_other_options: bool) -> Result<Yaml, BadInput> {
@@ -220,10 +226,19 @@ fn without_password(url: &str) -> String {
     let url = url
         .replace(&format!("//{MASK}@"), "//")
         .replace("//@", "//");
-    let Some((address, query)) = url.split_once('?') else {
-        return url;
+    without_settings(&url, |setting| setting.ends_with(MASK))
+}
+
+fn is_sentinel_password(setting: &str) -> bool {
+    setting.starts_with("sentinel_password=")
+}
+
+fn without_settings(url: &str, is_removed: impl Fn(&str) -> bool) -> String {
+    let query = Url::split(url).map_or("", |parts| parts.query);
+    let Some(address) = url.strip_suffix(&format!("?{query}")) else {
+        return url.to_owned();
     };
-    let settings = query.split('&').filter(|setting| !setting.ends_with(MASK));
+    let settings = query.split('&').filter(|setting| !is_removed(setting));
     match settings.collect::<Vec<_>>().join("&") {
         query if query.is_empty() => address.to_owned(),
         query => format!("{address}?{query}"),

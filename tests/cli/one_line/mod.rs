@@ -207,6 +207,29 @@ fn passwords_appear_nowhere() {
 }
 
 #[test]
+fn a_printed_workload_names_the_login_that_it_lacks() {
+    let place = Place::with("");
+    for (line, option) in [
+        (
+            "bench redis+sentinel://a.invalid/m?sentinel_password=hush",
+            "whole address with --target",
+        ),
+        (
+            "bench redis://a.invalid --password-command hush",
+            "--target and --password-command",
+        ),
+    ] {
+        let printed = place.must_end(0, &format!("{line} --print-workload"));
+        for text in [&printed.stdout, &printed.stderr] {
+            assert!(text.contains(option) && !text.contains("hush"), "{text}");
+        }
+        assert!(!printed.stdout.contains("password_env"), "{line}");
+        std::fs::write(place.workload(), printed.stdout).unwrap();
+        place.must_end(0, "check workload.yaml");
+    }
+}
+
+#[test]
 fn what_is_not_supported_is_refused_by_name_with_a_way() {
     let place = Place::with("");
     for (line, words) in [
