@@ -8,6 +8,7 @@
     reason = "shared by tests and benchmarks, which use what they need of it tell what is left out, and end by panicking"
 )]
 
+pub(crate) mod command_stats;
 pub(crate) mod memcached;
 #[path = "../../embedded-server/tests/common/wait.rs"]
 pub(crate) mod wait;
@@ -194,6 +195,15 @@ impl Server {
         self.client()
             .get_connection()
             .expect("the server accepts a connection")
+    }
+
+    /// Sends a command whose arguments are separated by spaces.
+    pub(crate) fn ask<T: redis::FromRedisValue>(&self, line: &str) -> T {
+        let words: Vec<&str> = line.split(' ').collect();
+        let reply = redis::cmd(words[0])
+            .arg(&words[1..])
+            .query(&mut self.connect());
+        reply.unwrap_or_else(|error| panic!("{line}: {error}"))
     }
 
     /// Returns the number in a field of INFO.

@@ -1,41 +1,13 @@
 //! Compares the counters in recordings with those of the server.
 
-use std::collections::BTreeMap;
 use std::time::Instant;
 
 use cachebench::report::{Figures, text};
 use cachebench::runner::Event;
 
 use crate::common::Server;
+use crate::common::command_stats::command_stats;
 use crate::{Allow, assert_closed, phases, plan_for, redis, run};
-
-/// Returns the number of calls of each command from INFO commandstats.
-pub(crate) fn calls(server: &Server) -> BTreeMap<String, u64> {
-    let text = command_stats(server);
-    let call = |line: &str| {
-        let (name, figures) = line.strip_prefix("cmdstat_")?.split_once(":calls=")?;
-        Some((name.to_owned(), figures.split(',').next()?.parse().ok()?))
-    };
-    text.lines().filter_map(call).collect()
-}
-
-fn command_stats(server: &Server) -> String {
-    let mut info = redis::cmd("INFO");
-    let stats = info.arg("commandstats").query(&mut server.connect());
-    stats.expect("INFO")
-}
-
-/// Returns how many calls of `command` the server has rejected before it executed them.
-fn rejected_calls(server: &Server, command: &str) -> u64 {
-    let text = command_stats(server);
-    let count = |line: &str| {
-        let figures = line.strip_prefix(&format!("cmdstat_{command}:"))?;
-        let mut figures = figures.trim().split(',');
-        let rejected = figures.find_map(|figure| figure.strip_prefix("rejected_calls="));
-        rejected?.parse().ok()
-    };
-    text.lines().find_map(count).unwrap_or(0)
-}
 
 /// The recorded rate must match the number of commands counted by the server, divided by the duration of the phase.
 #[test]
@@ -79,7 +51,7 @@ phases:
 }
 
 fn sum_of_calls(server: &Server) -> u64 {
-    let calls = calls(server);
+    let calls = server.all_calls();
     ["get", "set"]
         .iter()
         .filter_map(|name| calls.get(*name))
@@ -104,7 +76,7 @@ phases:
   - mix: { name: steady, count: 2k, rate: 4k/s, clients: 5, operations: get }
 ";
     let recording = run(&plan_for(&server, yaml, Allow::All), |_| ()).expect("a recording");
-    let calls = calls(&server);
+    let calls = server.all_calls();
     let phases = phases(&recording);
     phases.iter().for_each(assert_closed);
     // If the run is late, it reads its own key with GET. The server counts this as a hit.
@@ -156,7 +128,8 @@ phases: [ save: { keys: all, pipeline: 10 } ]
     assert_closed(phase);
     assert!(phase.errors["OOM"] > 0);
     // The run also renews its lease every second, with other commands, which the full server rejects too.
-    assert_eq!(phase.errors["OOM"], rejected_calls(&server, "set"));
+    let rejected = command_stats(&mut server.connect(), "rejected_calls");
+    assert_eq!(phase.errors["OOM"], rejected["set"]);
     let interval_errors: u64 = recording.variants[0].repetitions[0]
         .timeline
         .iter()

@@ -88,15 +88,7 @@ fn fill(server: &Server) {
 
 /// Returns the commands that the server has executed since CONFIG RESETSTAT.
 fn executed(server: &Server) -> Vec<String> {
-    let mut info = redis::cmd("INFO");
-    let stats: String = info
-        .arg("commandstats")
-        .query(&mut server.connect())
-        .expect("INFO");
-    let names = stats
-        .lines()
-        .filter_map(|line| line.strip_prefix("cmdstat_")?.split(':').next());
-    names.map(str::to_owned).collect()
+    server.all_calls().into_keys().collect()
 }
 
 #[test]

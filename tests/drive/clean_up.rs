@@ -4,16 +4,6 @@ use crate::common::Server;
 use crate::courtesy::plan_with;
 use crate::{redis, run};
 
-fn calls(server: &Server, command: &str) -> u64 {
-    let stats = redis::cmd("INFO")
-        .arg("commandstats")
-        .query::<String>(&mut server.connect());
-    let stats = stats.expect("INFO");
-    let rest = stats.split_once(&format!("cmdstat_{command}:calls="));
-    let calls = rest.and_then(|(_, rest)| rest.split(',').next());
-    calls.map_or(0, |calls| calls.parse().expect("a number"))
-}
-
 fn stored(server: &Server) -> u64 {
     let count = redis::cmd("DBSIZE").query(&mut server.connect());
     count.expect("DBSIZE")
@@ -46,12 +36,12 @@ fn only_written_keys_are_deleted_and_the_keys_of_others_are_not_searched() {
         run(&plan_with(&server, &yaml, "w.yaml", &[]), |_| ()).expect("a recording");
         assert_eq!(stored(&server), 20_000, "{settings}");
         // One more DEL removes the lease.
-        let deleted = calls(&server, "del");
+        let deleted = server.calls("del");
         assert!(
             (2..=written + 1).contains(&deleted),
             "{settings}: {deleted}"
         );
-        assert_eq!(calls(&server, "scan"), 0, "{settings}");
+        assert_eq!(server.calls("scan"), 0, "{settings}");
     }
 }
 
@@ -66,5 +56,5 @@ fn keys_of_an_earlier_run_without_a_lease_cause_no_hits() {
     let yaml = "{ keys: { count: 1M }, phases: [ read: { keys: 0..10 } ] }";
     let recording = run(&plan_with(&server, yaml, "w.yaml", &[]), |_| ()).expect("a recording");
     assert_eq!(crate::phases(&recording)[0].hits, 0);
-    assert_eq!((stored(&server), calls(&server, "del")), (0, 2));
+    assert_eq!((stored(&server), server.calls("del")), (0, 2));
 }

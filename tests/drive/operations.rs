@@ -5,7 +5,6 @@ use std::collections::BTreeMap;
 
 use cachebench::recording::model::{PhaseRecord, Recording};
 
-use crate::accounts::calls;
 use crate::common::{Kind, Server};
 use crate::{Allow, assert_closed, phases, plan_for, run};
 
@@ -36,7 +35,7 @@ fn assert_counted(server: &Server, phases: &[PhaseRecord]) {
             *counted.entry(command.to_owned()).or_default() += count;
         }
     }
-    let calls = calls(server);
+    let calls = server.all_calls();
     // PING is not compared, since the functions that start and stop servers also send it.
     counted.remove("ping");
     for (command, count) in counted {
@@ -92,7 +91,7 @@ fn every_named_operation_is_counted_as_the_server_counts_it() {
             let lookups = (server.info("keyspace_hits"), server.info("keyspace_misses"));
             // The run reads its own key with GET if it is late (see `assert_counted`). The server counts this as a hit.
             let sent = reads.operations_by_kind.get("get").copied();
-            let seen = calls(&server).get("get").copied();
+            let seen = server.all_calls().get("get").copied();
             let own = seen.unwrap_or_default() - sent.unwrap_or_default();
             assert_eq!(
                 (reads.hits + own, reads.misses),
@@ -127,7 +126,7 @@ fn commands_of_a_workload_are_counted_as_the_server_counts_them() {
         );
         let recording = drive(&server, &yaml);
         let reads = &phases(&recording)[1];
-        let own = calls(&server).get("get").copied().unwrap_or_default();
+        let own = server.all_calls().get("get").copied().unwrap_or_default();
         let lookups = (server.info("keyspace_hits"), server.info("keyspace_misses"));
         assert_eq!((reads.hits + own, reads.misses), lookups, "{command}");
         let missing = reads

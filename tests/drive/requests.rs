@@ -10,10 +10,10 @@ use eviction::SimulatedPolicy;
 use redis::Commands as _;
 use serde_json::Value;
 
-use crate::accounts::calls;
 use crate::certificates::Certificates;
 use crate::cluster::{ask, cluster};
 use crate::common::Server;
+use crate::common::command_stats::command_stats;
 use crate::{assert_closed, phases, redis, run};
 
 /// Runs a workload whose expectations must hold.
@@ -94,7 +94,7 @@ fn watched_transactions_abort_as_the_server_says() {
 expect: [mix.errors == 0, mix.transactions == 600, mix.aborts > 0]",
             server.url()
         ));
-        let (calls, phase) = (calls(&server), &phases(&recording)[0]);
+        let (calls, phase) = (server.all_calls(), &phases(&recording)[0]);
         let aborts = number(&json(&recording, 0)["transactions"]["aborts"]);
         assert_eq!(
             (calls["exec"], calls["watch"] - calls["incr"]),
@@ -163,18 +163,8 @@ expect: [mix-3.errors == 0, mix-3.hits == 90, mix-3.aborts == 0]",
     ));
     assert_eq!(phases(&recording).len(), 3);
     for node in cluster.addresses() {
-        let mut connection = connect(node);
-        let stats: String = redis::cmd("INFO")
-            .arg("commandstats")
-            .query(&mut connection)
-            .expect("INFO");
-        let calls = |name: &str| {
-            let line = stats
-                .lines()
-                .find_map(|line| line.strip_prefix(&format!("cmdstat_{name}:calls=")));
-            line.and_then(|line| line.split(',').next()?.parse::<u64>().ok())
-                .expect("calls")
-        };
+        let counts = command_stats(&mut connect(node), "calls");
+        let calls = |name: &str| counts[name];
         let each = calls("incr");
         assert_eq!(
             ["wait", "watch", "multi", "exec"].map(calls),

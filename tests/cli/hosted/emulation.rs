@@ -5,7 +5,7 @@ use std::net::{SocketAddr, TcpListener, TcpStream};
 use std::sync::{Arc, Mutex};
 use std::thread;
 
-use super::{ask, redis};
+use super::redis;
 use crate::common::wait::wait_until;
 use crate::common::{Server, free_port};
 
@@ -60,9 +60,11 @@ impl Hosted {
             if is_cluster { &cluster } else { "" }
         ))?;
         if is_cluster {
-            ask::<()>(&server, "CLUSTER ADDSLOTSRANGE 0 16383");
+            server.ask::<()>("CLUSTER ADDSLOTSRANGE 0 16383");
             wait_until("the cluster", || {
-                ask::<String>(&server, "CLUSTER INFO").contains("cluster_state:ok")
+                server
+                    .ask::<String>("CLUSTER INFO")
+                    .contains("cluster_state:ok")
             });
         }
         let listener = TcpListener::bind(address).expect("a port");

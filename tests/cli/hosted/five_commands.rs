@@ -2,17 +2,16 @@
 
 use std::fs;
 
-use super::{REPLAY, ask, calls, keys, phases, redis, trace};
+use super::{REPLAY, keys, phases, redis, trace};
 use crate::common::Server;
 use crate::tool::Place;
 
 /// Adds a user with these rights and a key of others, and returns the options to run as this user.
 fn with_few_rights(server: &Server, more: &str) -> String {
-    ask::<()>(
-        server,
-        &format!("ACL SETUSER ann on >pw ~team:* +ping +get +set +exists +del{more}"),
-    );
-    ask::<()>(server, "SET team:w:theirs 1");
+    server.ask::<()>(&format!(
+        "ACL SETUSER ann on >pw ~team:* +ping +get +set +exists +del{more}"
+    ));
+    server.ask::<()>("SET team:w:theirs 1");
     format!(
         "--out out --quiet --target redis://ann:pw@127.0.0.1:{} --key-prefix team:",
         server.port
@@ -23,10 +22,7 @@ fn with_few_rights(server: &Server, more: &str) -> String {
 fn a_replay_deletes_its_keys_and_those_of_a_killed_run_without_scan() {
     let Some(server) = redis("") else { return };
     let options = with_few_rights(&server, "");
-    ask::<()>(
-        &server,
-        "MSET team:cachebench:w:7 old team:cachebench:w:cachebench-run ended",
-    );
+    server.ask::<()>("MSET team:cachebench:w:7 old team:cachebench:w:cachebench-run ended");
     let place = Place::with(REPLAY);
     fs::write(place.folder().join("trace.txt"), trace()).unwrap();
     place.must_end(0, &format!("run workload.yaml {options}"));
@@ -60,7 +56,7 @@ fn keys_of_logs_and_templates_are_deleted_without_scan() {
     };
     fs::write(place.folder().join("log.txt"), commands.map(line).concat()).unwrap();
     place.must_end(0, &format!("run workload.yaml {options}"));
-    assert_eq!((calls(&server, "hset"), calls(&server, "renamenx")), (1, 1));
+    assert_eq!((server.calls("hset"), server.calls("renamenx")), (1, 1));
     assert_eq!(keys(&server), ["team:w:theirs"]);
 }
 
@@ -82,7 +78,7 @@ fn a_replay_runs_beside_keys_of_others_only_if_it_fits() {
     let Some(server) = redis("--maxmemory 4mb --maxmemory-policy allkeys-lru") else {
         return;
     };
-    ask::<()>(&server, "SET health ok");
+    server.ask::<()>("SET health ok");
     let place = Place::with(REPLAY);
     fs::write(place.folder().join("trace.txt"), trace()).unwrap();
     let line = format!(
@@ -112,10 +108,10 @@ fn a_replay_runs_beside_keys_of_others_only_if_it_fits() {
     Place::with(copying)
         .must_end(2, &line)
         .must_be(2, &["is unknown"]);
-    assert_eq!(calls(&server, "set"), 1);
+    assert_eq!(server.calls("set"), 1);
     place.must_end(0, &line);
     assert_eq!(
-        (calls(&server, "set"), keys(&server)),
+        (server.calls("set"), keys(&server)),
         (301, vec!["health".to_owned()])
     );
 }

@@ -3,7 +3,7 @@
 use cachebench::recording::model::Recording;
 
 use super::emulation::{Hosted, Service};
-use super::{ask, calls, keys, phases, redis};
+use super::{keys, phases, redis};
 use crate::tool::Place;
 
 /// Room for about 900 keys of 2,000 bytes, with the policy that most services have by default.
@@ -111,14 +111,14 @@ fn a_flood_needs_an_empty_server_with_a_limit_within_reach() {
         let Some(hosted) = Hosted::start(service, SMALL) else {
             return;
         };
-        ask::<()>(&hosted.server, "SETEX session 1000 theirs");
+        hosted.server.ask::<()>("SETEX session 1000 theirs");
         run(
             &hosted.url,
             "",
             &["fills the whole server", "--allow evict"],
         );
         assert_eq!(
-            (calls(&hosted.server, "set"), keys(&hosted.server)),
+            (hosted.server.calls("set"), keys(&hosted.server)),
             (0, vec!["session".to_owned()])
         );
     }
@@ -131,7 +131,7 @@ fn a_flood_needs_an_empty_server_with_a_limit_within_reach() {
         "--set capacity.up_to=200kb",
         &["without evicting", "capacity.up_to"],
     );
-    assert!((150..200).contains(&calls(&hosted.server, "set")) && keys(&hosted.server).is_empty());
+    assert!((150..200).contains(&hosted.server.calls("set")) && keys(&hosted.server).is_empty());
 }
 
 #[test]

@@ -25,26 +25,8 @@ fn redis(directives: &str) -> Option<Server> {
     Server::start(Kind::Redis, &directives)
 }
 
-/// Sends a command whose arguments are separated by spaces.
-fn ask<T: redis::FromRedisValue>(server: &Server, line: &str) -> T {
-    let words: Vec<&str> = line.split(' ').collect();
-    let reply = redis::cmd(words[0])
-        .arg(&words[1..])
-        .query(&mut server.connect());
-    reply.unwrap_or_else(|error| panic!("{line}: {error}"))
-}
-
 fn keys(server: &Server) -> Vec<String> {
-    ask(server, "KEYS *")
-}
-
-/// Returns how often the server has executed `command`.
-fn calls(server: &Server, command: &str) -> u64 {
-    let text: String = ask(server, "INFO commandstats");
-    let rest = text.split_once(&format!("cmdstat_{command}:calls="));
-    rest.map_or(0, |(_, rest)| {
-        rest.split(',').next().unwrap().parse().unwrap()
-    })
+    server.ask("KEYS *")
 }
 
 fn phases(recording: &Recording) -> &[PhaseRecord] {

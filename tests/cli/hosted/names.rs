@@ -4,7 +4,7 @@ use std::fs;
 use std::process::{Child, Command};
 
 use super::emulation::{Hosted, Service};
-use super::{ask, calls, interrupt, keys};
+use super::{interrupt, keys};
 use crate::common::{free_port, wait_while_running};
 use crate::tool::{Ending, Place, through};
 
@@ -52,10 +52,8 @@ fn moves(service: Service, options: &[&str], fail_over: impl FnOnce(&mut Hosted,
         .args(options);
     let mut run = through(wrapper, &run).spawn().unwrap();
     let is_loaded = |run: &mut Child, hosted: &Hosted| {
-        let before = calls(&hosted.server, "set");
-        wait_while_running(run, "writes", || {
-            calls(&hosted.server, "set") >= before + 30
-        });
+        let before = hosted.server.calls("set");
+        wait_while_running(run, "writes", || hosted.server.calls("set") >= before + 30);
     };
     is_loaded(&mut run, &old);
     point_at(3);
@@ -81,10 +79,8 @@ fn a_run_follows_the_name_when_the_server_becomes_a_replica() {
         "phases=[ mix: { operations: { set: 100% }, clients: 2, pipeline: 4, for: 10m } ]",
     ];
     moves(Service::Nodes, &options, |old, new| {
-        ask(
-            &old.server,
-            &format!("REPLICAOF 127.0.0.1 {}", new.server.port),
-        )
+        old.server
+            .ask(&format!("REPLICAOF 127.0.0.1 {}", new.server.port))
     });
 }
 

@@ -6,7 +6,7 @@ use std::path::Path;
 use std::process::{Child, Command, Stdio};
 
 use super::flood::{SMALL, flood};
-use super::{REPLAY, calls, keys, phases, redis, trace};
+use super::{REPLAY, keys, phases, redis, trace};
 use crate::common::{Server, free_port, program_or_skip, wait_while_running};
 use crate::tool::Place;
 
@@ -85,7 +85,7 @@ fn twemproxy_gets_a_replay_and_a_flood() {
     assert!(
         servers
             .iter()
-            .all(|server| calls(server, "set") > 100 && keys(server).is_empty())
+            .all(|server| server.calls("set") > 100 && keys(server).is_empty())
     );
 
     // The proxy does not tell whether the servers have keys of others.

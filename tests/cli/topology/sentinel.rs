@@ -2,7 +2,7 @@
 
 use std::process::{Child, Command, Stdio};
 
-use super::{ask, calls, first_repetition, keys, metrics, redis};
+use super::{first_repetition, keys, metrics, redis};
 use crate::common::wait::wait_until;
 use crate::common::{Kind, Server, free_port, wait_while_running};
 use crate::tool::{Ending, Place};
@@ -18,10 +18,12 @@ fn replicated() -> Option<(Server, Server)> {
         "--repl-diskless-sync-delay 0 --replicaof 127.0.0.1 {}",
         master.port
     ))?;
-    ask::<()>(&master, "SET theirs 1");
+    master.ask::<()>("SET theirs 1");
     wait_until("the replica has the data", || {
         keys(&replica).len() == 1
-            && ask::<String>(&master, "INFO replication").contains("state=online")
+            && master
+                .ask::<String>("INFO replication")
+                .contains("state=online")
     });
     Some((master, replica))
 }
@@ -76,7 +78,7 @@ impl Drop for Sentinel {
 /// Starts the run, and returns when its second phase writes to `master`.
 fn writing(place: &Place, target: &str, master: &Server) -> Child {
     let mut run = place.run().args(["--target", target]).spawn().unwrap();
-    wait_while_running(&mut run, "the mix has begun", || calls(master, "set") > 220);
+    wait_while_running(&mut run, "the mix has begun", || master.calls("set") > 220);
     run
 }
 
@@ -122,9 +124,9 @@ fn a_failover_under_the_address_of_the_master_is_reported_and_leaves_no_keys() {
         };
         let place = Place::with(&WRITING.replace("6s", "2s"));
         let run = writing(&place, &master.url(), &master);
-        ask::<()>(&replica, "REPLICAOF NO ONE");
+        replica.ask::<()>("REPLICAOF NO ONE");
         if is_demoted {
-            ask::<()>(&master, &format!("REPLICAOF 127.0.0.1 {}", replica.port));
+            master.ask::<()>(&format!("REPLICAOF 127.0.0.1 {}", replica.port));
         }
         let made = format!("has made 127.0.0.1:{} the master", replica.port);
         let ending = Ending::from(run.wait_with_output().unwrap());
@@ -193,7 +195,7 @@ fn a_wrong_address_or_name_gets_the_next_step() {
             .join(" ");
         assert!(message.contains(&advice), "{message}");
     }
-    assert_eq!(calls(&master, "set"), 1);
+    assert_eq!(master.calls("set"), 1);
 }
 
 #[test]
@@ -208,13 +210,13 @@ fn reads_go_to_the_replica_of_a_master() {
         metrics(&place, &format!("--target {}", master.url()))("read.errors"),
         0.0
     );
-    assert_eq!(calls(&replica, "get"), 300);
+    assert_eq!(replica.calls("get"), 300);
     let place = Place::with("keys: { count: 50 }\nphases: [ read: { count: 70 } ]");
     assert_eq!(
         metrics(&place, &format!("--target {}", replica.url()))("read.misses"),
         70.0
     );
-    assert_eq!((calls(&replica, "get"), keys(&master).len()), (370, 1));
+    assert_eq!((replica.calls("get"), keys(&master).len()), (370, 1));
 }
 
 #[test]
@@ -227,7 +229,7 @@ fn a_replica_that_applies_no_writes_lags_for_that_long() {
 phases: [ mix: { operations: { get: 50%, set: 50% }, read_from: replicas, rate: 200/s, for: 2s } ]
 expect: [ mix.replica_lag.max > 300ms, mix.replica_lag.mean < mix.replica_lag.max ]",
     );
-    ask::<()>(&replica, "CLIENT PAUSE 600000 WRITE");
+    replica.ask::<()>("CLIENT PAUSE 600000 WRITE");
     let ending = Ending::of(place.run().args(["--target", &master.url()]));
     ending.must_be(0, &[]);
     assert!(ending.stdout.contains("max lag"), "{}", ending.stdout);

@@ -8,7 +8,7 @@ use std::process::{Child, Command, Stdio};
 use cachebench::runner::{self, Event, Observer, StopFlag};
 use cachebench::workload::{self, Overrides};
 
-use super::{ask, calls, first_repetition, keys, metrics, redis};
+use super::{first_repetition, keys, metrics, redis};
 use crate::common::{Server, free_port, program_or_skip, wait_while_running};
 use crate::tool::{Ending, Place};
 
@@ -129,7 +129,7 @@ fn every_key_goes_to_the_same_server_as_through_twemproxy() {
             placed.1,
             "{query}"
         );
-        servers.iter().for_each(|one| ask(one, "FLUSHALL"));
+        servers.iter().for_each(|one| one.ask("FLUSHALL"));
     }
 }
 
@@ -147,7 +147,7 @@ expect: [ write.errors == 0, read.written.hit_ratio == 100%, read.absent.hit_rat
     );
     let metric = metrics(&place, &format!("--target {}", url(&servers)));
     assert_eq!(metric("read.hits") + metric("read.misses"), 2400.0);
-    assert_eq!(servers.each_ref().map(|one| calls(one, "mget")), [40; 3]);
+    assert_eq!(servers.each_ref().map(|one| one.calls("mget")), [40; 3]);
 }
 
 #[test]
@@ -158,7 +158,7 @@ fn the_keys_of_others_are_safe_on_every_server() {
     let Some(small) = redis("--maxmemory 3mb --maxmemory-policy allkeys-random") else {
         return;
     };
-    ask::<()>(&small, "SET theirs 1");
+    small.ask::<()>("SET theirs 1");
     let servers = [free, small];
     let place = Place::with("keys: { count: 2000 }\nvalues: { fixed: 4kb }\nphases: [ save ]");
     let run = |options: &str| {
@@ -173,7 +173,7 @@ fn the_keys_of_others_are_safe_on_every_server() {
         2,
         &[&format!("127.0.0.1:{}/0 contains 1 keys", servers[1].port)],
     );
-    assert_eq!(servers.each_ref().map(|one| calls(one, "set")), [0, 1]);
+    assert_eq!(servers.each_ref().map(|one| one.calls("set")), [0, 1]);
     assert_eq!(servers.each_ref().map(|one| keys(one).len()), [0, 1]);
     assert_eq!(servers[0].info("maxmemory"), 0);
 }
@@ -218,7 +218,7 @@ events:
     close(metric("adding.moved_keys"), 1.0 - metric("three.hit_ratio"));
     close(
         metric("adding.moved_keys"),
-        calls(&servers[2], "set") as f64 / 900.0,
+        servers[2].calls("set") as f64 / 900.0,
     );
     // The keys of server 1 are on no other server.
     close(metric("removing.moved_keys"), 1.0 - metric("survival.all"));
