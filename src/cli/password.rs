@@ -110,7 +110,10 @@ fn fill_one(plan: &mut Plan) -> anyhow::Result<()> {
             ..
         } = &mut application.origin.database
         {
-            fill_text(password, password_env, "database")?;
+            if !password_env.is_empty() {
+                *password = read(password_env, "database")?;
+            }
+            mask::remember(password);
             let variables = std::env::vars_os().filter_map(|(name, value)| {
                 Some((name.into_string().ok()?, value.into_string().ok()?))
             });
@@ -140,18 +143,16 @@ pub(super) fn fill_endpoint(endpoint: &mut Endpoint, timeouts: &Timeouts) -> any
     if endpoint.password.is_empty() && endpoint.password_env.is_empty() {
         targets::login::complete(endpoint, fallback(), timeouts);
     }
-    fill_text(&mut endpoint.password, &endpoint.password_env, "server")
-}
-
-/// Sets `password` from the environment variable `name`, if that is not empty. Error messages say that `whose` needs it.
-fn fill_text(password: &mut String, name: &str, whose: &str) -> anyhow::Result<()> {
-    if !name.is_empty() {
-        *password = read(name, whose)?;
+    if !endpoint.password_env.is_empty() {
+        let password = read(&endpoint.password_env, "server")?;
+        mask::remember(&password);
+        targets::login::set_password(endpoint, password, timeouts);
     }
-    mask::remember(password);
+    mask::remember(&endpoint.password);
     Ok(())
 }
 
+/// Reads the environment variable `name`. Error messages say that `whose` needs it.
 fn read(name: &str, whose: &str) -> anyhow::Result<String> {
     let is_name = name
         .bytes()

@@ -57,7 +57,13 @@ pub(super) fn last_word(text: &str) -> &str {
 
 /// The places of the passwords in one argument of a command line, in order.
 pub(super) fn in_argument(text: &str) -> Places {
-    merged(in_line(text, 0).0)
+    let mut places = in_line(text, 0).0;
+    // An argument that is a URL goes on after a space.
+    let first_word = text.split_whitespace().next();
+    if first_word.is_some_and(|word| word.contains("://")) {
+        places.extend(in_url(text, text, None));
+    }
+    merged(places)
 }
 
 /// The places of the passwords in a workload, a configuration file or a trace, in order. None spans several lines.
@@ -103,6 +109,9 @@ fn offset(text: &str, part: &str) -> usize {
 fn in_line(line: &str, start: usize) -> (Places, bool) {
     let last_at = line.rfind('@');
     let words = line.split_whitespace();
+    let words = words
+        .flat_map(|word| [Some(word), quoted_url(line, word)])
+        .flatten();
     let mut places: Places = words
         .filter_map(|word| in_url(line, word, last_at))
         .collect();
@@ -149,6 +158,13 @@ pub(super) fn in_rules(rules: &str, start: usize) -> impl Iterator<Item = Range<
         let at = start + offset(rules, secret);
         Some(at..at + secret.len())
     })
+}
+
+/// The whole URL that begins with a quote in `word`. It can contain spaces.
+fn quoted_url<'a>(line: &'a str, word: &str) -> Option<&'a str> {
+    let (before, _) = word.split_once("://")?;
+    let at = offset(line, word) + before.rfind(['"', '\''])?;
+    line[at + 1..].split(&line[at..=at]).next()
 }
 
 /// The place in `line` of the password of a URL in `word`. `last_at` is the place of the line's last `@`.
@@ -264,6 +280,8 @@ mod tests {
         for text in [
             "target: redis://ann:«p@s/s#?:»@host:1/0",
             "{ url: 'redis://:«two words»@host', allow: [config] }",
+            "{ url: 'redis://:«p@w tail»@host', name: 'a@b' }",
+            "target: \"redis://ann:«12 w»@host\"",
             "redis://«alone»@host",
             "Valkey://«alone»@host",
             "--target=redis+sentinel://«alone»@host/name",
@@ -293,6 +311,13 @@ mod tests {
             let masked = masked.map(|(at, part)| if at % 2 == 0 { part } else { "***" });
             assert_eq!(excerpt(&parts.concat()), masked.collect::<String>());
         }
+    }
+
+    #[test]
+    fn a_url_in_an_argument_may_contain_spaces() {
+        let words = ["--target=redis://:p@w tail@h", "redis://two words@h"];
+        let masked = crate::mask::arguments(&words.map(str::to_owned));
+        assert_eq!(masked, ["--target=redis://:***@h", "redis://***@h"]);
     }
 
     proptest! {

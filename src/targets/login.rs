@@ -23,6 +23,15 @@ pub(crate) fn complete(endpoint: &mut Endpoint, fallback: Option<String>, timeou
     }
 }
 
+/// Gives `endpoint` the password of an option. If the only word of its address is the same, that need not be a user.
+pub(crate) fn set_password(endpoint: &mut Endpoint, password: String, timeouts: &Timeouts) {
+    if endpoint.password.is_empty() && !password.is_empty() && endpoint.user == password {
+        complete(endpoint, Some(password), timeouts);
+    } else {
+        endpoint.password = password;
+    }
+}
+
 /// Whether the server serves the default user with `password`. The result is none if it cannot be reached, which the next connection
 /// will report.
 fn accepts(endpoint: &Endpoint, password: &str, timeouts: &Timeouts) -> Option<bool> {

@@ -4,6 +4,8 @@
 
 pub(crate) mod libpq;
 
+use std::fmt;
+
 use percent_encoding::percent_decode_str;
 
 /// The message for an address that a special character in its password has torn apart. It shows no part of the
@@ -11,7 +13,7 @@ use percent_encoding::percent_decode_str;
 pub(crate) const TORN_PASSWORD: &str = "a `/` in a password must be written as %2F";
 
 /// The parts of `scheme://user:password@hosts/path?query`. They are not decoded yet, and absent ones are empty.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub(crate) struct Url<'a> {
     pub(crate) scheme: &'a str,
     pub(crate) user: &'a str,
@@ -62,6 +64,23 @@ impl<'a> Url<'a> {
         let in_name = self.settings().any(|(name, _)| name.contains('@'));
         let has_colon = !self.password.is_empty() || self.hosts.contains(':');
         has_colon && (in_name || self.path.contains('@') && !self.hosts.is_empty())
+    }
+}
+
+impl fmt::Display for Url<'_> {
+    fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(out, "{}://{}", self.scheme, self.user)?;
+        if !self.password.is_empty() {
+            write!(out, ":{}", self.password)?;
+        }
+        if !self.user.is_empty() || !self.password.is_empty() {
+            out.write_str("@")?;
+        }
+        write!(out, "{}{}", self.hosts, self.path)?;
+        if !self.query.is_empty() {
+            write!(out, "?{}", self.query)?;
+        }
+        Ok(())
     }
 }
 
@@ -146,6 +165,7 @@ mod tests {
             let url = Url::split(text).unwrap();
             let found = [url.user, url.password, url.hosts, url.path, url.query];
             assert_eq!((found, url.is_torn()), (parts, false), "{text}");
+            assert_eq!(url.to_string(), text);
         }
         for text in ["x://u:12/3@h", "x://u:12/?3@h", "x://u:p@q/r@h"] {
             assert!(Url::split(text).unwrap().is_torn(), "{text}");

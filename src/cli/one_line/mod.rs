@@ -112,11 +112,13 @@ impl OwnArgs {
         let is_existing = self.no_prefix && is_external;
         let clean_up = if self.keep_keys { "never" } else { "after" };
         let keys = translation.keys.clone();
+        let source = match (self.password.variable(), self.password.command()) {
+            (Some(name), _) => server::Source::Variable(name),
+            (None, Some(_)) => server::Source::Command,
+            (None, None) => server::Source::None,
+        };
         let workload = Map::of("name", self.name.as_deref().unwrap_or(translation.name))
-            .with(
-                "target",
-                server.setting(&self.allow, self.password.variable())?,
-            )
+            .with("target", server.setting(&self.allow, source)?)
             .maybe(
                 "clean_up",
                 (is_external && !is_existing).then_some(clean_up),
@@ -132,7 +134,7 @@ impl OwnArgs {
         Ok(workload.lines(0).join("\n"))
     }
 
-    /// Checks the workload in `text`, and gives its plan the password.
+    /// Checks the workload in `text`, and tells its plan where the password comes from.
     fn plan(&self, text: &str, server: &Server) -> anyhow::Result<Plan> {
         let overrides = Overrides {
             target: server.url(),
@@ -160,10 +162,6 @@ impl OwnArgs {
             }
         })?;
         if let Target::Endpoint(endpoint) = &mut plan.target {
-            if let Some(password) = &server.password {
-                mask::remember(password);
-                endpoint.password.clone_from(password);
-            }
             endpoint.password_env.clear();
             self.password.apply(endpoint);
         }
@@ -175,10 +173,10 @@ impl OwnArgs {
     fn print(&self, text: &str, server: &Server) -> anyhow::Result<()> {
         let missing = [
             (self.password.command().is_some()).then_some(
-                "a workload cannot name a password command; give `cachebench run` the options --target and --password-command",
+                "a workload cannot name a password command; give `cachebench run` its `url` with --target, the --password-command, and any --allow",
             ),
             server.has_sentinel_password().then_some(
-                "the password of the Sentinels is left out; give `cachebench run` the whole address with --target",
+                "the password of the Sentinels is left out; give `cachebench run` its `url` and `sentinel_password` with --target, and any --allow",
             ),
         ];
         let mut comments = String::new();
@@ -199,6 +197,15 @@ impl OwnArgs {
         }
         if plan.target.is_external() {
             crate::system::decline_huge_pages();
+        }
+        if let (Target::Endpoint(endpoint), Some(password)) =
+            (&mut plan.target, &translation.server.password)
+        {
+            mask::remember(password);
+            match translation.server.user {
+                Some(_) => endpoint.password.clone_from(password),
+                None => targets::login::set_password(endpoint, password.clone(), &plan.timeouts),
+            }
         }
         password::fill(&mut plan)?;
         open_files_limit::raise_open_files_limit(&plan)?;

@@ -6,8 +6,8 @@ use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
 
 use super::yaml::{Map, Yaml};
 use crate::cli::exit_code::BadInput;
-use crate::mask::{self, MASK};
-use crate::url::{Url, host_and_port};
+use crate::url::{Url, decoded_or_literal, host_and_port};
+use crate::workload;
 use crate::workload::target_url::scheme_with_tls;
 
 /// The characters that are encoded in the name of a user and in a path.
@@ -19,6 +19,18 @@ const ENCODED: &AsciiSet = &NON_ALPHANUMERIC
 
 /// The port of both tools if the user names none.
 pub(super) const PORT: u16 = 6379;
+
+const SENTINEL_PASSWORD: &str = "sentinel_password";
+
+/// The option that replaces all other passwords of the server.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Source<'a> {
+    None,
+    /// `--password-env`
+    Variable(&'a str),
+    /// `--password-command`
+    Command,
+}
 
 /// The options for TLS that both tools have.
 #[derive(Debug, Clone, Default, clap::Args)]
@@ -107,6 +119,9 @@ impl Server {
         if self.port != PORT {
             url = with_port(&url, self.port).unwrap_or(url);
         }
+        if self.user.is_some() {
+            url = without_user(&url).unwrap_or(url);
+        }
         let protocol = self.memcached.or(self.is_resp3.then_some("3"));
         let database = self.database.filter(|number| *number > 0);
         let settings = [
@@ -123,32 +138,32 @@ impl Server {
         Some(url)
     }
 
-    /// The setting `target` of the workload. `variable` is the environment variable with the password, if the user has named one.
+    /// The setting `target` of the workload.
     ///
     /// # Errors
     ///
-    /// When an option needs a server that is already running.
-    pub(super) fn setting(
-        &self,
-        allow: &[String],
-        variable: Option<&str>,
-    ) -> Result<Yaml, BadInput> {
+    /// When the address is not valid, or an option needs a server that is already running.
+    pub(super) fn setting(&self, allow: &[String], source: Source<'_>) -> Result<Yaml, BadInput> {
         let Some(url) = self.url() else {
-            return self.started(variable.is_some() || !allow.is_empty());
+            return self.started(source != Source::None || !allow.is_empty());
         };
-        let url = without_settings(&url, is_sentinel_password);
-        let mut shown = without_password(&url);
-        let has_password = self.password.is_some() || shown != url;
-        // Beside another password, a single word before the host is the user. There it would be masked like a password.
-        if (variable.is_some() || self.password.is_some())
-            && let Some(parts) = Url::split(&url).filter(|parts| parts.password.is_empty())
-            && !parts.user.is_empty()
-            && Url::split(&shown).is_some_and(|left| left.user.is_empty())
-        {
-            let separator = if shown.contains('?') { '&' } else { '?' };
-            shown = format!("{shown}{separator}username={}", parts.user);
-        }
-        let variable = variable.or(has_password.then_some(crate::cli::password::FALLBACK));
+        // Only in a valid address is it certain where a password ends.
+        workload::endpoint(&url).map_err(BadInput)?;
+        let parts = Url::split(&url).unwrap_or_default();
+        let in_variable = match source {
+            Source::Variable(name) => Some(std::env::var(name).unwrap_or_default()),
+            Source::Command => Some(String::new()),
+            Source::None => None,
+        };
+        let others: Vec<&String> = in_variable.iter().chain(&self.password).collect();
+        let (shown, has_password) = without_passwords(parts, &others);
+        let variable = match source {
+            Source::Variable(name) => Some(name),
+            Source::Command => None,
+            Source::None => {
+                (has_password || !others.is_empty()).then_some(crate::cli::password::FALLBACK)
+            }
+        };
         let allow: Vec<String> = allow.to_vec();
         let endpoint = Map::of("url", shown)
             .maybe("password_env", variable)
@@ -160,7 +175,9 @@ impl Server {
 
     /// Whether the address has a password for the Sentinels, for which a workload has no variable.
     pub(super) fn has_sentinel_password(&self) -> bool {
-        (self.url()).is_some_and(|url| without_settings(&url, is_sentinel_password) != url)
+        let url = self.url().unwrap_or_default();
+        let mut settings = Url::split(&url).unwrap_or_default().settings();
+        settings.any(|(name, _)| name == SENTINEL_PASSWORD)
     }
 
     fn started(&self, has_other_options: bool) -> Result<Yaml, BadInput> {
@@ -209,40 +226,53 @@ impl Server {
 fn with_port(url: &str, port: u16) -> Option<String> {
     let parts = Url::split(url).filter(|parts| !parts.hosts.contains(','))?;
     let (host, own_port) = host_and_port(parts.hosts)?;
-    let (address, query) = match parts.query {
-        "" => (url.trim_end_matches('?'), String::new()),
-        query => (
-            url.strip_suffix(query)?.strip_suffix('?')?,
-            format!("?{query}"),
-        ),
+    let hosts = &format!("{}:{port}", parts.hosts);
+    (!host.is_empty() && own_port.is_empty()).then(|| Url { hosts, ..parts }.to_string())
+}
+
+/// Makes room for the user of an option. As in redis-cli, a single word before the host is then the password.
+fn without_user(url: &str) -> Option<String> {
+    let parts = Url::split(url)?;
+    let password = match parts.password {
+        "" => parts.user,
+        password => password,
     };
-    let (before, path) = (address.strip_suffix(parts.path)?, parts.path);
-    (!host.is_empty() && own_port.is_empty()).then(|| format!("{before}:{port}{path}{query}"))
+    let user = "";
+    Some(
+        Url {
+            user,
+            password,
+            ..parts
+        }
+        .to_string(),
+    )
 }
 
-fn without_password(url: &str) -> String {
-    let url = mask::arguments(&[url.to_owned()]).concat();
-    let url = url.replace(&format!(":{MASK}@"), "@");
-    let url = url
-        .replace(&format!("//{MASK}@"), "//")
-        .replace("//@", "//");
-    without_settings(&url, |setting| setting.ends_with(MASK))
-}
-
-fn is_sentinel_password(setting: &str) -> bool {
-    setting.starts_with("sentinel_password=")
-}
-
-fn without_settings(url: &str, is_removed: impl Fn(&str) -> bool) -> String {
-    let query = Url::split(url).map_or("", |parts| parts.query);
-    let Some(address) = url.strip_suffix(&format!("?{query}")) else {
-        return url.to_owned();
-    };
-    let settings = query.split('&').filter(|setting| !is_removed(setting));
-    match settings.collect::<Vec<_>>().join("&") {
-        query if query.is_empty() => address.to_owned(),
-        query => format!("{address}?{query}"),
+/// Returns the address without passwords, and whether it had one for the server. `others` are the passwords from options, which
+/// are empty if they are not known yet.
+fn without_passwords(parts: Url<'_>, others: &[&String]) -> (String, bool) {
+    let is_secret = |name: &str| name == "password" || name == SENTINEL_PASSWORD;
+    let settings = parts.settings().filter(|(name, _)| !is_secret(name));
+    let mut settings: Vec<String> = settings
+        .map(|(name, value)| format!("{name}={value}"))
+        .collect();
+    let has_setting = parts.settings().any(|(name, _)| name == "password");
+    let is_word = parts.password.is_empty() && !parts.user.is_empty();
+    // A single word is the user only beside another password. Before the host, it would be masked like a password.
+    let has_other = has_setting || !others.is_empty();
+    if is_word && has_other && !others.contains(&&decoded_or_literal(parts.user)) {
+        settings.push(format!("username={}", parts.user));
     }
+    let shown = Url {
+        user: if is_word { "" } else { parts.user },
+        password: "",
+        query: &settings.join("&"),
+        ..parts
+    };
+    (
+        shown.to_string(),
+        is_word || has_setting || !parts.password.is_empty(),
+    )
 }
 
 #[cfg(test)]
@@ -273,11 +303,42 @@ mod tests {
 
     #[test]
     fn a_printed_workload_keeps_the_user_beside_another_password() {
-        let printed = |variable| {
-            let target = at("redis://ann@h").setting(&[], variable).unwrap();
+        let printed = |server: &Server, source| {
+            let target = server.setting(&[], source).unwrap();
             Map::of("target", target).lines(0).join("\n")
         };
-        assert!(printed(Some("PW")).contains("redis://h?username=ann"));
-        assert!(!printed(None).contains("ann"));
+        let mut server = at("redis://ann@h");
+        for source in [Source::Variable("PW"), Source::Command] {
+            assert!(printed(&server, source).contains("'redis://h?username=ann'"));
+        }
+        assert!(!printed(&server, Source::None).contains("ann"));
+        server.password = Some("ann".to_owned());
+        assert!(!printed(&server, Source::None).contains("ann"));
+    }
+
+    #[test]
+    fn a_printed_address_has_no_part_of_a_password() {
+        for (written, shown) in [
+            ("redis://u:p@w tail@h:1", "redis://u@h:1"),
+            (
+                "redis://:p@h/2?password=q&protocol=3",
+                "redis://h/2?protocol=3",
+            ),
+            (
+                "redis+sentinel://h/m?sentinel_password=p%20q",
+                "redis+sentinel://h/m",
+            ),
+            ("unix://:p@/a.sock", "unix:///a.sock"),
+        ] {
+            let parts = Url::split(written).unwrap();
+            assert_eq!(without_passwords(parts, &[]).0, shown);
+        }
+        for torn in [
+            "redis://u:p@w/x tail@h",
+            "redis+sentinel://h/m?sentinel_password=p&tail",
+        ] {
+            let BadInput(message) = at(torn).setting(&[], Source::None).unwrap_err();
+            assert!(!message.contains("tail"), "{message}");
+        }
     }
 }

@@ -206,17 +206,54 @@ fn passwords_appear_nowhere() {
     }
 }
 
+/// The users are those as which redis-cli logs in with the same options.
+#[test]
+fn options_and_the_address_choose_the_user_as_in_redis_cli() {
+    let Some(server) = Server::start(Kind::Redis, &[]) else {
+        return;
+    };
+    let mut admin = server.connect();
+    let mut allow = |user: &str, commands: &str| {
+        let rules = ["resetpass", "on", &format!(">{user}-pw"), "~*", commands];
+        let mut command = redis::cmd("ACL");
+        command.arg("SETUSER").arg(user).arg(&rules);
+        command.exec(&mut admin).unwrap();
+    };
+    let place = Place::with("");
+    for (login, options, user) in [
+        ("default-pw", "-a default-pw", "default"),
+        ("default-pw", "--password-env PW", "default"),
+        ("ann-pw", "--user ann", "ann"),
+        ("ann:ann-pw", "--user bob -a bob-pw", "bob"),
+        ("ann", "-a ann-pw", "ann"),
+    ] {
+        for other in ["default", "ann", "bob"] {
+            allow(other, "+@all");
+            if other != user {
+                allow(other, "-set");
+            }
+        }
+        let url = format!("redis://{login}@127.0.0.1:{}", server.port);
+        let line = format!("bench {url} {options} -t set -n 1 -c 1 -q");
+        let output = place.command(&line).env("PW", "default-pw").output();
+        let output = output.unwrap();
+        assert!(output.status.success(), "{line}: {output:?}");
+    }
+    let denied = redis::cmd("ACL").arg("LOG").query(&mut admin);
+    assert_eq!(denied, Ok(redis::Value::Array(Vec::new())));
+}
+
 #[test]
 fn a_printed_workload_names_the_login_that_it_lacks() {
     let place = Place::with("");
     for (line, option) in [
         (
             "bench redis+sentinel://a.invalid/m?sentinel_password=hush",
-            "whole address with --target",
+            "`sentinel_password` with --target",
         ),
         (
             "bench redis://a.invalid --password-command hush",
-            "--target and --password-command",
+            "--target, the --password-command",
         ),
     ] {
         let printed = place.must_end(0, &format!("{line} --print-workload"));
