@@ -88,6 +88,8 @@ options=(--show-output --test-threads "$threads")
 if $is_quick; then
     for slow in fuzz_smoke:: traces:: _panics damaged_recordings:: traffic::distribution:: origin::postgres:: sizing::; do options+=(--skip "$slow"); done
 fi
+# The tests limit their own waits. This ends a test program in which the tested code itself never returns; its output names the test.
+if command -v timeout >/dev/null; then cargo_test+=(--config 'target."cfg(unix)".runner=["timeout", "--foreground", "90m"]'); fi
 run_tests() { "${cargo_test[@]}" --no-fail-fast "$@" -- "${options[@]}" 2>&1 </dev/null; }
 
 first_group() {

@@ -78,6 +78,8 @@ pub mod survival;
 mod system;
 #[doc(hidden)]
 pub mod targets;
+#[cfg(test)]
+mod test_runtime;
 #[doc(hidden)]
 pub mod trace;
 #[doc(hidden)]

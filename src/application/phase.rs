@@ -467,6 +467,7 @@ mod tests {
     use crate::application::fixture::settings;
     use crate::application::local_cache::LocalCache;
     use crate::origin::{Answer, Page};
+    use crate::test_runtime::limited;
     use crate::workload::plan::{
         CachePlace, KeySpace, Load, Operation, PhaseEnd, Rate, Template, Values,
     };
@@ -544,7 +545,7 @@ mod tests {
                 limits,
                 origin,
             );
-            let finished = phase.unwrap().run(&StopFlag::new(), &mut |_| ()).await;
+            let finished = limited(phase.unwrap().run(&StopFlag::new(), &mut |_| ())).await;
             finished.unwrap()
         })
     }

@@ -212,9 +212,7 @@ mod tests {
     use crate::application::shared_contents::master;
     use crate::loadgen::Access;
     use crate::loadgen::cluster::Map;
-
-    /// Only reached if an expected event does not happen.
-    const LIMIT: Duration = Duration::from_secs(60);
+    use crate::test_runtime::{LIMIT, limited, run};
 
     /// Rows in memory. While a test holds the write lock of `gate`, queries do not end.
     #[derive(Default)]
@@ -342,16 +340,6 @@ mod tests {
             Arc::new(AppServer::new(settings, rows, local, shared, statistics))
         };
         (0..2).map(server).collect()
-    }
-
-    fn run(test: impl Future<Output = ()>) {
-        let runtime = tokio::runtime::Builder::new_current_thread()
-            .enable_all()
-            .build();
-        let ended = runtime
-            .unwrap()
-            .block_on(async { timeout(LIMIT, test).await });
-        ended.expect("the expected event did not happen");
     }
 
     #[test]
@@ -506,14 +494,14 @@ mod tests {
             .enable_all()
             .build()
             .unwrap();
-        runtime.block_on(async {
+        runtime.block_on(limited(async {
             shop.connect().await;
             shop.view_until(0, (Tier::Local, 0)).await;
-        });
+        }));
         shop.cache.restart().unwrap();
         // Nobody tells the server of this change.
         shop.rows.version.store(1, Relaxed);
-        runtime.block_on(async { shop.view_until(0, (Tier::Local, 1)).await });
+        runtime.block_on(limited(shop.view_until(0, (Tier::Local, 1))));
     }
 
     #[test]
@@ -554,11 +542,14 @@ mod tests {
             })
         };
         // The connections are opened in the background.
+        let began = Instant::now();
         while tiers(0)
             .iter()
             .chain(&tiers(1))
             .any(|(_, tier)| *tier != Tier::Shared)
-        {}
+        {
+            assert!(began.elapsed() < LIMIT, "a connection was not opened");
+        }
         cluster.kill(0);
         for (node, tier) in tiers(0) {
             let expected = if node == 0 {

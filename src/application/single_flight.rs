@@ -89,6 +89,7 @@ mod tests {
     use tokio::task::{JoinSet, yield_now};
 
     use super::*;
+    use crate::test_runtime::run;
 
     type Shared = SingleFlight<u64, Result<u32, &'static str>>;
 
@@ -112,13 +113,6 @@ mod tests {
                 }
             }
         }
-    }
-
-    fn run(test: impl Future<Output = ()>) {
-        let runtime = tokio::runtime::Builder::new_current_thread()
-            .enable_time()
-            .build();
-        runtime.unwrap().block_on(test);
     }
 
     /// Lets all tasks run until they wait for something.

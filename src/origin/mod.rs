@@ -151,6 +151,7 @@ impl Origin {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::test_runtime::run;
     use crate::workload::plan::Template;
 
     fn shop(connections: u32) -> Origin {
@@ -166,13 +167,6 @@ mod tests {
             spaces: Vec::new(),
         };
         Origin::start(&plan, &keys, 7, &StopFlag::new()).unwrap()
-    }
-
-    fn run<T>(future: impl Future<Output = T>) -> T {
-        let runtime = tokio::runtime::Builder::new_current_thread()
-            .enable_time()
-            .build();
-        runtime.unwrap().block_on(future)
     }
 
     #[test]

@@ -154,7 +154,7 @@ mod tests {
         let events = vec![event(hour, "restart"), event(Duration::ZERO, "kill")];
         let (first, done, missed) = with_events(events, Instant::now(), |started| {
             started();
-            happened.recv()
+            happened.recv_timeout(crate::test_runtime::LIMIT)
         });
         assert_eq!(first, Ok(()));
         let done: Vec<&str> = done.iter().map(|event| event.what.as_str()).collect();

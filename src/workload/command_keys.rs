@@ -288,18 +288,18 @@ mod tests {
                 &[1, 3, 10, 12],
             ),
             ("SORT a BY nosort", &[1]),
+            ("CONFIG", &[]),
         ] {
             assert_eq!(indices(line), Ok(expected.to_vec()), "{line}");
         }
         for line in [
             "MIGRATE h 1 a 0 5",
             "EVAL script x a",
-            "CONFIG",
             "CONFIG x",
             "nonsense a",
         ] {
             let found = indices(line);
-            assert!(found.is_err() || line == "CONFIG", "{line}: {found:?}");
+            assert!(found.is_err(), "{line}: {found:?}");
         }
     }
 

@@ -3,7 +3,7 @@
 use cachebench::recording::model::{PhaseRecord, Recording};
 use cachebench::recording::write;
 use cachebench::report::Figures;
-use cachebench::runner::{self, NoObserver, StopFlag};
+use cachebench::runner::{NoObserver, StopFlag};
 use cachebench::stats::format::percent;
 use cachebench::workload;
 
@@ -12,7 +12,7 @@ use crate::tool::{Ending, Place, cachebench};
 /// Runs a workload as if the machine were idle.
 fn run(yaml: &str) -> Recording {
     let plan = workload::parse(yaml).unwrap_or_else(|problems| panic!("{problems}"));
-    let mut recording = runner::run(&plan, Vec::new(), &mut NoObserver, &StopFlag::new()).unwrap();
+    let mut recording = crate::common::run_plan(&plan, &mut NoObserver, &StopFlag::new()).unwrap();
     phases(&mut recording).for_each(|phase| phase.client_delayed_s = 0.0);
     (recording.warnings, recording.doubts) = (Vec::new(), Vec::new());
     recording
@@ -302,9 +302,8 @@ fn a_starved_machine_makes_only_reachable_limits_inconclusive() {
 #[test]
 fn a_warning_names_its_repetitions_once() {
     let yaml = "target: { embedded: { maxmemory: 1mb } }\nkeys: { count: 20 }\nvalues: { fixed: 100kb }\nrepeat: 2\nphases: [ save ]\ncompare: { hz: [10, 20] }";
-    let recording = runner::run(
+    let recording = crate::common::run_plan(
         &workload::parse(yaml).unwrap(),
-        Vec::new(),
         &mut NoObserver,
         &StopFlag::new(),
     )

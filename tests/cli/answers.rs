@@ -5,7 +5,7 @@ use std::path::Path;
 
 use cachebench::recording::model::{PhaseRecord, Recording, Repetition};
 use cachebench::report::Figures;
-use cachebench::runner::{self, NoObserver, StopFlag};
+use cachebench::runner::{NoObserver, StopFlag};
 use cachebench::stats::format::{count, percent, seconds, short};
 use cachebench::workload::{self, Overrides};
 
@@ -47,7 +47,7 @@ fn run(name: &str, divisor: u64, set: &[&str]) -> Answered {
     let plan = workload::load(path.to_str().unwrap(), &text, &overrides);
     let mut plan = plan.unwrap_or_else(|problems| panic!("{problems}"));
     (plan.repeat, plan.capacity_tolerance) = (1, 1.0);
-    let mut recording = runner::run(&plan, Vec::new(), &mut NoObserver, &StopFlag::new()).unwrap();
+    let mut recording = crate::common::run_plan(&plan, &mut NoObserver, &StopFlag::new()).unwrap();
     // Other tests keep the machine busy, and the answer would then leave the speed out.
     let repetitions = recording
         .variants

@@ -4,7 +4,7 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 use cachebench::recording::model::{Recording, VariantRecord};
-use cachebench::runner::{self, NoObserver, StopFlag};
+use cachebench::runner::{NoObserver, StopFlag};
 use cachebench::{recording, report, workload};
 
 const RENEW: &str =
@@ -33,7 +33,7 @@ fn the_example_has_the_plan_and_the_results_of_this_version() {
     let mut plan = workload::parse(&text).unwrap();
     assert!(plan == kept.plan, "the example has another plan; {RENEW}");
     plan.repeat = 1;
-    let fresh = runner::run(&plan, Vec::new(), &mut NoObserver, &StopFlag::new()).unwrap();
+    let fresh = crate::common::run_plan(&plan, &mut NoObserver, &StopFlag::new()).unwrap();
     assert_eq!(kept.cachebench, fresh.cachebench, "{RENEW}");
     assert_eq!(kept.variants.len(), fresh.variants.len(), "{RENEW}");
     for recording in [&kept, &fresh] {

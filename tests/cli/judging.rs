@@ -58,6 +58,10 @@ impl Folder {
         let output = self.run(&[arguments, &["--output-format", "json"]].concat());
         let printed: Value = serde_json::from_slice(&output.stdout)
             .unwrap_or_else(|error| panic!("{error}: {output:?}"));
+        if schema == "gate" {
+            let expected = if printed["verdict"] == "failed" { 3 } else { 0 };
+            assert_eq!(code(&output), expected, "{printed}");
+        }
         let schema: Value = serde_json::from_slice(&self.run(&["schema", schema]).stdout).unwrap();
         jsonschema::validate(&schema, &printed)
             .unwrap_or_else(|error| panic!("{arguments:?}: {error}"));

@@ -23,6 +23,10 @@ use std::sync::atomic::{AtomicU32, Ordering};
 use std::thread;
 use std::time::{Duration, Instant};
 
+use cachebench::recording::model::Recording;
+use cachebench::runner::{self, Observer, RunError, StopFlag};
+use cachebench::workload::plan::Plan;
+
 /// How long a starting server may take until it replies to PING. This is enough for a machine that runs other tests at
 /// the same time.
 const START_TIMEOUT: Duration = Duration::from_secs(30);
@@ -31,6 +35,16 @@ const START_RETRY: Duration = Duration::from_millis(5);
 /// The ports of servers that cannot choose one themselves. Linux gives higher ports to clients and to servers that bind port
 /// 0, and cachebench gives lower ones to the nodes of a cluster. So nobody else takes a port before its server starts.
 const PORTS: Range<u32> = 30_000..32_768;
+
+/// Runs `plan` in this process, with a limit for a run that never ends.
+pub(crate) fn run_plan(
+    plan: &Plan,
+    observer: &mut dyn Observer,
+    interrupt: &StopFlag,
+) -> Result<Recording, RunError> {
+    wait::limit_blocking();
+    runner::run(plan, Vec::new(), observer, interrupt)
+}
 
 /// A server program that tests and benchmarks can start.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

@@ -67,6 +67,7 @@ fn tested(
     (rules, time_limit): (&Rules, Option<Duration>),
     mut after_pair: impl FnMut(usize),
 ) -> Result<AbResult, RunError> {
+    common::wait::limit_blocking();
     let test = AbTest {
         baseline,
         candidate,
@@ -236,7 +237,7 @@ fn servers_do_not_share_an_append_only_file() {
 fn the_time_limit_ends_a_test_with_what_was_measured() {
     let plans =
         |yaml: &str| [0, 1].map(|_| workload::parse(yaml).expect("a workload without flaws"));
-    let (rules, limit) = (Rules::default(), Duration::from_secs(5));
+    let (rules, limit) = (Rules::default(), Duration::from_secs(20));
     let use_up = |pairs| std::thread::sleep(limit * u32::from(pairs == 2));
     let result = tested(&plans(READING), (&rules, Some(limit)), use_up).expect("a result");
     assert!(result.is_out_of_time && verdicts(&result).is_empty());

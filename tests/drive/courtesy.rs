@@ -5,7 +5,6 @@ use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::process::Command;
 
 use cachebench::recording::model::Outcome;
-use cachebench::runner;
 use cachebench::runner::{Event, RunError, StopFlag};
 use cachebench::workload::plan::{Plan, Target};
 use cachebench::workload::{Overrides, load};
@@ -308,7 +307,7 @@ phases: [ save: { keys: all }, mix: { for: 1h, operations: { get: 50%, 'SET othe
             interrupt.pull();
         }
     });
-    let recording = runner::run(&plan, Vec::new(), &mut stop, &interrupt).expect("a recording");
+    let recording = crate::common::run_plan(&plan, &mut stop, &interrupt).expect("a recording");
     assert_eq!(recording.outcome, Outcome::Interrupted);
     assert_ne!(changed, before);
     assert_eq!((settings(), keys(&server).len()), (before.clone(), 0));

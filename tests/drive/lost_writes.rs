@@ -112,7 +112,7 @@ expect: [ read_back.lost == 0 ]
 fn writes_lost_by_a_restart_are_counted() {
     let plan = workload::parse(
         "
-target: { embedded-cluster: { masters: 3, cluster-node-timeout: 500 } }
+target: { embedded-cluster: { masters: 3, cluster-node-timeout: 60000 } }
 keys: { name: 'cachebench:test:{i}', count: 600 }
 values: { fixed: 60b }
 phases:

@@ -42,7 +42,6 @@ mod threads;
 mod trouble;
 
 use cachebench::recording::model::{PhaseRecord, Recording};
-use cachebench::runner;
 use cachebench::runner::{Event, Observer, RunError, StopFlag};
 use cachebench::workload;
 use cachebench::workload::plan::{Address, Endpoint, Plan, Target};
@@ -86,8 +85,7 @@ impl<F: FnMut(Event<'_>)> Observer for Each<F> {
 }
 
 fn run(plan: &Plan, on: impl FnMut(Event<'_>)) -> Result<Recording, RunError> {
-    common::wait::limit_blocking();
-    runner::run(plan, Vec::new(), &mut Each(on), &StopFlag::new())
+    common::run_plan(plan, &mut Each(on), &StopFlag::new())
 }
 
 /// Returns the phases of the first repetition of the first variant.

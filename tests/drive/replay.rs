@@ -4,7 +4,6 @@ use std::fs;
 use std::io::Write as _;
 
 use cachebench::recording::model::{Outcome, PhaseRecord, Recording};
-use cachebench::runner;
 use cachebench::runner::{Event, RunError, StopFlag};
 use cachebench::workload::{Overrides, load};
 use tempfile::TempDir;
@@ -510,7 +509,7 @@ phases: [ replay: { file: trace, format: oracle_general, speed: as_fast_as_possi
             interrupt.pull();
         }
     });
-    let ended = runner::run(&plan, Vec::new(), &mut stop, &interrupt);
+    let ended = crate::common::run_plan(&plan, &mut stop, &interrupt);
     assert!(matches!(ended, Err(RunError::Interrupted)), "{ended:?}");
 }
 
@@ -531,7 +530,7 @@ phases: [ replay: { file: trace, format: oracle_general } ]
             interrupt.pull();
         }
     });
-    let recording = runner::run(&plan, Vec::new(), &mut stop, &interrupt)
+    let recording = crate::common::run_plan(&plan, &mut stop, &interrupt)
         .unwrap_or_else(|error| panic!("{error}"));
     assert_eq!(recording.outcome, Outcome::Interrupted);
     let [phase] = phases(&recording) else {

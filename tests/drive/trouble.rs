@@ -10,7 +10,6 @@ use std::time::{Duration, Instant};
 
 use cachebench::gate::unanswered::decide;
 use cachebench::recording::model::{Outcome, Recording};
-use cachebench::runner;
 use cachebench::runner::ab_test::{AbProgress, AbTest, Timing, contest};
 use cachebench::runner::{Event, StopFlag};
 use cachebench::workload;
@@ -479,9 +478,8 @@ fn an_interrupt_keeps_the_results() {
     let Some(server) = redis(&[]) else { return };
     let (interrupt, mut phase) = (StopFlag::new(), 0);
     let plan = plan_for(&server, &OPEN.replace("3s", "60s"), Allow::Nothing);
-    let recording = runner::run(
+    let recording = crate::common::run_plan(
         &plan,
-        Vec::new(),
         &mut Each(|event: Event<'_>| {
             if let Event::PhaseBegan { phase: begun, .. } = event {
                 phase = begun;

@@ -17,6 +17,7 @@ const ROOT: &[Arrows] = &[
     ("input", &[]),
     ("url", &[]),
     ("system", &[]),
+    ("test_runtime", &[]),
     ("mask", &["url"]),
     ("workload", &["input", "url"]),
     ("traffic", &["workload"]),

@@ -197,7 +197,9 @@ mod tests {
         assert!(file.save("one".into(), true).is_err());
         assert!(file.check().is_ok());
         file.save("two".into(), false).unwrap();
+        let began = std::time::Instant::now();
         while file.check().is_ok() {
+            assert!(began.elapsed().as_secs() < 120, "the failure is not told");
             thread::yield_now();
         }
     }

@@ -135,10 +135,13 @@ fn write(addresses: &[SocketAddr], writer: usize, is_over: &AtomicBool) -> BTree
     let mut connections: BTreeMap<String, Client> = BTreeMap::new();
     let mut at = addresses[0].to_string();
     let mut counters = BTreeMap::new();
+    // A failed assertion in the test leaves `is_over` unset.
+    let deadline = crate::wait::Deadline::start();
     for round in 0.. {
         if is_over.load(Ordering::Relaxed) {
             break;
         }
+        deadline.check("the end of the migrations");
         let key = format!("{{hello}}{writer}-{}", round % 50);
         let connection = connections
             .entry(at.clone())

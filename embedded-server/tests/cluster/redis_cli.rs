@@ -8,7 +8,7 @@ use embedded_server::{Handle, Options, Server};
 
 use crate::client::Client;
 use crate::peer::free_port;
-use crate::wait::wait_until;
+use crate::wait::{limit_blocking, wait_until};
 
 const KEYS: usize = 300;
 
@@ -31,6 +31,7 @@ fn node(folder: &Path, name: &str) -> Handle {
 
 /// Runs redis-cli and returns its output. The command must succeed. Returns `None` if redis-cli is not installed.
 fn redis_cli(arguments: &[&str], input: &str) -> Option<String> {
+    limit_blocking();
     let process = Command::new("redis-cli")
         .args(arguments)
         .stdin(Stdio::piped())

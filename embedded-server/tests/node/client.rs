@@ -77,6 +77,14 @@ impl Client {
         assert!(found == expected);
     }
 
+    /// Whether the server sends nothing for `time`.
+    pub(crate) fn is_silent_for(&mut self, time: Duration) -> bool {
+        self.0.set_read_timeout(Some(time)).unwrap();
+        let peeked = self.0.peek(&mut [0]);
+        self.0.set_read_timeout(Some(LIMIT)).unwrap();
+        peeked.is_err_and(|error| error.kind() == std::io::ErrorKind::WouldBlock)
+    }
+
     /// Sends an inline command and checks that the reply is `expected`.
     #[track_caller]
     pub(crate) fn ask(&mut self, line: &str, expected: &str) {

@@ -65,6 +65,7 @@ fn a_paused_server_replies_after_the_pause() {
     let mut client = Client::of(&node);
     let pause = node.pause().unwrap();
     client.send("PING\r\n");
+    assert!(client.is_silent_for(Duration::from_millis(200)));
     drop(pause);
     client.ask("PING", "+PONG\r\n+PONG\r\n");
 }

@@ -5,6 +5,7 @@ use std::time::Duration;
 use super::*;
 use crate::loadgen::StopFlag;
 use crate::origin::{Calibration, Origin, Source};
+use crate::test_runtime::run;
 use crate::workload::plan::{self, Database, Template};
 
 /// Starts a server, or says that the test is skipped.
@@ -49,11 +50,6 @@ fn own(server: &Server, query: &str, update: &str) -> Result<Origin, OriginError
         connections: 2,
     };
     Origin::start(&plan, &keys(), 1, &StopFlag::new())
-}
-
-fn run<T>(future: impl Future<Output = T>) -> T {
-    let runtime = tokio::runtime::Builder::new_current_thread().build();
-    runtime.unwrap().block_on(future)
 }
 
 #[test]

@@ -84,7 +84,8 @@ impl Experiment {
             );
             let recording =
                 cachebench::recording::read::read(&folder.join("sale")).expect("a recording");
-            let phase = recording.variants[0].repetitions[0].phases.last()?;
+            let phases = &recording.variants[0].repetitions[0].phases;
+            let phase = phases.last().expect("a phase");
             Some((
                 phase.hits as f64 / (phase.hits + phase.misses) as f64,
                 output.status.code(),

@@ -5,7 +5,7 @@ use std::net::TcpStream;
 use std::path::Path;
 use std::process::{Child, Command, Stdio};
 
-use cachebench::runner::{self, Event, Observer, StopFlag};
+use cachebench::runner::{Event, Observer, StopFlag};
 use cachebench::workload::{self, Overrides};
 
 use super::{first_repetition, keys, metrics, redis};
@@ -109,7 +109,7 @@ fn every_key_goes_to_the_same_server_as_through_twemproxy() {
         let plan = workload::load("w.yaml", text, &overrides)
             .unwrap_or_else(|problems| panic!("{problems}"));
         let mut placed = Placed(&servers, Vec::new());
-        runner::run(&plan, Vec::new(), &mut placed, &StopFlag::new()).unwrap();
+        crate::common::run_plan(&plan, &mut placed, &StopFlag::new()).unwrap();
         assert_eq!(placed.1.iter().map(BTreeSet::len).sum::<usize>(), 500);
         assert!(
             servers.iter().all(|one| keys(one).is_empty()),

@@ -1,0 +1,18 @@
+//! Runs the futures of unit tests with a time limit, so that a lost wake-up fails a test instead of blocking it.
+
+use std::time::Duration;
+
+/// Only reached if an expected event does not happen.
+pub(crate) const LIMIT: Duration = Duration::from_secs(120);
+
+pub(crate) fn run<T>(future: impl Future<Output = T>) -> T {
+    let runtime = tokio::runtime::Builder::new_current_thread()
+        .enable_all()
+        .build();
+    runtime.unwrap().block_on(limited(future))
+}
+
+pub(crate) async fn limited<T>(future: impl Future<Output = T>) -> T {
+    let ended = tokio::time::timeout(LIMIT, future).await;
+    ended.expect("the expected event did not happen")
+}
