@@ -23,7 +23,7 @@ pub(super) const PORT: u16 = 6379;
 const SENTINEL_PASSWORD: &str = "sentinel_password";
 
 /// The option that replaces all other passwords of the server.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy)]
 pub(super) enum Source<'a> {
     None,
     /// `--password-env`
@@ -119,8 +119,8 @@ impl Server {
         if self.port != PORT {
             url = with_port(&url, self.port).unwrap_or(url);
         }
-        if self.user.is_some() {
-            url = without_user(&url).unwrap_or(url);
+        if let Some(user) = &self.user {
+            url = without_user(&url, user).unwrap_or(url);
         }
         let protocol = self.memcached.or(self.is_resp3.then_some("3"));
         let database = self.database.filter(|number| *number > 0);
@@ -145,7 +145,7 @@ impl Server {
     /// When the address is not valid, or an option needs a server that is already running.
     pub(super) fn setting(&self, allow: &[String], source: Source<'_>) -> Result<Yaml, BadInput> {
         let Some(url) = self.url() else {
-            return self.started(source != Source::None || !allow.is_empty());
+            return self.started(matches!(source, Source::Variable(_)) || !allow.is_empty());
         };
         // Only in a valid address is it certain where a password ends.
         workload::endpoint(&url).map_err(BadInput)?;
@@ -230,22 +230,14 @@ fn with_port(url: &str, port: u16) -> Option<String> {
     (!host.is_empty() && own_port.is_empty()).then(|| Url { hosts, ..parts }.to_string())
 }
 
-/// Makes room for the user of an option. As in redis-cli, a single word before the host is then the password.
-fn without_user(url: &str) -> Option<String> {
-    let parts = Url::split(url)?;
-    let password = match parts.password {
-        "" => parts.user,
-        password => password,
-    };
-    let user = "";
-    Some(
-        Url {
-            user,
-            password,
-            ..parts
-        }
-        .to_string(),
-    )
+/// Makes room for `user`. As in redis-cli, another single word before the host is then the password.
+fn without_user(url: &str, user: &str) -> Option<String> {
+    let mut parts = Url::split(url)?;
+    let word = std::mem::take(&mut parts.user);
+    if parts.password.is_empty() && decoded_or_literal(word) != user {
+        parts.password = word;
+    }
+    Some(parts.to_string())
 }
 
 /// Returns the address without passwords, and whether it had one for the server. `others` are the passwords from options, which
@@ -314,6 +306,19 @@ mod tests {
         assert!(!printed(&server, Source::None).contains("ann"));
         server.password = Some("ann".to_owned());
         assert!(!printed(&server, Source::None).contains("ann"));
+    }
+
+    #[test]
+    fn the_user_of_an_option_replaces_that_of_the_address() {
+        for (written, url) in [
+            ("redis://ann:p@h", "redis://:p@h?username=bob"),
+            ("redis://p@h", "redis://:p@h?username=bob"),
+            ("redis://bob@h", "redis://h?username=bob"),
+        ] {
+            let mut server = at(written);
+            server.user = Some("bob".to_owned());
+            assert_eq!(server.url().unwrap(), url);
+        }
     }
 
     #[test]
