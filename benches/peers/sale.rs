@@ -30,6 +30,7 @@ pub(crate) fn measure(megabytes: u64) {
         warm_up_s: 150.0,
         measured_s: 40.0,
         sale_warm_up_s: 150.0,
+        longer_s: 0,
         in_parallel: false,
     };
     let folder = tempfile::tempdir().expect("a temporary folder");

@@ -25,6 +25,8 @@ pub(crate) struct Experiment {
     pub(crate) measured_s: f64,
     /// The warm-up of the sale with the shop. The ordered cache may keep keys for longer, and must be full before it is measured.
     pub(crate) sale_warm_up_s: f64,
+    /// Both sales are measured for this many seconds more, to make the error of chance small beside their difference.
+    pub(crate) longer_s: u32,
     /// Whether the two sales run at the same time, which needs the memory twice.
     pub(crate) in_parallel: bool,
 }
@@ -73,23 +75,19 @@ impl Experiment {
             sale.seed += 1;
             let mut shop = sale.open(server.connect());
             shop.serve(self.sale_warm_up_s);
-            Some(shop.serve(self.measured_s))
+            Some(shop.serve(self.measured_s + f64::from(self.longer_s)))
         };
         let with_workload = || {
             let server = self.start(maxmemory_bytes)?;
             let url = server.url();
-            let output = cachebench(
-                folder,
-                &format!("run plan/sale.yaml --target {url} --out sale"),
-            );
+            self.lengthen(folder);
+            let output = cachebench(folder, &format!("run sale.yaml --target {url} --out sale"));
             let recording =
                 cachebench::recording::read::read(&folder.join("sale")).expect("a recording");
-            let phases = &recording.variants[0].repetitions[0].phases;
-            let phase = phases.last().expect("a phase");
-            Some((
-                phase.hits as f64 / (phase.hits + phase.misses) as f64,
-                output.status.code(),
-            ))
+            let measured = &recording.variants[0].repetitions[0].phases[1..];
+            let hits: u64 = measured.iter().map(|phase| phase.hits).sum();
+            let misses: u64 = measured.iter().map(|phase| phase.misses).sum();
+            Some((hits as f64 / (hits + misses) as f64, output.status.code()))
         };
         let (shop, workload) = match self.in_parallel {
             true => thread::scope(|scope| {
@@ -107,6 +105,22 @@ impl Experiment {
             workload: workload?.0,
             exit_code: workload?.1,
         })
+    }
+
+    /// Copies `sale.yaml` into `folder`. The additional time is a phase of its own, because an expectation counts the misses of `sale`.
+    fn lengthen(&self, folder: &Path) {
+        let mut text = fs::read_to_string(folder.join("plan/sale.yaml")).expect("a workload");
+        if self.longer_s > 0 {
+            let end = text
+                .find("\nexpect:")
+                .expect("expectations after the phases");
+            let seconds = self.longer_s;
+            let phase = format!(
+                "  - traffic: {{ name: longer, for: {seconds}s, clients: 4, pipeline: 16 }}\n"
+            );
+            text.insert_str(end, &phase);
+        }
+        fs::write(folder.join("sale.yaml"), text).expect("room for a file");
     }
 
     /// Captures today's server while the shop is open, and returns the plan.

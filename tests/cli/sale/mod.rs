@@ -40,6 +40,7 @@ fn a_plan_comes_true_with_the_shop_and_with_its_workload() {
         warm_up_s: 25.0,
         measured_s: 40.0,
         sale_warm_up_s: 70.0,
+        longer_s: 80,
         in_parallel: true,
     };
     let place = Place::with("");
