@@ -137,7 +137,7 @@ pub(super) fn fill_endpoint(endpoint: &mut Endpoint, timeouts: &Timeouts) -> any
         .get()
         .filter(|_| endpoint.password_env == FROM_COMMAND)
     {
-        endpoint.password = command.start()?;
+        targets::login::set_password(endpoint, command.start()?, timeouts);
         return Ok(());
     }
     if endpoint.password.is_empty() && endpoint.password_env.is_empty() {

@@ -3,7 +3,7 @@
 
 use std::ops::Range;
 
-use crate::url;
+use crate::url::{self, Url};
 
 type Places = Vec<Range<usize>>;
 
@@ -61,7 +61,11 @@ pub(super) fn in_argument(text: &str) -> Places {
     // An argument that is a URL goes on after a space.
     let first_word = text.split_whitespace().next();
     if first_word.is_some_and(|word| word.contains("://")) {
-        places.extend(in_url(text, text, None));
+        places.extend(
+            Url::split(text)
+                .into_iter()
+                .flat_map(|url| in_parts(text, url)),
+        );
     }
     merged(places)
 }
@@ -109,12 +113,13 @@ fn offset(text: &str, part: &str) -> usize {
 fn in_line(line: &str, start: usize) -> (Places, bool) {
     let last_at = line.rfind('@');
     let words = line.split_whitespace();
-    let words = words
-        .flat_map(|word| [Some(word), quoted_url(line, word)])
-        .flatten();
     let mut places: Places = words
         .filter_map(|word| in_url(line, word, last_at))
         .collect();
+    let quoted = line
+        .split_whitespace()
+        .filter_map(|word| quoted_url(line, word));
+    places.extend(quoted.flat_map(|url| in_parts(line, url)));
     let (mut is_open, mut has_rules, mut done) = (false, false, 0);
     for name in line.split(|letter| !is_in_name(letter)) {
         let at = offset(line, name);
@@ -161,28 +166,54 @@ pub(super) fn in_rules(rules: &str, start: usize) -> impl Iterator<Item = Range<
 }
 
 /// The whole URL that begins with a quote in `word`. It can contain spaces.
-fn quoted_url<'a>(line: &'a str, word: &str) -> Option<&'a str> {
+fn quoted_url<'a>(line: &'a str, word: &str) -> Option<Url<'a>> {
     let (before, _) = word.split_once("://")?;
     let at = offset(line, word) + before.rfind(['"', '\''])?;
-    line[at + 1..].split(&line[at..=at]).next()
+    Url::split(line[at + 1..].split(&line[at..=at]).next()?)
+}
+
+/// Whether the text before `://` ends with the scheme of a cache. There, a login without a colon can be a password, as in redis-cli.
+fn is_for_cache(before: &str) -> bool {
+    let before = before.to_ascii_lowercase();
+    let scheme = last_word(before.strip_suffix("+sentinel").unwrap_or(&before));
+    let known = ["redis", "valkey", "memcache", "unix"];
+    known.iter().any(|start| scheme.starts_with(start))
+}
+
+/// The places in `text` of the passwords of `url`, if that is the address of a cache. Other URLs are often the beginning of a value.
+pub(super) fn in_parts(text: &str, url: Url<'_>) -> Places {
+    let login = if url.password.is_empty() {
+        url.user
+    } else {
+        url.password
+    };
+    let settings = url.settings().filter(|(name, _)| is_secret(name));
+    let secrets = settings.map(|(_, value)| value).chain([login]);
+    let secrets = secrets.filter(|secret| !secret.is_empty() && is_for_cache(url.scheme));
+    secrets
+        .map(|secret| offset(text, secret)..offset(text, secret) + secret.len())
+        .collect()
 }
 
 /// The place in `line` of the password of a URL in `word`. `last_at` is the place of the line's last `@`.
 fn in_url(line: &str, word: &str, last_at: Option<usize>) -> Option<Range<usize>> {
     let (scheme, rest) = match word.split_once("://") {
-        Some((before, rest)) => (before.to_ascii_lowercase(), rest),
+        Some(parts) => parts,
         // The scheme is missing or misspelt. Key names and paths of programs can look the same.
         None if word.contains('{') || word.contains("spawn:") || !word.contains('@') => {
             return None;
         }
-        None => (String::new(), word),
+        None => ("", word),
     };
     let start = offset(line, rest);
     let before_query = url::without_query(rest);
     if let Some((login, _)) = before_query.rsplit_once('@') {
-        let scheme = last_word(scheme.strip_suffix("+sentinel").unwrap_or(&scheme));
-        // redis-cli takes a login without a colon for a password.
-        let alone = (scheme.starts_with("redis") || scheme.starts_with("valkey")).then_some(0);
+        // In JSON, the `@` can belong to a later string.
+        if !is_for_cache(scheme) && login.contains("\",\"") {
+            return None;
+        }
+        let is_path = scheme.ends_with("unix") && login.starts_with('/');
+        let alone = (is_for_cache(scheme) && !is_path).then_some(0);
         let password = login.find(':').map(|colon| colon + 1).or(alone)?;
         return Some(start + password..start + login.len());
     }
@@ -283,6 +314,11 @@ mod tests {
             "{ url: 'redis://:«p@w tail»@host', name: 'a@b' }",
             "target: \"redis://ann:«12 w»@host\"",
             "redis://«alone»@host",
+            "unix:///run/redis@7.sock",
+            "unix://«alone»@/a.sock memcached://«alone»@host",
+            "url: 'redis://host?password=«p@w tail»&db=1'",
+            "value: 'https://example.com by mail: ann@example.com'",
+            r#"{"url":"https://example.com","mail":"ann@example.com"}"#,
             "Valkey://«alone»@host",
             "--target=redis+sentinel://«alone»@host/name",
             "redis://ann:«no-host»",
@@ -315,9 +351,18 @@ mod tests {
 
     #[test]
     fn a_url_in_an_argument_may_contain_spaces() {
-        let words = ["--target=redis://:p@w tail@h", "redis://two words@h"];
-        let masked = crate::mask::arguments(&words.map(str::to_owned));
-        assert_eq!(masked, ["--target=redis://:***@h", "redis://***@h"]);
+        let (words, expected): (Vec<_>, Vec<_>) = [
+            ("--target=redis://:p@w tail@h", "--target=redis://:***@h"),
+            ("redis://two words@h", "redis://***@h"),
+            ("redis://h?password=p tail", "redis://h?password=***"),
+            ("-u", "-u"),
+            ("ann:p@w tail@h", "ann:***@h"),
+            ("https://h is down: call us", "https://h is down: call us"),
+        ]
+        .into_iter()
+        .map(|(word, masked)| (word.to_owned(), masked))
+        .unzip();
+        assert_eq!(crate::mask::arguments(&words), expected);
     }
 
     proptest! {

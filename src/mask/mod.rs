@@ -97,6 +97,10 @@ fn in_arguments(words: &[String]) -> impl Iterator<Item = Vec<Range<usize>>> {
         let is_flag = word.starts_with("--") && !is_secret(before(1));
         match before(1) == "-a" || is_secret(before(1)) || is_second_of_login && !is_flag {
             true => std::iter::once(0..word.len()).collect(),
+            false if before(1) == "-u" && !word.contains("://") => {
+                let in_login = find::in_parts(word, url::Url::with_scheme("redis", word));
+                find::merged([in_login, in_argument(word)].concat())
+            }
             false if has_rules => {
                 find::merged([in_directive("user", word), in_argument(word)].concat())
             }

@@ -4,6 +4,7 @@
 pub(super) mod bench;
 pub(super) mod memtier;
 mod server;
+mod shown_address;
 mod template;
 mod totals;
 mod unsupported;
@@ -13,6 +14,7 @@ use std::path::{Path, PathBuf};
 use std::time::SystemTime;
 
 use server::Server;
+use shown_address::{Shown, Source};
 use yaml::{Map, Yaml};
 
 use super::exit_code::{BadInput, Exit};
@@ -101,6 +103,14 @@ impl OwnArgs {
         given.unwrap_or(if self.is_search() { SEARCH_PIPELINE } else { 1 })
     }
 
+    fn source(&self) -> Source<'_> {
+        match (self.password.variable(), self.password.command()) {
+            (Some(name), _) => Source::Variable(name),
+            (None, Some(_)) => Source::Command,
+            (None, None) => Source::None,
+        }
+    }
+
     /// The text of the workload.
     fn workload(&self, translation: &Translation) -> Result<String, BadInput> {
         let server = &translation.server;
@@ -112,13 +122,8 @@ impl OwnArgs {
         let is_existing = self.no_prefix && is_external;
         let clean_up = if self.keep_keys { "never" } else { "after" };
         let keys = translation.keys.clone();
-        let source = match (self.password.variable(), self.password.command()) {
-            (Some(name), _) => server::Source::Variable(name),
-            (None, Some(_)) => server::Source::Command,
-            (None, None) => server::Source::None,
-        };
         let workload = Map::of("name", self.name.as_deref().unwrap_or(translation.name))
-            .with("target", server.setting(&self.allow, source)?)
+            .with("target", server.setting(&self.allow, self.source())?)
             .maybe(
                 "clean_up",
                 (is_external && !is_existing).then_some(clean_up),
@@ -168,19 +173,19 @@ impl OwnArgs {
         Ok(plan)
     }
 
-    /// Prints the workload in `text`. What a file cannot say about the login is named in a comment, and in a warning for a user who
+    /// Prints the workload in `text`. What the file lacks is named in a comment, and in a warning for a user who
     /// redirects the output.
     fn print(&self, text: &str, server: &Server) -> anyhow::Result<()> {
-        let missing = [
-            (self.password.command().is_some()).then_some(
-                "a workload cannot name a password command; give `cachebench run` its `url` with --target, the --password-command, and any --allow",
-            ),
-            server.has_sentinel_password().then_some(
-                "the password of the Sentinels is left out; give `cachebench run` its `url` and `sentinel_password` with --target, and any --allow",
-            ),
-        ];
+        let shown = |url: String| Shown::of(&url, server.password.as_deref(), self.source());
+        let mut missing = server
+            .url()
+            .map(|url| shown(url).missing)
+            .unwrap_or_default();
+        if mask::result(text) != text {
+            missing.push("`***` stands for text that looks like a password; write it there again");
+        }
         let mut comments = String::new();
-        for advice in missing.into_iter().flatten() {
+        for advice in missing {
             terminal::warning(advice);
             comments += &format!("# Note: {advice}.\n");
         }

@@ -4,6 +4,7 @@ use std::path::PathBuf;
 
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
 
+use super::shown_address::{Shown, Source};
 use super::yaml::{Map, Yaml};
 use crate::cli::exit_code::BadInput;
 use crate::url::{Url, decoded_or_literal, host_and_port};
@@ -19,18 +20,6 @@ const ENCODED: &AsciiSet = &NON_ALPHANUMERIC
 
 /// The port of both tools if the user names none.
 pub(super) const PORT: u16 = 6379;
-
-const SENTINEL_PASSWORD: &str = "sentinel_password";
-
-/// The option that replaces all other passwords of the server.
-#[derive(Debug, Clone, Copy)]
-pub(super) enum Source<'a> {
-    None,
-    /// `--password-env`
-    Variable(&'a str),
-    /// `--password-command`
-    Command,
-}
 
 /// The options for TLS that both tools have.
 #[derive(Debug, Clone, Default, clap::Args)]
@@ -119,13 +108,14 @@ impl Server {
         if self.port != PORT {
             url = with_port(&url, self.port).unwrap_or(url);
         }
-        if let Some(user) = &self.user {
+        let user = self.user.as_deref().filter(|user| !user.is_empty());
+        if let Some(user) = user {
             url = without_user(&url, user).unwrap_or(url);
         }
         let protocol = self.memcached.or(self.is_resp3.then_some("3"));
         let database = self.database.filter(|number| *number > 0);
         let settings = [
-            ("username", self.user.as_deref().map(encoded)),
+            ("username", user.map(encoded)),
             ("db", database.map(|number| number.to_string())),
             ("protocol", protocol.map(str::to_owned)),
         ];
@@ -149,35 +139,19 @@ impl Server {
         };
         // Only in a valid address is it certain where a password ends.
         workload::endpoint(&url).map_err(BadInput)?;
-        let parts = Url::split(&url).unwrap_or_default();
-        let in_variable = match source {
-            Source::Variable(name) => Some(std::env::var(name).unwrap_or_default()),
-            Source::Command => Some(String::new()),
-            Source::None => None,
-        };
-        let others: Vec<&String> = in_variable.iter().chain(&self.password).collect();
-        let (shown, has_password) = without_passwords(parts, &others);
+        let shown = Shown::of(&url, self.password.as_deref(), source);
         let variable = match source {
             Source::Variable(name) => Some(name),
             Source::Command => None,
-            Source::None => {
-                (has_password || !others.is_empty()).then_some(crate::cli::password::FALLBACK)
-            }
+            Source::None => shown.has_password.then_some(crate::cli::password::FALLBACK),
         };
         let allow: Vec<String> = allow.to_vec();
-        let endpoint = Map::of("url", shown)
+        let endpoint = Map::of("url", shown.url)
             .maybe("password_env", variable)
             .maybe("tls", self.tls_settings().if_any())
             .maybe("cluster", self.is_cluster.then_some("true"))
             .maybe("allow", (!allow.is_empty()).then_some(allow));
         Ok(Map::of("endpoint", endpoint).into())
-    }
-
-    /// Whether the address has a password for the Sentinels, for which a workload has no variable.
-    pub(super) fn has_sentinel_password(&self) -> bool {
-        let url = self.url().unwrap_or_default();
-        let mut settings = Url::split(&url).unwrap_or_default().settings();
-        settings.any(|(name, _)| name == SENTINEL_PASSWORD)
     }
 
     fn started(&self, has_other_options: bool) -> Result<Yaml, BadInput> {
@@ -240,33 +214,6 @@ fn without_user(url: &str, user: &str) -> Option<String> {
     Some(parts.to_string())
 }
 
-/// Returns the address without passwords, and whether it had one for the server. `others` are the passwords from options, which
-/// are empty if they are not known yet.
-fn without_passwords(parts: Url<'_>, others: &[&String]) -> (String, bool) {
-    let is_secret = |name: &str| name == "password" || name == SENTINEL_PASSWORD;
-    let settings = parts.settings().filter(|(name, _)| !is_secret(name));
-    let mut settings: Vec<String> = settings
-        .map(|(name, value)| format!("{name}={value}"))
-        .collect();
-    let has_setting = parts.settings().any(|(name, _)| name == "password");
-    let is_word = parts.password.is_empty() && !parts.user.is_empty();
-    // A single word is the user only beside another password. Before the host, it would be masked like a password.
-    let has_other = has_setting || !others.is_empty();
-    if is_word && has_other && !others.contains(&&decoded_or_literal(parts.user)) {
-        settings.push(format!("username={}", parts.user));
-    }
-    let shown = Url {
-        user: if is_word { "" } else { parts.user },
-        password: "",
-        query: &settings.join("&"),
-        ..parts
-    };
-    (
-        shown.to_string(),
-        is_word || has_setting || !parts.password.is_empty(),
-    )
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -294,21 +241,6 @@ mod tests {
     }
 
     #[test]
-    fn a_printed_workload_keeps_the_user_beside_another_password() {
-        let printed = |server: &Server, source| {
-            let target = server.setting(&[], source).unwrap();
-            Map::of("target", target).lines(0).join("\n")
-        };
-        let mut server = at("redis://ann@h");
-        for source in [Source::Variable("PW"), Source::Command] {
-            assert!(printed(&server, source).contains("'redis://h?username=ann'"));
-        }
-        assert!(!printed(&server, Source::None).contains("ann"));
-        server.password = Some("ann".to_owned());
-        assert!(!printed(&server, Source::None).contains("ann"));
-    }
-
-    #[test]
     fn the_user_of_an_option_replaces_that_of_the_address() {
         for (written, url) in [
             ("redis://ann:p@h", "redis://:p@h?username=bob"),
@@ -322,22 +254,7 @@ mod tests {
     }
 
     #[test]
-    fn a_printed_address_has_no_part_of_a_password() {
-        for (written, shown) in [
-            ("redis://u:p@w tail@h:1", "redis://u@h:1"),
-            (
-                "redis://:p@h/2?password=q&protocol=3",
-                "redis://h/2?protocol=3",
-            ),
-            (
-                "redis+sentinel://h/m?sentinel_password=p%20q",
-                "redis+sentinel://h/m",
-            ),
-            ("unix://:p@/a.sock", "unix:///a.sock"),
-        ] {
-            let parts = Url::split(written).unwrap();
-            assert_eq!(without_passwords(parts, &[]).0, shown);
-        }
+    fn an_invalid_address_shows_no_part_of_its_password() {
         for torn in [
             "redis://u:p@w/x tail@h",
             "redis+sentinel://h/m?sentinel_password=p&tail",

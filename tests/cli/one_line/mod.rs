@@ -223,6 +223,11 @@ fn options_and_the_address_choose_the_user_as_in_redis_cli() {
     for (login, options, user) in [
         ("default-pw", "-a default-pw", "default"),
         ("default-pw", "--password-env PW", "default"),
+        (
+            "default-pw",
+            "--password-command=printenv${IFS}PW",
+            "default",
+        ),
         ("ann-pw", "--user ann", "ann"),
         ("ann:ann-pw", "--user bob -a bob-pw", "bob"),
         ("ann", "-a ann-pw", "ann"),
@@ -255,8 +260,16 @@ fn a_printed_workload_names_the_login_that_it_lacks() {
             "bench redis://a.invalid --password-command hush",
             "--target, the --password-command",
         ),
+        (
+            "bench redis://hush@a.invalid --password-command true",
+            "add ?username=USER",
+        ),
+        (
+            "bench embedded -- set k redis://:hush@a.invalid",
+            "write it there again",
+        ),
     ] {
-        let printed = place.must_end(0, &format!("{line} --print-workload"));
+        let printed = place.must_end(0, &line.replacen(' ', " --print-workload ", 1));
         for text in [&printed.stdout, &printed.stderr] {
             assert!(text.contains(option) && !text.contains("hush"), "{text}");
         }
