@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-/// Only reached if an expected event does not happen.
+/// Long enough for a busy machine. Only a test that hangs reaches it.
 pub(crate) const LIMIT: Duration = Duration::from_secs(120);
 
 pub(crate) fn run<T>(future: impl Future<Output = T>) -> T {

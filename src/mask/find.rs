@@ -58,7 +58,7 @@ pub(super) fn last_word(text: &str) -> &str {
 /// The places of the passwords in one argument of a command line, in order.
 pub(super) fn in_argument(text: &str) -> Places {
     let mut places = in_line(text, 0).0;
-    // An argument that is a URL goes on after a space.
+    // `in_line` ends a URL at a space, but here the shell has passed it as one argument.
     let first_word = text.split_whitespace().next();
     if first_word.is_some_and(|word| word.contains("://")) {
         places.extend(
@@ -165,7 +165,7 @@ pub(super) fn in_rules(rules: &str, start: usize) -> impl Iterator<Item = Range<
     })
 }
 
-/// The whole URL that begins with a quote in `word`. It can contain spaces.
+/// If a quoted URL begins in `word`, parses it up to the closing quote, because its password can contain spaces.
 fn quoted_url<'a>(line: &'a str, word: &str) -> Option<Url<'a>> {
     let (before, _) = word.split_once("://")?;
     let at = offset(line, word) + before.rfind(['"', '\''])?;

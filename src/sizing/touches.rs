@@ -8,8 +8,8 @@ use super::popularity::scattered;
 
 /// A write belongs to a read of its key that was at most this long ago and has no write yet.
 const REFILL_MS: u64 = 1000;
-/// In the log of a server, a rarely used key may be refilled later, since the database may be slow: after up to half of its idle time,
-/// but at most after this time. An unrelated write of such a key is unlikely so soon.
+/// A slow database delays the write after a miss. In the log of a server, a write counts as that refill if it follows the read within
+/// half of the key's idle time, and within this limit. An unrelated write to a rarely used key is unlikely so soon.
 const SLOW_REFILL_MS: u64 = 5000;
 /// On a server, a read repeats one that was at most this long ago, as GET does after EXISTS or after taking a lock. The key must have
 /// been idle for so many times as long before, so that another visitor rarely reads it by chance.

@@ -23,7 +23,7 @@ pub(crate) fn complete(endpoint: &mut Endpoint, fallback: Option<String>, timeou
     }
 }
 
-/// Gives `endpoint` the password of an option. If the only word of its address is the same, that need not be a user.
+/// Sets a password from outside the URL. If `redis://WORD@host` has the same word, the server is asked whether that is a user.
 pub(crate) fn set_password(endpoint: &mut Endpoint, password: String, timeouts: &Timeouts) {
     if endpoint.password.is_empty() && !password.is_empty() && endpoint.user == password {
         complete(endpoint, Some(password), timeouts);

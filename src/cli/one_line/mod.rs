@@ -173,8 +173,7 @@ impl OwnArgs {
         Ok(plan)
     }
 
-    /// Prints the workload in `text`. What the file lacks is named in a comment, and in a warning for a user who
-    /// redirects the output.
+    /// Each credential that was left out gets a YAML comment, and a warning on stderr because stdout is often redirected.
     fn print(&self, text: &str, server: &Server) -> anyhow::Result<()> {
         let shown = |url: String| Shown::of(&url, server.password.as_deref(), self.source());
         let mut missing = server

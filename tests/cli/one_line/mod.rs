@@ -206,7 +206,7 @@ fn passwords_appear_nowhere() {
     }
 }
 
-/// The users are those as which redis-cli logs in with the same options.
+/// In each case, only the expected ACL user may SET, so a login as another one fails.
 #[test]
 fn options_and_the_address_choose_the_user_as_in_redis_cli() {
     let Some(server) = Server::start(Kind::Redis, &[]) else {
