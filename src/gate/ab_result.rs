@@ -25,6 +25,9 @@ pub struct AbResult {
     pub is_out_of_time: bool,
     /// Whether baseline and candidate are one server, so that only their speed can be compared.
     pub is_one_server: bool,
+    /// What has happened beside the keys of others on an external server: evictions, and requests that were held back.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub(crate) warnings: Vec<String>,
 }
 
 impl From<&Contested> for AbResult {
@@ -36,6 +39,7 @@ impl From<&Contested> for AbResult {
             samples: contested.pairs.iter().map(Samples::from).collect(),
             is_out_of_time: false,
             is_one_server: false,
+            warnings: Vec::new(),
         }
     }
 }

@@ -6,6 +6,7 @@ use std::time::Instant;
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 use tokio::time::timeout;
 
+use super::allowance::{self, GuardedConnection, Payer};
 use super::cluster::{ClusterConnection, LibraryConnection};
 use super::error::LoadError;
 use super::memcached::{self, Refusal};
@@ -19,12 +20,23 @@ use super::transport::Stream;
 /// Initial size of the buffer for the reply to a login command, in bytes.
 const PIECE: usize = 4096;
 
-/// Opens a connection that is ready for commands.
+/// Opens a connection that is ready for commands. If a run protects the keys of others on this server, the connection holds back
+/// requests that could evict them.
 ///
 /// # Errors
 ///
 /// When the server cannot be reached, rejects the login, does not speak the expected protocol, or takes too long.
 pub async fn open_connection(access: &Access) -> Result<Stream, LoadError> {
+    let Some(allowance) = allowance::of(access) else {
+        return open_unguarded(access).await;
+    };
+    let payer = Payer::new(allowance).await?;
+    let connection = GuardedConnection::new(open_unguarded(access).await?, payer);
+    Ok(Stream::Library(LibraryConnection::guarded(connection)))
+}
+
+/// Like [`open_connection`], for commands that must not wait for an allowance, such as those that renew it.
+pub(crate) async fn open_unguarded(access: &Access) -> Result<Stream, LoadError> {
     // The connections to the nodes of a cluster come here too, each for itself.
     let mut renewals = Renewals::of(access.login_commands.iter().map(|login| &login.command[..]))
         .filter(|_| access.cluster.is_none());

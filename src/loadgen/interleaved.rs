@@ -122,7 +122,7 @@ impl InterleavedLoad {
             if interrupt.is_stopped() {
                 return Err(LoadError::Cancelled);
             }
-            self.round(Some(nanoseconds(slice)))?;
+            self.round(Some(nanoseconds(slice)), interrupt)?;
         }
         self.take_results()
     }
@@ -141,11 +141,11 @@ impl InterleavedLoad {
             side.engine.schedule.allow(requests);
         }
         if self.cores.len() < 2 {
-            return self.round(None);
+            return self.round(None, interrupt);
         }
         self.cores.rotate_left(1);
         system::run_on(self.cores.get(..1).unwrap_or_default());
-        let longest_ns = self.round(None);
+        let longest_ns = self.round(None, interrupt);
         // Servers that this thread starts later would inherit the restriction.
         system::run_on(&self.cores);
         longest_ns
@@ -184,7 +184,7 @@ impl InterleavedLoad {
         for trace in traces {
             more &= trace.distribute_next(requests);
         }
-        self.round(None)?;
+        self.round(None, interrupt)?;
         match self
             .sides
             .iter()
@@ -213,7 +213,7 @@ impl InterleavedLoad {
 
     /// Gives each server one time slice. It lasts `length_ns` nanoseconds or, without a length, until all requests that the
     /// schedule has were answered. Returns the length of the longest slice.
-    fn round(&mut self, length_ns: Option<u64>) -> Result<u64, LoadError> {
+    fn round(&mut self, length_ns: Option<u64>, interrupt: &StopFlag) -> Result<u64, LoadError> {
         let mut order: Vec<usize> = (0..self.sides.len()).collect();
         shuffle(&mut order, &mut self.draws);
         let mut longest_ns = 0;
@@ -226,8 +226,12 @@ impl InterleavedLoad {
                 let began_ns = side.now();
                 let mut silence = Silence::new(began_ns, side.engine.batches);
                 let end_ns = length_ns.map(|length_ns| began_ns + length_ns);
-                self.runtime
-                    .block_on(side.slice(end_ns, self.busy_polls, &mut silence))?;
+                self.runtime.block_on(side.slice(
+                    end_ns,
+                    self.busy_polls,
+                    &mut silence,
+                    interrupt,
+                ))?;
                 let took_ns = silence.seen_ns - began_ns;
                 *active_ns += took_ns;
                 *stall_ns = silence.longest_ns.max(*stall_ns);
@@ -316,6 +320,7 @@ impl State {
         end_ns: Option<u64>,
         busy_polls: bool,
         silence: &mut Silence,
+        interrupt: &StopFlag,
     ) -> Result<(), LoadError> {
         self.engine.closing = false;
         loop {
@@ -327,6 +332,10 @@ impl State {
             };
             if let Ok(over) = timeout(TICK, over).await {
                 return over;
+            }
+            // Requests that no allowance covers are never answered.
+            if interrupt.has_run_ended() {
+                return Err(LoadError::Cancelled);
             }
             if silence.current_ns > nanoseconds(self.limits.reply) {
                 return Err(LoadError::Timeout(self.limits.reply));

@@ -4,6 +4,7 @@
 //! while they run. [`drive`] starts them together, reports their progress and merges their results.
 
 pub mod acked_writes;
+pub(crate) mod allowance;
 pub mod applied_writes;
 mod backoff;
 mod bulk;
@@ -59,6 +60,7 @@ use std::time::Instant;
 pub use bulk::run_for_each_key;
 pub(crate) use bulk::{delete_named, run_for_keys};
 pub use connect::open_connection;
+pub(crate) use connect::open_unguarded;
 pub use cpu_time::ThreadUsage;
 pub use error::LoadError;
 pub use interleaved::{InterleavedLoad, SliceResult};

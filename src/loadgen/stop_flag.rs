@@ -13,6 +13,8 @@ const TICK: Duration = Duration::from_millis(100);
 pub struct StopFlag {
     is_set: Arc<AtomicBool>,
     deadline: Option<Instant>,
+    /// Whether the run has ended itself, which does not concern later runs with the same flag.
+    has_ended: Arc<AtomicBool>,
 }
 
 impl StopFlag {
@@ -25,9 +27,27 @@ impl StopFlag {
     /// A clone that also counts as set once `limit` has passed, if there is one.
     pub(crate) fn with_time_limit(&self, limit: Option<Duration>) -> Self {
         Self {
-            is_set: Arc::clone(&self.is_set),
             deadline: limit.and_then(|limit| Instant::now().checked_add(limit)),
+            ..self.clone()
         }
+    }
+
+    /// A clone on which [`Self::end_run`] does not affect this flag.
+    pub(crate) fn for_one_run(&self) -> Self {
+        Self {
+            has_ended: Arc::default(),
+            ..self.clone()
+        }
+    }
+
+    /// Stops the run for a reason of its own, which the caller keeps.
+    pub(crate) fn end_run(&self) {
+        self.has_ended.store(true, Ordering::Relaxed);
+    }
+
+    /// Whether [`Self::end_run`] was called.
+    pub(crate) fn has_run_ended(&self) -> bool {
+        self.has_ended.load(Ordering::Relaxed)
     }
 
     /// Asks the run to stop. This takes up to a tenth of a second, and results are kept.
@@ -38,7 +58,9 @@ impl StopFlag {
     /// Whether the flag is set, so that the run should stop.
     #[must_use]
     pub fn is_stopped(&self) -> bool {
-        self.is_set.load(Ordering::Relaxed) || self.deadline.is_some_and(|at| Instant::now() >= at)
+        self.is_set.load(Ordering::Relaxed)
+            || self.has_run_ended()
+            || self.deadline.is_some_and(|at| Instant::now() >= at)
     }
 
     /// Waits for `length`, or until the flag is set. Returns true if the run should stop.

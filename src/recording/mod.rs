@@ -31,7 +31,7 @@ pub mod read;
 pub(crate) mod search;
 mod servers;
 pub(crate) mod starved;
-mod warnings;
+pub(crate) mod warnings;
 pub mod write;
 
 /// Returns the JSON Schema (draft 7) of `recording.json`.

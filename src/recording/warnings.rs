@@ -18,6 +18,9 @@ const UNITS: [&str; 11] = [
 /// More names than these are counted instead.
 const NAMES_MAX: usize = 5;
 
+/// The beginning of the warning that a server with keys of others has evicted some.
+pub(crate) const EVICTED_OTHERS: &str = "keys of others may be lost";
+
 const STARVED: &str = "the machine was too busy";
 
 /// A warning about a variant or one of its phases, taken apart.
@@ -77,6 +80,13 @@ impl Recording {
                 }
             }
         }
+    }
+
+    /// Whether a server with keys of others has evicted keys, although the run had no permission for that.
+    pub(crate) fn has_evicted_others(&self) -> bool {
+        self.warnings
+            .iter()
+            .any(|text| text.contains(EVICTED_OTHERS))
     }
 
     /// A warning without a doubt concerns everything, and must go on doing so beside others of its kind.

@@ -8,6 +8,7 @@
 mod gauges;
 mod replay;
 
+use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
 
 use self::gauges::{Gauges, Usage};
@@ -146,7 +147,7 @@ pub fn measure(
     observer: &mut Observer<'_>,
     interrupt: &StopFlag,
 ) -> Result<AbResult, RunError> {
-    let limited = &interrupt.with_time_limit(time_limit);
+    let limited = &interrupt.for_one_run().with_time_limit(time_limit);
     if contest
         .baseline
         .phase_options(contest.phase)
@@ -202,6 +203,8 @@ struct AbRun<'a> {
     pairs: Vec<Samples>,
     /// The hit ratio, memory and evictions of the caches in each replay of a trace.
     replays: Vec<Replayed>,
+    /// One warning of each kind for each side, the worst kind first.
+    warnings: BTreeMap<(u8, &'static str), String>,
     /// The leases that keep other runs away from the keys of this test on external servers.
     _reservation: Reservation,
 }
@@ -249,7 +252,7 @@ impl<'a> AbRun<'a> {
             targets::permit(plan).map_err(failed)?;
             refuse_shared_files(plan, contest.variant)?;
             super::scale::refuse(plan, "an A/B test")?;
-            free_memory::check_hidden_limit(plan, None, interrupt).map_err(failed)?;
+            free_memory::check(plan, interrupt).map_err(failed)?;
         }
         let load = measured_load(contest).ok_or_else(|| {
             let phase = contest.baseline.phases.get(contest.phase);
@@ -278,6 +281,7 @@ impl<'a> AbRun<'a> {
             servers: None,
             pairs: Vec::new(),
             replays: Vec::new(),
+            warnings: BTreeMap::new(),
             _reservation: reservation,
         };
         arena.maxmemory_bytes = arena.limit()?;
@@ -324,14 +328,47 @@ impl<'a> AbRun<'a> {
             launch: self.launches,
         });
         let mut sides = self.start()?;
+        let began = Instant::now();
         let measured = match self.load.recorded {
             Some(_) => self.replay(&mut sides, wanted),
             None => self.measure_pairs(&mut sides, wanted),
         };
+        self.look_at_allowances(&mut sides, began.elapsed())?;
         measured.map_err(|error| match error {
             RunError::Target(why) => RunError::Target(why + &sides.post_mortem()),
             other => other,
         })
+    }
+
+    /// Notes what protecting the keys of others has done to a launch that `took` so long. Returns an error if it has stopped the test.
+    fn look_at_allowances(
+        &mut self,
+        sides: &mut AbServers,
+        took: Duration,
+    ) -> Result<(), RunError> {
+        let contest = self.contest;
+        let sides = [
+            ("baseline", contest.baseline, &mut sides.baseline),
+            ("candidate", contest.candidate, &mut sides.candidate),
+        ];
+        let mut stopped = None;
+        for (name, plan, server) in sides {
+            let shortage =
+                free_memory::shortage(plan, server, &format!("on the {name} of the A/B test"));
+            let waited = server
+                .watched()
+                .filter(|_| shortage.is_none())
+                .unwrap_or_default()
+                .waited;
+            // Each server has the load for about half of the time.
+            let slowed = free_memory::slowed_down(waited.as_secs_f64(), took.as_secs_f64() / 2.0);
+            if let Some(evicted) = free_memory::evictions(server).pop() {
+                self.warnings.entry((0, name)).or_insert(evicted);
+            }
+            self.warnings.extend(slowed.map(|text| ((1, name), text)));
+            stopped = stopped.or(shortage);
+        }
+        stopped.map_or(Ok(()), |why| Err(RunError::NotAllowed(why)))
     }
 
     /// Measures a number of pairs on new servers. Stops early when the whole test has `wanted` pairs.
@@ -418,12 +455,10 @@ impl<'a> AbRun<'a> {
             value: bytes.to_string(),
         }));
         let seed = derive(plan.seed, &[SERVER_DRAWS, self.launches as u64]);
-        free_memory::check_before_flush(plan, None, self.interrupt)
-            .map_err(|error| self.stop(error))?;
         let mut server = RunningTarget::start(plan, &target, &directives, seed, self.interrupt)
             .map_err(|error| self.stop(error))?;
         (server.list_keys(super::key_names::of(plan), self.interrupt))
-            .and_then(|()| free_memory::check_free_memory(plan, None, &mut server))
+            .and_then(|()| free_memory::guard(plan, &mut server, 1, self.interrupt))
             .map_err(|error| self.stop(error))?;
         Ok(server)
     }
@@ -589,6 +624,9 @@ impl<'a> AbRun<'a> {
             samples: self.pairs,
             is_out_of_time,
             is_one_server: self.gauges.is_one_server,
+            warnings: (self.warnings.iter())
+                .map(|((_, side), text)| format!("{side}: {text}"))
+                .collect(),
         })
     }
 

@@ -43,11 +43,6 @@ impl Run<'_> {
         }
     }
 
-    /// Returns the size of the pages that the application stores in the cache server; `None` without an application.
-    pub(super) fn page_bytes(&self) -> Option<u64> {
-        self.origin.as_ref().map(Origin::page_bytes)
-    }
-
     /// Starts the application servers of a variant. Returns nothing if the requests go to the cache itself.
     pub(super) fn start_application(
         &self,

@@ -15,6 +15,7 @@ mod free_memory;
 mod highest_rate;
 #[doc(hidden)]
 pub mod host;
+mod key_memory;
 mod key_names;
 mod key_statistics;
 mod last_second;
@@ -31,7 +32,6 @@ mod scale;
 mod slot_load;
 mod threads;
 mod to_recording;
-mod trace_memory;
 pub(crate) mod trace_summary;
 #[doc(hidden)]
 pub mod traces;
@@ -117,6 +117,7 @@ pub fn run_part(
     interrupt: &StopFlag,
     mut parts: Option<&mut Meeting>,
 ) -> Result<Recording, RunError> {
+    let interrupt = &interrupt.for_one_run();
     let look = look(plan).map_err(RunError::Trace)?;
     let plan = &resolve(plan, &look, interrupt).inspect_err(|error| {
         if let Some(parts) = parts.as_mut() {
@@ -299,8 +300,7 @@ impl<'a> Run<'a> {
     /// Reserves the server for this run, and does everything that precedes the first repetition.
     fn prepare(&mut self) -> Result<Reservation, RunEnd> {
         self.with_each_plan(|run| {
-            free_memory::check_hidden_limit(run.plan, run.page_bytes(), run.interrupt)
-                .map_err(|error| run.stop(error))
+            free_memory::check(run.plan, run.interrupt).map_err(|error| run.stop(error))
         })?;
         let reservation = targets::reserve(&self.all_plans(), self.interrupt);
         let reservation = reservation.map_err(|error| self.stop(error))?;

@@ -7,7 +7,7 @@ use schemars::JsonSchema;
 use serde::Serialize;
 
 use super::key_statistics::{FORESEEN_MAX, KEYS_MAX, RETRACED_MAX};
-use super::{free_memory, threads, traces};
+use super::{key_memory, threads, traces};
 use crate::traffic::KeyNames;
 use crate::workload;
 use crate::workload::plan::{Capacity, KeyDistribution, Load, Plan, Rate, SurvivalCsv, Variant};
@@ -157,8 +157,8 @@ fn phase_bytes(load: &Load) -> f64 {
 
 /// Returns the memory of the keys in the largest variant, with the copies on replicas.
 fn server_bytes(plan: &Plan, keys: Keys) -> Option<f64> {
-    // The size of an application's pages is known only when its database runs.
-    let all = free_memory::needed_bytes(plan, None).filter(|_| plan.application.is_none());
+    let has_traces = plan.loads().any(|load| load.recorded.is_some());
+    let all = key_memory::of_generated(plan).filter(|_| !has_traces);
     let of_keys = |count: f64| all.map(|all| all as f64 * count / keys.writable.max(1.0));
     let of_variant = |variant: &Variant| {
         let target = plan.target_of(Some(variant));

@@ -1,5 +1,6 @@
 //! Runs one repetition of a variant: starts the server, runs the phases, and looks up the surviving keys.
 
+mod guarded;
 mod in_parts;
 mod trials;
 
@@ -21,7 +22,7 @@ use super::traces;
 use super::unclear_reads::ServerReads;
 use super::written_keys::written_keys;
 use super::{
-    Event, PhaseLength, Progress, Run, RunEnd, RunError, assumed_rate, detect_cluster, free_memory,
+    Event, PhaseLength, Progress, Run, RunEnd, RunError, assumed_rate, detect_cluster,
     tell_failure, to_recording, warnings,
 };
 use super::{evictions, key_names, key_statistics};
@@ -135,7 +136,10 @@ impl Run<'_> {
             true => self.run_with_sampling(&mut state),
             false => self.run_as_part(&mut state),
         };
-        let stop = result.err();
+        let stop = self
+            .unless_out_of_memory(&mut state.server, "after its phases", result)
+            .err();
+        self.look_at_evicted_others(&state);
         self.observer.on_step("cleaning up");
         self.note_written_keys(&mut state);
         let left = state.server.leave();
@@ -185,15 +189,11 @@ impl Run<'_> {
         // All variants get the same seed in the same repetition, so that they differ only in their directives.
         let seed = derive(self.plan.seed, &[SERVER_DRAWS, u64::from(number)]);
         let target = self.plan.target_of(self.plan.variants.get(variant));
-        free_memory::check_before_flush(self.plan, self.page_bytes(), self.interrupt)
-            .map_err(|error| self.stop(error))?;
         let mut server =
             RunningTarget::start(self.plan, &target, &directives, seed, self.interrupt)
                 .map_err(|error| self.stop(error))?;
         (server.list_keys(key_names::of(self.plan), self.interrupt))
-            .and_then(|()| {
-                free_memory::check_free_memory(self.plan, self.page_bytes(), &mut server)
-            })
+            .and_then(|()| self.guard(&mut server))
             .map_err(|error| self.stop(error))?;
         let maxmemory_bytes = server.maxmemory().map_err(|error| self.stop(error))?;
         let had_keys = server.may_have_keys();
@@ -222,7 +222,9 @@ impl Run<'_> {
             maxmemory_bytes: maxmemory_bytes.unwrap_or_default(),
             ..Repetition::default()
         };
-        let application = self.start_application(variant, server.access())?;
+        let application = self.start_application(variant, server.access());
+        let application =
+            self.unless_out_of_memory(&mut server, "at the start of the application", application)?;
         let origin = self.meet(0)?.unwrap_or_else(Instant::now);
         Ok(RepetitionState {
             application,
@@ -325,7 +327,9 @@ impl Run<'_> {
             if index > 0 {
                 self.wait(&mut state.server, self.plan.settle)?;
             }
-            self.together(state, index, together)?;
+            let waited = guarded::waited(&state.server);
+            let ended = self.together(state, index, together);
+            self.look_at_allowance(state, index, waited, ended)?;
             index += together.len();
         }
         Ok(())

@@ -2,11 +2,11 @@
 
 use std::time::Duration;
 
-use super::{Observer, RunError, free_memory};
+use super::{Observer, RunError, free_memory, key_memory};
 use crate::loadgen::StopFlag;
 use crate::loadgen::resp::encode::Encoder;
 use crate::stats::format;
-use crate::targets::{self, KeyNumbers, RunningTarget, TargetError};
+use crate::targets::{self, RunningTarget, TargetError};
 use crate::traffic::{KeyNames, ValueGenerator};
 use crate::workload::limits;
 use crate::workload::plan::{Operation, Plan, Scaling, Ttl};
@@ -57,15 +57,14 @@ fn is_wanted(plan: &Plan) -> bool {
 
 fn scale(plan: &mut Plan, scaling: Scaling, interrupt: &StopFlag) -> Result<String, TargetError> {
     targets::permit(plan)?;
-    free_memory::check_hidden_limit(plan, None, interrupt)?;
+    free_memory::check(plan, interrupt)?;
     let _reservation = targets::reserve(&[&*plan], interrupt)?;
-    free_memory::check_before_flush(plan, None, interrupt)?;
     let mut server =
         RunningTarget::start(plan, &plan.target, &plan.directives, plan.seed, interrupt)?;
-    free_memory::check_free_memory(plan, None, &mut server)?;
+    free_memory::guard(plan, &mut server, 1, interrupt)?;
     server
         .check_same_policy()
-        .inspect_err(|_| server.note_written(KeyNumbers::default()))?;
+        .inspect_err(|_| server.refuse())?;
     let ttls = match server.policy()? {
         Some(policy) if policy.starts_with("volatile-") => {
             format!("; its policy `{policy}` evicts only keys with a TTL")
@@ -103,7 +102,7 @@ fn fitting_keys(
             "{name} has no memory limit, so it would never evict a key; set its `maxmemory`, or remove `scale` and add --allow config"
         )));
     }
-    let key_bytes = free_memory::data_bytes_per_key(plan).max(1);
+    let key_bytes = key_memory::data_bytes_per_key(plan).max(1);
     let possible = (u128::from(limits::PROBED_KEYS) * u128::from(scaling.keys))
         / u128::from(plan.keys.count.max(scaling.keys));
     let possible = possible as u64;
@@ -114,7 +113,7 @@ fn fitting_keys(
             format::count(limits::PROBED_KEYS)
         ))
     };
-    if limit.is_some_and(|bytes| bytes / (key_bytes + free_memory::OVERHEAD_BYTES) > possible) {
+    if limit.is_some_and(|bytes| bytes / (key_bytes + key_memory::OVERHEAD_BYTES) > possible) {
         return Err(too_many());
     }
     let bytes = limit.map_or(scaling.up_to_bytes, |bytes| {

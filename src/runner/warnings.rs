@@ -217,11 +217,16 @@ pub(super) fn of_requests(variant: &str, record: &PhaseRecord) -> Vec<Warning> {
         .collect()
 }
 
-fn place(variant: &str, record: &PhaseRecord) -> String {
+pub(super) fn place(variant: &str, record: &PhaseRecord) -> String {
     format!("phase `{}` of `{variant}`", record.name)
 }
 
-fn about(variant: &str, record: &PhaseRecord, figures: &[FigureKind], text: String) -> Warning {
+pub(super) fn about(
+    variant: &str,
+    record: &PhaseRecord,
+    figures: &[FigureKind],
+    text: String,
+) -> Warning {
     let warning = Warning::from(text);
     Warning {
         doubt: Doubt {

@@ -19,7 +19,7 @@ use crate::loadgen::resp::scan::{Scanner, Step};
 use crate::loadgen::resp::value::{FromReply, Value};
 use crate::loadgen::server_address::{LoginCommand, Peer};
 use crate::loadgen::transport::Stream;
-use crate::loadgen::{Access, open_connection};
+use crate::loadgen::{Access, open_unguarded};
 
 /// Time limit for the reply to an administrative command.
 const TIMEOUT: Duration = Duration::from_secs(10);
@@ -111,7 +111,7 @@ impl Control {
 
     fn connect(&self) -> Result<Connection, TargetError> {
         Ok(Connection {
-            stream: self.runtime.block_on(open_connection(&self.access))?,
+            stream: self.runtime.block_on(open_unguarded(&self.access))?,
             address: self.access.peer.last_address(),
             received: Vec::new(),
         })
@@ -447,6 +447,15 @@ impl Info {
     pub fn keys_beside(&self, database: u32) -> u64 {
         let own = format!("db{database}");
         self.keys_where(|name| name != own)
+    }
+
+    /// Returns a count such as `keys` or `expires` from the line of a database.
+    pub(super) fn of_database(&self, database: u32, name: &str) -> u64 {
+        let mut counts = self.text(&format!("db{database}")).split(',');
+        let count = counts.find_map(|count| count.strip_prefix(name)?.strip_prefix('='));
+        count
+            .and_then(|count| count.parse::<u32>().ok())
+            .map_or(0, u64::from)
     }
 
     /// Subtracts one from the key count of `database`, so that a lease key of cachebench does not count.

@@ -44,6 +44,8 @@ impl RunningTarget {
             _replica_updater: None,
             shards: Default::default(),
             replica_set: Default::default(),
+            guard: None,
+            is_refused: false,
         })
     }
 }

@@ -28,6 +28,12 @@ impl RunningTarget {
         self.written = Some(keys);
     }
 
+    /// Notes that the run ends before its first request. It then leaves the keys of earlier runs where they are.
+    pub(crate) fn refuse(&mut self) {
+        self.is_refused = true;
+        self.shards.servers.iter_mut().for_each(Self::refuse);
+    }
+
     /// Deletes the keys that earlier runs of `plan` have left on an external server.
     pub(super) fn clear_before_run(
         &mut self,
@@ -60,9 +66,7 @@ impl RunningTarget {
                 return Ok(());
             }
         } else {
-            let written = self.written.take();
             self.clear(&clearing, interrupt)?;
-            self.written = written;
         }
         lease::note_keys(&self.access, &clearing.lease, Keys::Ours);
         Ok(())
@@ -99,7 +103,7 @@ impl RunningTarget {
         };
         let Some(names) = names else {
             let scanned = self.control.ask::<()>(&["SCAN", "0", "COUNT", "1"]);
-            return scanned.inspect_err(|_| self.note_written(KeyNumbers::default()));
+            return scanned.inspect_err(|_| self.refuse());
         };
         let names = clearing.names.insert(names);
         if std::mem::take(&mut clearing.has_leftovers) {
@@ -112,6 +116,7 @@ impl RunningTarget {
     /// Deletes the run's keys from an external server and restores its directives. Returns a message for each failure.
     /// Does nothing for other servers, and nothing on a second call.
     pub fn leave(&mut self) -> Vec<String> {
+        self.guard = None;
         if !self.shards.servers.is_empty() {
             return self.leave_shards();
         }
@@ -125,7 +130,13 @@ impl RunningTarget {
         // If another run has taken the lease, the keys belong to that run and are not deleted.
         let loss = lease::loss(&self.access, &clearing.lease);
         let (mut left, mut failover) = (Vec::new(), None);
-        if loss.is_none() && clearing.when != CleanUp::Never {
+        if self.is_refused {
+            if lease::keys(&self.access, &clearing.lease) == Keys::Ours
+                && clearing.when != CleanUp::Never
+            {
+                lease::note_keys(&self.access, &clearing.lease, Keys::Removed);
+            }
+        } else if loss.is_none() && clearing.when != CleanUp::Never {
             // If the keys of a killed run could not be deleted before this run, they are still there.
             if lease::keys(&self.access, &clearing.lease) == Keys::Unknown {
                 self.written = None;

@@ -5,9 +5,10 @@
 
 use std::net::SocketAddr;
 
-use super::admin_connection::{Control, Info};
+use super::admin_connection::Control;
 use super::cluster_faults::{ClusterControl, Layout, layout_of};
 use super::error::TargetError;
+use super::other_keys::{self, Own};
 use super::sentinel::SentinelClient;
 use super::{cluster, lease, shard_map};
 use crate::loadgen::resp::value::Value;
@@ -123,7 +124,7 @@ pub(super) fn check_config(
 
 /// Whether a directive of `plan` could make the server evict keys, or evict other keys than before. Such directives
 /// also affect keys in other databases.
-pub(super) fn may_make_evict(plan: &Plan, control: &mut Control) -> Result<bool, TargetError> {
+fn may_make_evict(plan: &Plan, control: &mut Control) -> Result<bool, TargetError> {
     let of_variants = plan.variants.iter().flat_map(|variant| &variant.directives);
     let mut names = plan
         .directives
@@ -141,27 +142,31 @@ pub(super) fn may_make_evict(plan: &Plan, control: &mut Control) -> Result<bool,
     Ok(!info.has_field("maxmemory") || info.count("maxmemory") > 0)
 }
 
-/// Returns an error if the server does not report how many keys it contains.
-pub(super) fn check_key_counts(endpoint: &Endpoint, info: &Info) -> Result<(), TargetError> {
-    if info.reports_keys() {
+/// Returns an error if `plan` changes the memory limit or the eviction policy of a server that may have keys of others.
+pub(super) fn check_new_limit(
+    (access, control): (&Access, &mut Control),
+    endpoint: &Endpoint,
+    plan: &Plan,
+) -> Result<(), TargetError> {
+    if !may_make_evict(plan, control)? {
         return Ok(());
     }
-    Err(TargetError::NotAllowed(format!(
-        "{endpoint} does not report its number of keys (INFO), and a memory limit could evict keys of other clients: remove \
-         `capacity` and the directives `maxmemory` and `maxmemory-policy`, or allow this user to send INFO (ACL SETUSER USER +info)"
-    )))
-}
-
-/// Returns an error if the server contains `others` keys that cachebench has not written, because they could be
-/// evicted.
-pub(super) fn refuse_to_evict(endpoint: &Endpoint, others: u64) -> Result<(), TargetError> {
-    if others == 0 {
-        return Ok(());
-    }
-    Err(TargetError::NotAllowed(format!(
-        "{endpoint} contains {others} keys that cachebench has not written, and the memory limit of this workload could evict them: use an \
-         empty server, or remove `capacity` and the directives `maxmemory` and `maxmemory-policy`, also from `compare`"
-    )))
+    let info = control.info()?;
+    let others = match info.reports_keys() {
+        true => other_keys::count((access, control), (&info, true), &Own::of(plan, endpoint))?,
+        false => None,
+    };
+    Err(TargetError::NotAllowed(match others {
+        Some(0) => return Ok(()),
+        Some(others) => format!(
+            "{endpoint} contains {others} keys that cachebench has not written, and the memory limit of this workload could evict them: \
+             use an empty server, or remove `capacity` and the directives `maxmemory` and `maxmemory-policy`, also from `compare`"
+        ),
+        None => format!(
+            "{endpoint} does not report its number of keys (INFO), and a memory limit could evict keys of other clients: remove \
+             `capacity` and the directives `maxmemory` and `maxmemory-policy`, or allow this user to send INFO (ACL SETUSER USER +info)"
+        ),
+    }))
 }
 
 /// Returns an error if a second connection reaches another master that does not have the same keys, as behind a load balancer. The

@@ -3,12 +3,15 @@
 
 use super::admin_connection::{Control, Info};
 use super::error::TargetError;
-use super::{RunningTarget, external, lease};
+use super::memcached::slabs;
+use super::other_keys::{self, Own};
+use super::{RunningTarget, external, hidden_figures, lease};
+use crate::loadgen::allowance::Slabs;
+use crate::loadgen::server_address::Peer;
 use crate::loadgen::{Access, StopFlag};
+use crate::workload::plan::memcached_options::PAGE_BYTES;
 use crate::workload::plan::{Endpoint, Plan, Timeouts};
 
-/// Number of databases in which keys are counted with DBSIZE, if the server does not report key counts in INFO.
-const DATABASES: u32 = 1024;
 const NO_EVICTION: &str = "noeviction";
 
 /// The free memory of an external server, and the number of keys on it that cachebench has not written.
@@ -51,18 +54,6 @@ impl Room {
             evicts: info.evicts(),
             masters: 1,
         }))
-    }
-
-    /// Looks at the server of `plan` before anything is written to it, even the lease. Returns `None` unless the server hides
-    /// its free memory and may contain keys that the run would neither delete as its own nor be allowed to flush.
-    pub(crate) fn if_hidden(
-        plan: &Plan,
-        endpoint: &Endpoint,
-        interrupt: &StopFlag,
-    ) -> Result<Option<Self>, TargetError> {
-        let (access, _, _) = external::reach(endpoint, &plan.timeouts, interrupt)?;
-        let room = look(&access, endpoint.allow_flush.then_some(endpoint.database))?;
-        Ok(room.filter(|room| room.free_bytes.is_none() && !lease::exists(plan, &access)))
     }
 }
 
@@ -115,53 +106,97 @@ impl RunningTarget {
     }
 }
 
-/// The memory of one server, and the number of its keys that cachebench has not written.
-struct Seen {
-    others: Option<u64>,
-    /// `None` if the server does not report its memory.
-    memory: Option<Memory>,
+/// A master that has a memory limit or hides it, and has keys of others or does not tell.
+#[derive(Debug, Clone)]
+pub(crate) struct Shared {
+    pub(crate) peer: Peer,
+    /// `None` if unknown.
+    pub(crate) others: Option<u64>,
+    /// `None` if the server does not report its memory or its limit to this user.
+    pub(crate) memory: Option<Memory>,
+    /// Whether it evicts keys when it is full, instead of rejecting writes.
+    pub(crate) evicts: bool,
+    /// Whether it has keys that the run may overwrite or delete, so that more than the free memory may be available.
+    pub(crate) has_own_keys: bool,
 }
 
-struct Memory {
-    limit: u64,
-    used: u64,
-    evicts: bool,
+#[derive(Debug, Clone)]
+pub(crate) struct Memory {
+    pub(crate) limit: u64,
+    pub(crate) free: u64,
+    /// The free pages and chunks of a memcached.
+    pub(crate) slabs: Option<Slabs>,
 }
 
-/// Determines the free memory of a server or cluster. Returns `None` if there is no memory limit, or if cachebench has
-/// written all keys. Keys in the database `given_up`, which the run may empty, do not count.
-pub(super) fn look(access: &Access, given_up: Option<u32>) -> Result<Option<Room>, TargetError> {
-    let mut masters = Vec::new();
-    for node in access.nodes() {
-        match look_at(&node, given_up) {
-            Ok(seen) => masters.extend(seen),
-            // A cluster node that is down receives no keys of this run.
-            Err(TargetError::Drive(_) | TargetError::Gone { .. }) if access.cluster.is_some() => {}
-            Err(error) => return Err(error),
+/// What a look at the masters of an external server has found.
+#[derive(Debug)]
+pub(crate) struct Sharing {
+    pub(crate) access: Access,
+    pub(crate) shared: Vec<Shared>,
+    masters: u64,
+}
+
+impl Sharing {
+    /// Looks at the server of `plan` without changing anything on it.
+    pub(crate) fn before_run(
+        plan: &Plan,
+        endpoint: &Endpoint,
+        interrupt: &StopFlag,
+    ) -> Result<Self, TargetError> {
+        let (access, _, _) = external::reach(endpoint, &plan.timeouts, interrupt)?;
+        Self::look(&access, &Own::of(plan, endpoint))
+    }
+
+    /// Like [`Self::before_run`], for a server that is prepared.
+    pub(crate) fn of(
+        plan: &Plan,
+        endpoint: &Endpoint,
+        server: &RunningTarget,
+    ) -> Result<Self, TargetError> {
+        Self::look(&server.access, &Own::of(plan, endpoint))
+    }
+
+    /// Whether an earlier run of `plan` has left its lease, so that keys which SCAN could not tell apart may be those of the workload.
+    pub(crate) fn has_lease_of(&self, plan: &Plan) -> bool {
+        lease::exists(plan, &self.access)
+    }
+
+    pub(super) fn look(access: &Access, own: &Own) -> Result<Self, TargetError> {
+        let (mut shared, mut masters) = (Vec::new(), 0);
+        for node in access.nodes() {
+            match look_at(&node, own) {
+                Ok(None) => {}
+                Ok(Some(master)) => {
+                    masters += 1;
+                    shared.extend(Some(master).filter(|master| master.others != Some(0)));
+                }
+                // A cluster node that is down receives no keys of this run.
+                Err(TargetError::Drive(_) | TargetError::Gone { .. })
+                    if access.cluster.is_some() => {}
+                Err(error) => return Err(error),
+            }
         }
+        Ok(Self {
+            access: access.clone(),
+            shared,
+            masters,
+        })
     }
-    let count = masters.len() as u64;
-    let is_limited = |seen: &Seen| seen.memory.as_ref().is_none_or(|memory| memory.limit > 0);
-    masters.retain(|seen| is_limited(seen) && seen.others != Some(0));
-    if masters.is_empty() {
-        return Ok(None);
+
+    pub(super) fn room(&self) -> Option<Room> {
+        let shared = || self.shared.iter();
+        Some(Room {
+            others: shared().map(|one| one.others).sum(),
+            // `None` is less than any number, so the result is `None` if one master does not report its memory.
+            free_bytes: shared().map(|one| Some(one.memory.as_ref()?.free)).min()?,
+            evicts: shared().any(|one| one.evicts),
+            masters: self.masters,
+        })
     }
-    let free = |seen: &Seen| {
-        let memory = seen.memory.as_ref()?;
-        Some(memory.limit.saturating_sub(memory.used))
-    };
-    let evicts = |seen: &Seen| seen.memory.as_ref().is_none_or(|memory| memory.evicts);
-    Ok(Some(Room {
-        others: masters.iter().map(|seen| seen.others).sum(),
-        // `None` is less than any number, so the result is `None` if one master does not report its memory.
-        free_bytes: masters.iter().map(free).min().flatten(),
-        evicts: masters.iter().any(evicts),
-        masters: count,
-    }))
 }
 
-/// Determines the memory and the keys of one server. Returns `None` for a replica, and for a server without a memory limit.
-fn look_at(node: &Access, given_up: Option<u32>) -> Result<Option<Seen>, TargetError> {
+/// Returns `None` for a replica, and for a server without a memory limit.
+fn look_at(node: &Access, own: &Own) -> Result<Option<Shared>, TargetError> {
     let mut control = Control::open(node)?;
     let info = control.info()?;
     if info.text("role") == "slave" {
@@ -171,22 +206,37 @@ fn look_at(node: &Access, given_up: Option<u32>) -> Result<Option<Seen>, TargetE
     if limit == Some(0) {
         return Ok(None);
     }
-    let listed = given_up.map_or_else(|| info.keys(), |database| info.keys_beside(database));
-    let others = match limit.is_some() && info.reports_keys() {
-        true if listed > 0 => Some(listed),
-        // Some servers leave the keys out of INFO, or count them only now and then.
-        true => count_keys(node, given_up)?.or(Some(0)),
-        // The INFO of a proxy may describe the proxy itself, so only DBSIZE proves that there are no keys.
-        false => count_keys(node, given_up)?.max((listed > 0).then_some(listed)),
-    };
-    let evicts = policy(&mut control, &info)?.is_none_or(|one| one != NO_EVICTION);
-    let used = info.text("used_memory").parse().ok();
-    let memory = limit.zip(used).map(|(limit, used)| Memory {
+    let others = other_keys::count((node, &mut control), (&info, limit.is_some()), own)?;
+    let slabs = slabs::free(&info);
+    let is_told = info.has_field("used_memory") && slabs.is_some() == node.wire().is_memcached();
+    let memory = limit.filter(|_| is_told).map(|limit| Memory {
         limit,
-        used,
-        evicts,
+        free: free_bytes(&info, limit),
+        slabs,
     });
-    Ok(Some(Seen { others, memory }))
+    Ok(Some(Shared {
+        peer: node.peer.clone(),
+        others,
+        evicts: policy(&mut control, &info)?.is_none_or(|one| one != NO_EVICTION)
+            || memory.is_none(),
+        memory,
+        has_own_keys: others.is_none_or(|others| others < info.keys()),
+    }))
+}
+
+/// Returns how much of `limit` a server with this `info` can still fill before it evicts.
+pub(super) fn free_bytes(info: &Info, limit: u64) -> u64 {
+    if let Some(slabs) = slabs::free(info) {
+        let chunks = slabs
+            .classes
+            .iter()
+            .map(|one| one.free_chunks * one.chunk_bytes);
+        return slabs.free_pages * PAGE_BYTES + chunks.sum::<u64>();
+    }
+    let taken = info
+        .count("used_memory")
+        .saturating_add(hidden_figures::reserved_bytes(info));
+    limit.saturating_sub(taken)
 }
 
 /// Returns the server's `maxmemory` in bytes: 0 if there is no limit, `None` if that is unknown.
@@ -221,30 +271,4 @@ fn policy(control: &mut Control, info: &Info) -> Result<Option<String>, TargetEr
         Err(TargetError::Command { .. }) => Ok(None),
         Err(error) => Err(error),
     }
-}
-
-/// Counts the keys that cachebench has not written, with DBSIZE in every database. Returns `None` if the user may not
-/// send this command.
-fn count_keys(node: &Access, given_up: Option<u32>) -> Result<Option<u64>, TargetError> {
-    // SELECT changes the database of a connection, so this function opens its own connection.
-    let mut control = Control::open(node)?;
-    let mut others = 0_u64;
-    for database in 0..DATABASES {
-        match control.ask::<()>(&["SELECT", &database.to_string()]) {
-            Ok(()) => {}
-            // Some servers in cluster mode reject even SELECT 0, although they have this database.
-            Err(TargetError::Command { .. }) if database == 0 => {}
-            // This user has no permission for SELECT, so the keys in other databases cannot be counted.
-            Err(error) if error.code() == Some("NOPERM") => return Ok(None),
-            Err(TargetError::Command { .. }) => break,
-            Err(error) => return Err(error),
-        }
-        match control.ask::<u64>(&["DBSIZE"]) {
-            Ok(_) if given_up == Some(database) => {}
-            Ok(keys) => others += keys.saturating_sub(lease::count_on(&node.peer, database)),
-            Err(TargetError::Command { .. }) => return Ok(None),
-            Err(error) => return Err(error),
-        }
-    }
-    Ok(Some(others))
 }

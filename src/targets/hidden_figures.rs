@@ -2,6 +2,8 @@
 
 use std::collections::BTreeMap;
 
+use super::admin_connection::Info;
+
 /// Upstash keeps keys on a disk. It evicts or rejects them by these figures, and its `maxmemory` is only that of a cache before it.
 const OF_UPSTASH: [(&str, &str); 2] = [
     ("max_data_size", "maxmemory"),
@@ -28,4 +30,14 @@ pub(super) fn correct(fields: &mut BTreeMap<String, String>) {
         let database = fields.entry("db0".to_owned());
         database.or_insert(format!("keys={keys},"));
     }
+}
+
+/// Returns the part of `maxmemory` that a provider keeps for replication and fragmentation. Azure Cache for Redis shows it beside the
+/// limit, and evicts that much earlier.
+pub(super) fn reserved_bytes(info: &Info) -> u64 {
+    let reserved = |kind: &str| {
+        let now = info.count(&format!("{kind}_reservation"));
+        now.max(info.count(&format!("{kind}_desired_reservation")))
+    };
+    reserved("maxmemory").saturating_add(reserved("maxfragmentationmemory"))
 }

@@ -37,7 +37,7 @@ const FULL_MS: &str = "3600000";
 /// Maximum number of redirections that a command for the lease follows in a cluster.
 const REDIRECTIONS: u32 = 5;
 /// The lease key of runs that change directives with CONFIG SET. There is one per server, in database 0.
-const SETTINGS: &str = "cachebench:settings";
+pub(super) const SETTINGS: &str = "cachebench:settings";
 /// The end of a lease's first line if its run has ended but could not delete all of its keys.
 const ENDED: &str = "ended";
 
@@ -301,7 +301,14 @@ pub fn reserve(plans: &[&Plan], interrupt: &StopFlag) -> Result<Reservation, Tar
                 database,
                 ..endpoint.clone()
             };
-            let (access, control, _) = reach(&endpoint, &plan.timeouts, interrupt)?;
+            let (access, mut control, _) = reach(&endpoint, &plan.timeouts, interrupt)?;
+            // Such a run deletes nothing that it has written, and its lease would evict an item.
+            if !plan.may_store()
+                && plan.is_on_memcached()
+                && super::memcached::is_full(&mut control, plan, &key)?
+            {
+                continue;
+            }
             let is_foreign = key == SETTINGS && !sets_directives(plan);
             // Both targets of an A/B test may be the same server. Then this run already holds the lease.
             if with(&access, &key, |one| one.sign.starts_with(&id)) == Some(true) {

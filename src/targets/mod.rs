@@ -23,6 +23,7 @@ pub mod external;
 mod fill;
 mod free_memory;
 mod free_port;
+mod guard;
 mod hidden_figures;
 mod info_sampler;
 mod key_list;
@@ -35,6 +36,7 @@ mod meeting_server;
 pub(crate) mod memcached;
 pub mod memory_overhead;
 mod move_slots;
+mod other_keys;
 mod probe_keys;
 mod rebalance;
 mod replica_lag;
@@ -57,6 +59,8 @@ pub(crate) use embedded::directive_support;
 pub use embedded::{ServerSwitch, try_directive};
 pub use error::TargetError;
 pub use free_memory::Room;
+pub(crate) use free_memory::{Shared, Sharing};
+pub(crate) use guard::Demand;
 pub use info_sampler::{Watch, Watched};
 pub(crate) use key_list::KeyList;
 pub(crate) use key_numbers::KeyNumbers;
@@ -78,7 +82,9 @@ use delete_keys::Clearing;
 use embedded::Embedded;
 use embedded_cluster::EmbeddedNodes;
 use external::ExternalServer;
+use guard::Guard;
 use local_cluster::LocalCluster;
+use other_keys::Own;
 use replicas::ReplicaUpdater;
 use replication::ReplicaSet;
 use shards::Shards;
@@ -132,6 +138,9 @@ pub struct RunningTarget {
     shards: Shards,
     /// The replicas of an external master, on which a failover would leave the keys of the run.
     replica_set: ReplicaSet,
+    guard: Option<Guard>,
+    /// Whether the run was refused before its first request, so that it deletes nothing.
+    is_refused: bool,
 }
 
 #[derive(Debug)]
@@ -279,6 +288,8 @@ impl RunningTarget {
             _replica_updater: lookout,
             shards,
             replica_set: ReplicaSet::default(),
+            guard: None,
+            is_refused: false,
         };
         if !running.has_left {
             running.prepare(plan, target, directives, interrupt)?;
@@ -297,10 +308,8 @@ impl RunningTarget {
             return self.set_up_for_reading(plan, target);
         }
         if let Target::Endpoint(endpoint) = target {
-            // A run that is refused here has nothing to delete.
-            self.written = Some(KeyNumbers::default());
-            self.set_up_endpoint(plan, endpoint, directives, interrupt)?;
-            self.written = None;
+            (self.set_up_endpoint(plan, endpoint, directives, interrupt))
+                .inspect_err(|_| self.refuse())?;
         }
         if matches!(plan.capacity, Capacity::Keys(_))
             && !target.is_embedded()
@@ -329,21 +338,9 @@ impl RunningTarget {
         external::check_config(&mut self.control, endpoint, plan)?;
         external::check_maxclients(&mut self.control, endpoint, plan.max_clients())?;
         external::check_module_commands(&mut self.control, endpoint, plan)?;
-        let is_at_stake = external::may_make_evict(plan, &mut self.control)?;
-        if endpoint.allow_flush && is_at_stake {
-            // The run may empty its own database, but keys in other databases must not be evicted.
-            let info = self.control.info()?;
-            external::check_key_counts(endpoint, &info)?;
-            let others = info.keys_beside(endpoint.database);
-            external::refuse_to_evict(endpoint, others)?;
-        }
+        external::check_new_limit((&self.access, &mut self.control), endpoint, plan)?;
         self.replica_set = ReplicaSet::of(&self.access, &self.control.info()?);
         self.clear_before_run(plan, interrupt)?;
-        if is_at_stake {
-            let info = self.control.info()?;
-            external::check_key_counts(endpoint, &info)?;
-            external::refuse_to_evict(endpoint, info.keys())?;
-        }
         if matches!(plan.capacity, Capacity::Keys(_)) {
             self.idle_memory_info()?;
             memory_overhead::fill_backlog(&mut self.control, &filler_key(plan))?;
@@ -552,7 +549,9 @@ impl RunningTarget {
     pub fn room(&mut self, given_up: Option<u32>) -> Result<Option<Room>, TargetError> {
         match self.kind {
             Kind::External(..) => {
-                Ok(free_memory::look(&self.access, given_up)?.map(|room| self.shards.usable(room)))
+                let own = given_up.map_or(Own::Nothing, Own::Database);
+                let room = Sharing::look(&self.access, &own)?.room();
+                Ok(room.map(|room| self.shards.usable(room)))
             }
             Kind::Embedded(_) | Kind::Cluster(_) | Kind::Spawned(_) => Ok(None),
         }

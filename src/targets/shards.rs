@@ -37,28 +37,12 @@ impl Shards {
             match RunningTarget::start(&own, &own.target, directives, 0, interrupt) {
                 Ok(server) => shards.servers.push(server),
                 Err(error) => {
-                    // A run that is refused here has nothing to delete.
-                    shards
-                        .servers
-                        .iter_mut()
-                        .for_each(|server| server.note_written(KeyNumbers::default()));
+                    shards.servers.iter_mut().for_each(RunningTarget::refuse);
                     return Err(error);
                 }
             }
         }
         Ok(shards)
-    }
-
-    /// The rings with which `plan` reaches the servers of `access`. No server is prepared.
-    pub(super) fn unstarted(plan: &Plan, access: &Access) -> Self {
-        let rings = access
-            .cluster
-            .as_ref()
-            .map(|map| begin_without_added(map, &plan.events));
-        Self {
-            servers: Vec::new(),
-            rings: rings.unwrap_or_default(),
-        }
     }
 
     /// Reduces `room`, which assumes that all servers get the same share of the keys, to what the server with the largest share allows.

@@ -52,9 +52,26 @@ pub(crate) struct Command {
     growth: Option<Growth>,
     /// `grows=with_store`: the growth needs the option `STORE` or `STOREDIST`.
     grows_with_store: bool,
+    /// `returns=`: how the reply can be larger than a status or a number for each argument.
+    returns: Option<Returns>,
+    /// `returns=with_get`: the value is returned only with the option `GET`.
+    returns_with_get: bool,
 }
 
-/// How the memory of a key grows with a write command, for estimates of the memory that a run needs.
+/// What bounds the size of a reply.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Returns {
+    /// `elements`: at most one element for each argument.
+    Elements,
+    /// `range`: the elements that a count or two indexes after the key select.
+    Range,
+    /// `value`: anything that its keys contain.
+    Value,
+    /// `unknown`: something else, such as the names of keys.
+    Unknown,
+}
+
+/// How the memory of a key grows with a write command.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Growth {
     /// `appends`: also if the same command was sent before.
@@ -211,7 +228,7 @@ impl Command {
 
     /// Calls `found` with the index of each key among the `count` words of a recorded request. `word` returns one of them.
     #[inline]
-    pub(super) fn for_each_key<'a>(
+    pub(crate) fn for_each_key<'a>(
         &self,
         count: usize,
         word: impl Fn(usize) -> &'a [u8],
@@ -248,6 +265,11 @@ impl Command {
     pub(crate) fn growth(&self, has_option: impl Fn(&str) -> bool) -> Option<Growth> {
         self.growth
             .filter(|_| !self.grows_with_store || has_option("store") || has_option("storedist"))
+    }
+
+    /// What bounds the size of the reply, if it can be large.
+    pub(crate) fn returns(&self, has_option: impl Fn(&str) -> bool) -> Option<Returns> {
+        (self.returns).filter(|_| !self.returns_with_get || has_option("get"))
     }
 
     /// What the command takes, such as `2 arguments`, if every server rejects it with this number of `words`, which include its name.
@@ -299,6 +321,8 @@ impl Command {
             arguments: ArgumentRoles::default(),
             growth: None,
             grows_with_store: false,
+            returns: None,
+            returns_with_get: false,
         };
         for word in flags.split(',').chain(added.split_whitespace()) {
             match word.split_once('=') {
@@ -311,6 +335,10 @@ impl Command {
                 Some(("grows", name)) => {
                     command.growth = Some(growth(name)?);
                     command.grows_with_store = name == "with_store";
+                }
+                Some(("returns", name)) => {
+                    command.returns = Some(returns(name)?);
+                    command.returns_with_get = name == "with_get";
                 }
                 Some(("split", "list")) => command.split = Some(Merge::List),
                 Some(("split", "sum")) => command.split = Some(Merge::Sum),
@@ -337,6 +365,16 @@ fn growth(word: &str) -> Option<Growth> {
         "to_byte" => Growth::ToOffset(1),
         "to_bit" => Growth::ToOffset(8),
         "unknown" | "with_store" => Growth::Unknown,
+        _ => return None,
+    })
+}
+
+fn returns(word: &str) -> Option<Returns> {
+    Some(match word {
+        "elements" => Returns::Elements,
+        "range" => Returns::Range,
+        "value" | "with_get" => Returns::Value,
+        "unknown" => Returns::Unknown,
         _ => return None,
     })
 }

@@ -27,6 +27,19 @@ pub(crate) const WITHOUT_CONFIG: &str = "On a hosted service or another server w
     `capacity: { keys: N, scale: true }` and compare no directives";
 
 impl Plan {
+    /// Whether any request may store something on the server. A trace may contain any command.
+    pub(crate) fn may_store(&self) -> bool {
+        self.loads().any(|load| load.recorded.is_some()) || self.generates_writes()
+    }
+
+    /// Like [`Self::may_store`], without the traces.
+    pub(crate) fn generates_writes(&self) -> bool {
+        let generated = self.loads().filter(|load| load.recorded.is_none());
+        let mut operations = generated.flat_map(|load| &load.operations);
+        self.application.is_some()
+            || operations.any(|one| one.may_change_data() && !one.only_reads())
+    }
+
     /// Like [`key_prefix`], after the `key_prefix` of the workload. That alone could also be the beginning of keys of others.
     pub(crate) fn key_prefix(&self) -> String {
         let chosen = self.kept("key_prefix").next().unwrap_or_default();

@@ -15,6 +15,7 @@ mod common;
 mod answer_kinds;
 mod answers;
 mod bad_workloads;
+mod beside_others;
 mod ci;
 mod clients;
 mod compared_loads;

@@ -313,6 +313,15 @@ fn append_key(key: &[u8], out: &mut Vec<u8>) {
     let _ = write!(out, "#{:016x}", xxh3_64(key));
 }
 
+/// The length of the name under which memcached stores `key`.
+#[inline]
+pub(crate) fn stored_key_bytes(key: &[u8]) -> u64 {
+    match is_valid(key) {
+        true => key.len() as u64,
+        false => (key.len() + DIGEST_BYTES).min(KEY_BYTES_MAX) as u64,
+    }
+}
+
 /// The expiration time as memcached takes it: 0 for never, whole seconds from now up to 30 days, and a date beyond that.
 #[inline]
 fn exptime(expiry: Expiry) -> Option<u32> {

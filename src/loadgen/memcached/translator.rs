@@ -156,7 +156,11 @@ const ADMIN_WORDS_MAX: usize = 8;
 
 /// Finds the words of the request at `at`, and returns the position after it.
 #[inline]
-pub(super) fn split(bytes: &[u8], at: usize, words: &mut Vec<Range<usize>>) -> Option<usize> {
+pub(in crate::loadgen) fn split(
+    bytes: &[u8],
+    at: usize,
+    words: &mut Vec<Range<usize>>,
+) -> Option<usize> {
     let line = |at: usize, kind: u8| {
         let rest = bytes.get(at..).filter(|rest| rest.first() == Some(&kind))?;
         let (count, length) = short_number(rest).or_else(|| {

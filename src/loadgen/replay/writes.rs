@@ -1,4 +1,4 @@
-//! Lists what the replay of a trace may write, without a server: for the memory that it needs, and to delete its keys by name.
+//! Lists what the replay of a trace may write, without a server: for the size of its keys, and to delete its keys by name.
 
 use std::ops::ControlFlow;
 
@@ -10,23 +10,42 @@ use crate::loadgen::resp::value::Value;
 use crate::trace::replayed::{Commands, Replayed};
 use crate::trace::{Access, Action, Key, Kind, Trace, TraceError};
 use crate::traffic::{NumberedText, ValueGenerator};
-use crate::workload::command_table::Flag;
+use crate::workload::command_table::{Command, Flag, Growth};
 use crate::workload::plan::Effect;
 
 /// What a request stores under a key.
 #[derive(Debug, Clone, Copy)]
-pub(crate) enum Stored<'a> {
-    /// A whole value in place of the old one, with so many bytes and elements.
-    Whole { bytes: u64, elements: u64 },
-    /// Whatever this command of a log adds. Its name is in lower case.
-    By {
-        command: &'static str,
-        words: &'a [Vec<u8>],
-    },
+pub(crate) struct Stored {
+    /// The length of its data, or `u64::MAX` if the request does not show it.
+    pub(crate) bytes: u64,
+    /// Whether it takes the place of the old value.
+    pub(crate) replaces: bool,
+}
+
+impl Stored {
+    fn whole(bytes: u64) -> Self {
+        Self {
+            bytes,
+            replaces: true,
+        }
+    }
+
+    fn by(command: &Command, words: &[Vec<u8>]) -> Self {
+        let has_option =
+            |option: &str| (words.iter()).any(|word| word.eq_ignore_ascii_case(option.as_bytes()));
+        let bytes = match command.growth(has_option) {
+            Some(Growth::Unknown | Growth::ToOffset(_)) => u64::MAX,
+            _ => words.iter().skip(2).map(|word| word.len() as u64).sum(),
+        };
+        Self {
+            bytes,
+            replaces: false,
+        }
+    }
 }
 
 /// Receives the name of a key on the server, and what is stored there.
-pub(crate) type Tell<'t> = dyn FnMut(&[u8], Stored<'_>) -> ControlFlow<()> + 't;
+pub(crate) type Tell<'t> = dyn FnMut(&[u8], Stored) -> ControlFlow<()> + 't;
 
 /// Calls `tell` for every write of the phase `traffic`, as if all reads missed. `databases` is shared by the phases of a run.
 pub(crate) fn for_each_write(
@@ -98,7 +117,7 @@ impl Writes {
         }
         let generated = || self.values.length(number(name)) as u64;
         let bytes = access.size.map_or_else(generated, u64::from);
-        tell(name, Stored::Whole { bytes, elements: 0 })
+        tell(name, Stored::whole(bytes))
     }
 
     fn of_command(
@@ -114,19 +133,17 @@ impl Writes {
         self.left = self.left.saturating_sub(1);
         for key in &logged.looked_up {
             let Some(fill) = &key.fill else { continue };
-            let (mut bytes, mut elements) = (0, 0);
+            let mut bytes = 0;
             let mut count = |words: &[&[u8]]| {
-                let data = words.get(2..).unwrap_or_default();
-                bytes += data.iter().map(|word| word.len() as u64).sum::<u64>();
-                elements += if fill.is_string() {
-                    0
-                } else {
-                    data.len() as u64
-                };
+                bytes += words
+                    .iter()
+                    .skip(2)
+                    .map(|word| word.len() as u64)
+                    .sum::<u64>()
             };
             let length = self.values.length(key.number);
             fill.commands(&key.name, (length, 0), |length| vec![0; length], &mut count);
-            tell(&key.name, Stored::Whole { bytes, elements })?;
+            tell(&key.name, Stored::whole(bytes))?;
         }
         let command = one.command;
         let deletes = command.effect == Some(Effect::Delete) && one.keys.len() < 2
@@ -152,14 +169,8 @@ impl Writes {
                 .words
                 .get(place + 1 + usize::from(command.in_ms.is_some()));
             let stored = match value.filter(|_| command.has(Flag::WholeValue)) {
-                Some(value) => Stored::Whole {
-                    bytes: value.len() as u64,
-                    elements: 0,
-                },
-                None => Stored::By {
-                    command: command.name,
-                    words: one.words,
-                },
+                Some(value) => Stored::whole(value.len() as u64),
+                None => Stored::by(command, one.words),
             };
             tell(name, stored)?;
         }

@@ -7,7 +7,11 @@ use crate::stats::{Summary, format};
 
 pub(super) fn notes(result: &AbResult) -> Vec<String> {
     let contest = &result.contested;
-    let mut notes = replays(contest);
+    let warnings = result
+        .warnings
+        .iter()
+        .map(|text| format!("Warning for the {text}."));
+    let mut notes: Vec<String> = warnings.chain(replays(contest)).collect();
     let clocks = (&contest.baseline.clock, &contest.candidate.clock);
     if clocks.0 != clocks.1 {
         notes.push(format!(

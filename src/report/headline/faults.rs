@@ -27,6 +27,10 @@ pub(super) fn tell(run: &Run<'_>, draft: &mut Draft) {
     } else if draft.is_empty() {
         draft.say("The measured phases have no result.".to_owned());
     }
+    if run.recording.has_evicted_others() {
+        let evicted = "The server evicted keys during the run, and keys of others may be among them; see the warning.";
+        draft.begin_with(evicted.to_owned());
+    }
     if let Some((variant, pause_s)) = draft.pause.take().filter(|_| draft.starved.is_none()) {
         let pause = Unit::Seconds.format(pause_s);
         draft.say(format!("{variant} is behind only because of one pause of {pause}; `repeat` shows whether it comes again."));

@@ -120,6 +120,8 @@ impl Run<'_> {
             repetitions: self.plan.repeat,
         });
         let origin = self.meet(0)?.unwrap_or_else(Instant::now);
+        // Part 1 has deleted the keys of earlier runs by now.
+        self.guard(&mut server).map_err(|error| self.stop(error))?;
         Ok(self.state(variant, number, server, origin))
     }
 

@@ -2,7 +2,6 @@
 //! by the connection, so the other modules send it the commands of Redis.
 
 pub(super) mod command_line;
-pub(crate) mod room;
 pub(super) mod slabs;
 
 use std::collections::BTreeMap;
@@ -17,6 +16,9 @@ use crate::workload::plan::memcached_options::PAGE_BYTES;
 
 /// memcached lists all of its keys at once. With more than these, that could take longer than a reply may.
 const LISTED_MAX: u64 = 1_000_000;
+
+/// The length of a lease with a long host name, before it is padded.
+const LEASE_BYTES_MAX: u64 = 160;
 
 const FLUSHES: u32 = 40;
 const CRAWL_TIME: Duration = Duration::from_millis(50);
@@ -53,6 +55,21 @@ pub(super) fn lease_bytes(plan: &Plan, key: &str) -> usize {
         .get(sizes.len() / 2)
         .filter(|size| **size < PAGE_BYTES / 2);
     median.map_or(0, |size| (*size as usize).saturating_sub(key.len()))
+}
+
+/// Whether the lease `key` of `plan` would evict an item. A renewal needs a second chunk.
+pub(super) fn is_full(control: &mut Control, plan: &Plan, key: &str) -> Result<bool, TargetError> {
+    let Some(slabs) = slabs::free(&control.info()?) else {
+        return Ok(false);
+    };
+    // The text of a lease varies in length.
+    let bytes = (key.len() + lease_bytes(plan, key)) as u64;
+    let classes = slabs.chunks_of(bytes).0
+        ..=slabs
+            .chunks_of(bytes.max(key.len() as u64 + LEASE_BYTES_MAX))
+            .0;
+    let mut classes = slabs.classes.get(classes).into_iter().flatten();
+    Ok(slabs.free_pages == 0 && classes.any(|class| class.free_chunks < 2))
 }
 
 /// Empties a memcached, and gives its crawler some time to remove the flushed items, which would count as keys of the run.

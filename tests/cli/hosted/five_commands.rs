@@ -85,33 +85,33 @@ fn a_replay_runs_beside_keys_of_others_only_if_it_fits() {
         "run workload.yaml --out out --quiet --target {}",
         server.url()
     );
+    let stopped = ["the run was stopped", "the next write"];
     place
-        .must_end(2, &format!("{line} --set values.fixed=20kb"))
-        .must_be(2, &["needs at least"]);
-    // One short command of a log can make a large value, or one of unknown size.
-    for (command, why) in [
-        (r#""SETRANGE" "a" "9000000" "x""#, "needs at least"),
-        (r#""SUNIONSTORE" "a" "b""#, "is unknown"),
+        .must_end(1, &format!("{line} --set values.fixed=20kb"))
+        .must_be(1, &stopped);
+    // One short command of a log can make a large value. A run that has sent nothing counts as refused.
+    let log = "--set phases.replay.file=log.txt --set phases.replay.format=monitor";
+    for (command, code) in [
+        (r#""SETRANGE" "a" "9000000" "x""#, 2),
+        (r#""SUNIONSTORE" "a" "b""#, 0),
     ] {
         fs::write(
             place.folder().join("log.txt"),
             format!("1700000000.000001 [0 127.0.0.1:1] {command}\n"),
         )
         .unwrap();
-        let log = "--set phases.replay.file=log.txt --set phases.replay.format=monitor";
-        place
-            .must_end(2, &format!("{line} {log}"))
-            .must_be(2, &[why]);
+        place.must_end(code, &format!("{line} {log}"));
     }
-    // The same holds for the commands of a workload.
     let copying = "keys: { count: 5 }\nphases: [ mix: { operations: { \"COPY {key} {key}:b\": 100% }, count: 5 } ]\n";
-    Place::with(copying)
-        .must_end(2, &line)
-        .must_be(2, &["is unknown"]);
-    assert_eq!(server.calls("set"), 1);
+    Place::with(copying).must_end(0, &line);
+    assert_eq!(
+        (server.calls("setrange"), server.info("evicted_keys")),
+        (0, 0)
+    );
+    let before = server.calls("set");
     place.must_end(0, &line);
     assert_eq!(
-        (server.calls("set"), keys(&server)),
-        (301, vec!["health".to_owned()])
+        (server.calls("set") - before, keys(&server)),
+        (300, vec!["health".to_owned()])
     );
 }

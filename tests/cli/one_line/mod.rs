@@ -447,7 +447,7 @@ fn commands_that_write_to_different_names_need_memory_for_each() {
     };
     // Twenty values for each name are 1.9 MiB.
     for form in ["SET ?__key__", "HSET __key__ ?"] {
-        ending(form, ["a", "b", "c", "d"]).must_be(2, &["needs about 7.6"]);
+        ending(form, ["a", "b", "c", "d"]).must_be(1, &["no free memory for the next write"]);
     }
     ending("SET ?__key__", ["a"; 4]).must_be(0, &[]);
 }

@@ -167,7 +167,7 @@ fn the_keys_of_others_are_safe_on_every_server() {
             url(&servers)
         )))
     };
-    run("").must_be(2, &["this workload needs about"]);
+    run("").must_be(2, &["this workload writes at least"]);
     let limited = "--allow config --set capacity.bytes=8mb";
     run(limited).must_be(
         2,

@@ -14,6 +14,7 @@ use super::super::key_of_request;
 use super::super::unread_replies::UnreadReplies;
 use super::Library;
 use super::call::call;
+use crate::loadgen::allowance::GuardedConnection;
 use crate::loadgen::memcached::MemcachedConnection;
 
 /// A request that the library is working on.
@@ -27,11 +28,12 @@ enum Work {
 #[derive(Debug)]
 pub struct LibraryConnection(Kind);
 
-/// [`Stream`](crate::loadgen::transport::Stream) is public and gets no new variant, so a connection to memcached is one of these.
+/// [`Stream`](crate::loadgen::transport::Stream) is public and gets no new variant, so the later kinds of connections are among these.
 #[derive(Debug)]
 enum Kind {
     Cluster(Caller),
     Memcached(Box<MemcachedConnection>),
+    Guarded(Box<GuardedConnection>),
 }
 
 /// A caller of an emulated client library.
@@ -66,6 +68,10 @@ impl LibraryConnection {
         Self(Kind::Memcached(Box::new(connection)))
     }
 
+    pub(in crate::loadgen) fn guarded(connection: GuardedConnection) -> Self {
+        Self(Kind::Guarded(Box::new(connection)))
+    }
+
     pub(in crate::loadgen) fn write_now(
         &mut self,
         bytes: &[u8],
@@ -74,6 +80,7 @@ impl LibraryConnection {
         match &mut self.0 {
             Kind::Cluster(caller) => caller.write_now(bytes, waker),
             Kind::Memcached(connection) => connection.write_now(bytes, waker),
+            Kind::Guarded(connection) => connection.write_now(bytes, waker),
         }
     }
 }
@@ -121,6 +128,7 @@ impl AsyncRead for LibraryConnection {
                 caller.unread.poll_read(buffer)
             }
             Kind::Memcached(connection) => connection.poll_receive(cx, buffer),
+            Kind::Guarded(connection) => connection.poll_receive(cx, buffer),
         }
     }
 }
@@ -138,6 +146,7 @@ impl AsyncWrite for LibraryConnection {
         match &mut self.get_mut().0 {
             Kind::Cluster(_) => Poll::Ready(Ok(())),
             Kind::Memcached(connection) => connection.poll_send(cx),
+            Kind::Guarded(connection) => connection.poll_send(cx),
         }
     }
 

@@ -216,6 +216,8 @@ impl Library {
                 .ok_or(Failure::Unreachable)?,
             ..self.access.clone()
         };
+        // The run protects the keys of others only on the nodes that it knows.
+        self.counters.index_of(&access.peer);
         let stream = open_connection(&access).await;
         stream
             .map(NodeConnection::new)

@@ -1,0 +1,157 @@
+//! Keeps a run within the free memory of a server that has keys of others, so that none of them is evicted.
+//!
+//! Each node has an [`Allowance`]. Every connection to it spends an upper bound of what a request can cost before it sends the request.
+//! The cost counts until the request is answered and figures that the server has given after that show its real effect. A request that
+//! does not fit waits for such figures, and if it does not fit into them either, the run is stopped.
+//!
+//! This happens in [`open_connection`](super::open_connection), so it covers every kind of load. Connections to other servers have no
+//! part in it. `targets/guard.rs` decides which servers need it, and reads their figures.
+
+mod batch;
+mod bytes;
+mod connection;
+mod key_sizes;
+mod ledger;
+mod request;
+mod slabs;
+#[cfg(test)]
+mod tests;
+
+use std::sync::{Arc, Condvar, Mutex, MutexGuard, PoisonError, Weak};
+use std::time::{Duration, Instant};
+
+pub(crate) use bytes::{BLOCK_BYTES, NEW_KEY_BYTES_MIN};
+pub(super) use connection::{GuardedConnection, Payer};
+pub(crate) use slabs::{SlabClass, Slabs};
+
+use super::server_address::{Access, Peer};
+use super::stop_flag::StopFlag;
+use ledger::Ledger;
+
+/// The longest time between two renewals. Other clients take memory too.
+const RENEWAL: Duration = Duration::from_millis(100);
+
+/// The memory of a node that a run may still use.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) enum Free {
+    Bytes {
+        /// For keys and buffers together.
+        bytes: u64,
+        /// What the keys of the run take at most.
+        own_bytes: u64,
+    },
+    /// memcached counts only items, in chunks of fixed sizes.
+    Slabs(Slabs),
+}
+
+/// Why a run had to stop.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Shortage {
+    Connection,
+    Write,
+    Reply,
+}
+
+/// Knows the allowances of the nodes of one target.
+pub(crate) trait Allowances: Send + Sync {
+    /// Returns none if `peer` is no node of the target.
+    fn of(&self, peer: &Peer) -> Option<Arc<Allowance>>;
+}
+
+/// [`Access`] is released and gets no new field, so connections find their allowance here.
+static GUARDED: Mutex<Vec<Weak<dyn Allowances>>> = Mutex::new(Vec::new());
+
+/// Makes new connections to the nodes of `target` spend their allowances, until it is dropped.
+pub(crate) fn enforce(target: Weak<dyn Allowances>) {
+    let mut all = lock(&GUARDED);
+    all.retain(|one| one.strong_count() > 0);
+    all.push(target);
+}
+
+/// Returns the allowance that a connection with `access` spends. One to a cluster has none, but each of its connections to a node.
+pub(super) fn of(access: &Access) -> Option<Arc<Allowance>> {
+    if access.cluster.is_some() || access.library.is_some() {
+        return None;
+    }
+    let all: Vec<_> = lock(&GUARDED).iter().filter_map(Weak::upgrade).collect();
+    all.iter().find_map(|target| target.of(&access.peer))
+}
+
+/// What a run may use of the memory of one node.
+pub(crate) struct Allowance {
+    ledger: Mutex<Ledger>,
+    /// Wakes the thread that renews the allowance.
+    is_wanted: Condvar,
+    stop: StopFlag,
+}
+
+/// What a node has seen of a run so far.
+#[derive(Debug, Clone, Copy, Default)]
+pub(crate) struct Usage {
+    pub(crate) requests: u64,
+    /// The number of open connections.
+    pub(crate) connections: u64,
+    /// For how long requests have been waiting for the allowance.
+    pub(crate) waited: Duration,
+}
+
+impl Allowance {
+    /// Nothing is sent before the first renewal. `knows_values` tells whether all values that the run reads are written through this
+    /// allowance.
+    pub(crate) fn new(knows_values: bool, stop: &StopFlag) -> Self {
+        Self {
+            ledger: Mutex::new(Ledger::new(knows_values)),
+            is_wanted: Condvar::new(),
+            stop: stop.clone(),
+        }
+    }
+
+    /// Renews the allowance with the figures that `read` gets from the node, or none if it does not answer.
+    pub(crate) fn renew(&self, read: impl FnOnce() -> Option<Free>) {
+        // Only requests that were answered before the question are certainly part of the figures.
+        let (answered, asked) = (self.ledger().answered(), Instant::now());
+        let free = read();
+        self.ledger().renew(free, &answered, asked);
+    }
+
+    /// Waits until the next renewal is due. Returns false if the allowance was closed.
+    pub(crate) fn wait(&self) -> bool {
+        let is_early = |ledger: &mut Ledger| !ledger.wants_renewal() && !ledger.is_closed;
+        let waited = (self.is_wanted).wait_timeout_while(self.ledger(), RENEWAL, is_early);
+        !waited.unwrap_or_else(PoisonError::into_inner).0.is_closed
+    }
+
+    /// Ends the renewals.
+    pub(crate) fn close(&self) {
+        self.ledger().is_closed = true;
+        self.is_wanted.notify_one();
+    }
+
+    /// Returns what has not fitted, if the allowance has run out.
+    pub(crate) fn shortage(&self) -> Option<Shortage> {
+        self.ledger().shortage
+    }
+
+    pub(crate) fn usage(&self) -> Usage {
+        self.ledger().usage()
+    }
+
+    fn ledger(&self) -> MutexGuard<'_, Ledger> {
+        lock(&self.ledger)
+    }
+
+    /// Changes the ledger, and asks for a renewal if that makes one necessary.
+    #[inline]
+    fn with<T>(&self, act: impl FnOnce(&mut Ledger) -> T) -> T {
+        let mut ledger = self.ledger();
+        let result = act(&mut ledger);
+        if ledger.begins_to_want_renewal() {
+            self.is_wanted.notify_one();
+        }
+        result
+    }
+}
+
+fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
+    mutex.lock().unwrap_or_else(PoisonError::into_inner)
+}

@@ -1,0 +1,180 @@
+//! What an encoded request does to the memory of a server, as far as its words and the command table tell.
+
+use std::ops::Range;
+
+use super::key_sizes::Key;
+use crate::loadgen::memcached::split;
+use crate::workload::command_table::{Command, Flag, Growth, Returns};
+
+/// The header of an element in a reply.
+pub(super) const ELEMENT_BYTES: u64 = 16;
+/// Servers refuse to make a string larger.
+const STRING_BYTES_MAX: u64 = 512 << 20;
+
+pub(super) struct Request<'a> {
+    pub(super) bytes: &'a [u8],
+    pub(super) words: &'a [Range<usize>],
+    /// None for the command of a module.
+    pub(super) command: Option<&'static Command>,
+}
+
+#[derive(Debug, Clone, Copy)]
+pub(super) enum Change {
+    Nothing,
+    Publishes,
+    /// It writes whole values.
+    Replaces,
+    /// It makes no value larger, but may take memory for a counter, a TTL or the replication backlog.
+    Alters,
+    /// It adds `bytes` to a key, or fills it with zeros up to `end`.
+    Adds {
+        key: Key,
+        bytes: u64,
+        end: u64,
+    },
+    /// It stores what other keys contain.
+    Copies,
+    /// A script or the command of a module can do anything.
+    Unknown,
+}
+
+impl<'a> Request<'a> {
+    /// Returns the request at the position `at`, unless it is incomplete.
+    #[inline]
+    pub(super) fn at(
+        requests: &'a [u8],
+        at: usize,
+        words: &'a mut Vec<Range<usize>>,
+    ) -> Option<Self> {
+        let rest = requests.get(at..).filter(|rest| !rest.is_empty())?;
+        let bytes = rest.get(..split(rest, 0, words)?)?;
+        let mut request = Self {
+            bytes,
+            words,
+            command: None,
+        };
+        request.command =
+            Command::named(request.word(0)).map(|command| match command.has_subcommands {
+                true => command.subcommand(request.word(1)).unwrap_or(command),
+                false => command,
+            });
+        Some(request)
+    }
+
+    fn word(&self, place: usize) -> &'a [u8] {
+        let range = self.words.get(place).cloned();
+        range
+            .and_then(|range| self.bytes.get(range))
+            .unwrap_or_default()
+    }
+
+    fn after_key(&self) -> impl Iterator<Item = &'a [u8]> {
+        (2..self.words.len()).map(|place| self.word(place))
+    }
+
+    fn has_option(&self, option: &str) -> bool {
+        self.after_key()
+            .any(|word| word.eq_ignore_ascii_case(option.as_bytes()))
+    }
+
+    pub(super) fn name(&self) -> &'static str {
+        self.command.map_or("", |command| command.name)
+    }
+
+    pub(super) fn has(&self, flag: Flag) -> bool {
+        self.command.is_some_and(|command| command.has(flag))
+    }
+
+    pub(super) fn for_each_key(&self, mut found: impl FnMut(&[u8])) {
+        let word = |place| self.word(place);
+        match self.command {
+            Some(command) => {
+                command.for_each_key(self.words.len(), word, |place| found(word(place)))
+            }
+            None => found(word(1)),
+        }
+    }
+
+    pub(super) fn longest_argument(&self) -> u64 {
+        self.after_key().map(<[u8]>::len).max().unwrap_or(0) as u64
+    }
+
+    pub(super) fn returns(&self) -> Option<Returns> {
+        match self.command {
+            Some(command) if !command.has(Flag::Scripting) => {
+                command.returns(|option| self.has_option(option))
+            }
+            _ => Some(Returns::Unknown),
+        }
+    }
+
+    /// Returns the most elements that the count or the indexes after the key select. None if they count from the end, or if there are
+    /// options.
+    pub(super) fn range(&self) -> Option<u64> {
+        let most = self
+            .after_key()
+            .try_fold(0, |most, word| Some(number(word)?.max(most)));
+        Some(most?.saturating_add(1))
+    }
+
+    pub(super) fn change(&self) -> Change {
+        let Some(command) = self.command else {
+            return Change::Unknown;
+        };
+        if command.has(Flag::Pubsub) && command.name.ends_with("publish") {
+            return Change::Publishes;
+        }
+        let is_script = command.has(Flag::Scripting) && command.has_keys();
+        match command.growth(|option| self.has_option(option)) {
+            _ if command.has(Flag::Readonly) => Change::Nothing,
+            _ if is_script => Change::Unknown,
+            _ if !command.has(Flag::Write) => Change::Nothing,
+            _ if command.has(Flag::WholeValue) => Change::Replaces,
+            Some(Growth::Unknown) => Change::Copies,
+            Some(Growth::ToOffset(units)) => self.adds_up_to(units),
+            Some(Growth::Appends | Growth::Members) => self.adds(),
+            None if command.has(Flag::Elements) => self.adds(),
+            None => Change::Alters,
+        }
+    }
+
+    fn adds(&self) -> Change {
+        // A command that moves an element names its destination last.
+        let mut key = Key::of(b"");
+        self.for_each_key(|name| key = Key::of(name));
+        let bytes = self
+            .after_key()
+            .map(|word| word.len() as u64 + ELEMENT_BYTES);
+        Change::Adds {
+            key,
+            bytes: bytes.sum(),
+            end: 0,
+        }
+    }
+
+    /// For a command with offsets, of which so many `units` make a byte.
+    fn adds_up_to(&self, units: u64) -> Change {
+        // BITFIELD has each offset after a type such as `u8`, and multiplies one after `#` by at most 64 bits.
+        let follows_type = |place: usize| {
+            matches!(
+                self.word(place - 1),
+                [b'i' | b'u' | b'I' | b'U', b'0'..=b'9', ..]
+            )
+        };
+        let places = (2..self.words.len()).filter(|place| *place == 2 || follows_type(*place));
+        let offset = |place| match self.word(place) {
+            [b'#', digits @ ..] => Some(number(digits)?.saturating_mul(64)),
+            digits => number(digits),
+        };
+        let last = places.filter_map(offset).max().unwrap_or(0) / units;
+        Change::Adds {
+            key: Key::of(self.word(1)),
+            bytes: 0,
+            end: last.min(STRING_BYTES_MAX) + self.longest_argument(),
+        }
+    }
+}
+
+fn number(word: &[u8]) -> Option<u64> {
+    str::from_utf8(word).ok()?.parse().ok()
+}

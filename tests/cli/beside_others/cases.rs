@@ -1,0 +1,249 @@
+//! Tests what a run beside the keys of others says and leaves, in cases that drawn workloads do not reach.
+
+use std::process::Stdio;
+
+use cachebench::recording::model::Outcome;
+
+use super::servers::{self, MIB, Shared};
+use crate::common::{Kind, wait_while_running};
+use crate::tool::{Ending, Place};
+
+/// Returns a Redis with 2,000 keys of others and so many bytes free.
+fn redis(free: u64) -> Option<Shared> {
+    let shared = Shared::single(Kind::Redis, 2000)?;
+    shared.leave_free(|_| free);
+    Some(shared)
+}
+
+fn run(shared: &Shared) -> String {
+    format!(
+        "run workload.yaml --quiet --out out --target {}",
+        shared.url()
+    )
+}
+
+#[test]
+fn a_run_that_does_not_fit_is_stopped_near_the_limit_and_keeps_its_results() {
+    let Some(shared) = redis(8 * MIB) else { return };
+    // Redis gives each value 20 KiB, so 409 fill the free memory.
+    let place =
+        Place::with("keys: { count: 500 }\nvalues: { fixed: 16384b }\nphases: [ save, read ]");
+    let words = [
+        "stopped in phase `save`",
+        "no free memory for the next write",
+        "--allow evict",
+    ];
+    place.must_end(1, &run(&shared)).must_be(1, &words);
+    shared.assert_untouched("after the stop");
+    let recording = place.recording();
+    assert!(matches!(recording.outcome, Outcome::Failed(_)));
+    let phases = &recording.variants[0].repetitions[0].phases;
+    assert_eq!((phases.len(), phases[0].errors.len()), (1, 0));
+    assert!(
+        (310..369).contains(&phases[0].operations),
+        "{}",
+        phases[0].operations
+    );
+}
+
+#[test]
+fn replies_that_do_not_fit_together_are_fetched_in_turn() {
+    let Some(shared) = redis(8 * MIB) else { return };
+    let place = Place::with(
+        "keys: { count: 4 }\nvalues: { fixed: 500kb }\nphases: [ save, read: { keys: uniform, count: 400, clients: 10, pipeline: 20 } ]",
+    );
+    place.must_end(0, &run(&shared));
+    shared.assert_untouched("after 200 replies of 500 KiB in flight");
+    let recording = place.recording();
+    assert_eq!(recording.variants[0].repetitions[0].phases[1].hits, 400);
+    let is_told =
+        |text: &String| text.contains("`read`") && text.contains("requests were held back");
+    assert!(
+        recording.warnings.iter().any(is_told),
+        "{:?}",
+        recording.warnings
+    );
+}
+
+#[test]
+fn large_values_of_others_are_read_without_evicting_any() {
+    let Some(shared) = Shared::single(Kind::Redis, 0) else {
+        return;
+    };
+    let server = &shared.nodes[0];
+    (0..4).for_each(|key| server.ask::<()>(&format!("SETRANGE large:{key} 500000 x")));
+    shared.leave_free(|_| 8 * MIB);
+    let place = Place::with(
+        "keys: { name: 'large:{i}', count: 4, existing: true }\nphases: [ read: { keys: uniform, count: 400, clients: 10, pipeline: 20 } ]",
+    );
+    place.must_end(0, &run(&shared));
+    assert_eq!(
+        place.recording().variants[0].repetitions[0].phases[0].hits,
+        400
+    );
+    assert_eq!(server.info("evicted_keys"), 0);
+}
+
+#[test]
+fn a_reply_that_is_larger_than_the_free_memory_is_not_asked_for() {
+    let Some(shared) = redis(8 * MIB) else { return };
+    let place = Place::with(
+        "keys: { count: 1 }\nvalues: { fixed: 4000b }\nphases:\n  - mix: { name: push, operations: { rpush: 100% }, count: 1200, pipeline: 8 }\n  \
+         - mix: { name: range, operations: { 'LRANGE {key} 0 9': 100% }, count: 10 }\n  \
+         - mix: { name: all, operations: { 'LRANGE {key} 0 -1': 100% }, count: 10 }\n",
+    );
+    place
+        .must_end(1, &run(&shared))
+        .must_be(1, &["in phase `all`", "the next reply"]);
+    shared.assert_untouched("after the stop");
+}
+
+#[test]
+fn too_many_clients_are_refused() {
+    let Some(shared) = redis(3 * MIB) else { return };
+    let place = Place::with("keys: { count: 10 }\nphases: [ read: { count: 1000, clients: 400 } ]");
+    place
+        .must_end(2, &run(&shared))
+        .must_be(2, &["fewer clients"]);
+    shared.assert_untouched("after the refusal");
+}
+
+#[test]
+fn scripts_and_transactions_are_watched_too() {
+    let script =
+        r#"{ 'EVAL "redis.call(\"SET\", KEYS[1], string.rep(\"x\", 100000))" 1 {key}': 100% }"#;
+    let transaction = "{ write: { share: 100%, send: [MULTI, 'SET {key} {value}', 'APPEND {key} {value}', EXEC] } }";
+    for operations in [script, transaction] {
+        let Some(shared) = redis(8 * MIB) else { return };
+        let place = Place::with(&format!(
+            "keys: {{ count: 400 }}\nvalues: {{ fixed: 30kb }}\n\
+             phases: [ mix: {{ operations: {operations}, order: sequential, count: 400, clients: 4, pipeline: 50 }} ]"
+        ));
+        let line = format!("{} --allow flush", run(&shared).replace("/0", "/1"));
+        place.must_end(1, &line).must_be(1, &["the next write"]);
+        shared.assert_untouched(operations);
+    }
+}
+
+#[test]
+fn small_timed_runs_and_pings_just_work() {
+    let Some(shared) = redis(32 * MIB) else {
+        return;
+    };
+    let (place, url) = (Place::with(""), shared.url());
+    place.must_end(
+        0,
+        &format!("memtier {url} --test-time 1 --rate-limiting 10 --quiet"),
+    );
+    shared.assert_untouched("after memtier");
+    shared.nodes[0].ask::<()>("CONFIG SET maxmemory-policy noeviction maxmemory 1mb");
+    place.must_end(0, &format!("bench {url} -t ping_mbulk,get -n 200 -q"));
+}
+
+#[test]
+fn evictions_by_the_owner_are_told_first() {
+    let Some(shared) = redis(8 * MIB) else { return };
+    let server = &shared.nodes[0];
+    let place = Place::with("keys: { count: 10 }\nphases: [ read: { rate: 50/s, for: 1h } ]");
+    let mut command = place.command(&run(&shared));
+    let mut child = command
+        .stdout(Stdio::piped())
+        .stderr(Stdio::piped())
+        .spawn()
+        .unwrap();
+    wait_while_running(&mut child, "the reads begin", || server.calls("get") > 10);
+    let before = server.info("used_memory");
+    // The server evicts in one step, so that the run never sees it full.
+    let mut owner = redis::pipe();
+    owner
+        .cmd("SETRANGE")
+        .arg(("large", 8 * MIB, "x"))
+        .ping()
+        .del("large");
+    owner.exec(&mut server.connect()).unwrap();
+    assert!(server.info("evicted_keys") > 0, "{before}");
+    rustix::process::kill_process(
+        rustix::process::Pid::from_child(&child),
+        rustix::process::Signal::INT,
+    )
+    .unwrap();
+    let ending = Ending::from(child.wait_with_output().unwrap());
+    let text = ending
+        .stdout
+        .split_whitespace()
+        .collect::<Vec<_>>()
+        .join(" ");
+    let answer = text.find("keys of others may be among them").expect(&text);
+    assert!(answer < text.find("interrupted").expect(&text), "{text}");
+    let evicted = cachebench::stats::format::count(server.info("evicted_keys"));
+    assert!(
+        text.contains(&format!("evicted {evicted} keys during the run")),
+        "{text}"
+    );
+}
+
+#[test]
+fn kept_keys_are_the_workloads_own_and_outlast_a_refusal() {
+    let Some(shared) = Shared::single(Kind::Redis, 0) else {
+        return;
+    };
+    shared.leave_free(|_| 12 * MIB);
+    let server = &shared.nodes[0];
+    let place = Place::with(
+        "name: w\nkeys: { count: 2000 }\nvalues: { fixed: 4000b }\nclean_up: never\nphases: [ save: { pipeline: 16 } ]",
+    );
+    let kept = || server.ask::<Vec<String>>("KEYS cachebench:w:key-*").len();
+    place.must_end(0, &run(&shared));
+    place.must_end(
+        0,
+        &format!("{} --allow config --set capacity.bytes=20mb", run(&shared)),
+    );
+    server.ask::<()>("SET theirs 1");
+    for when in ["after", "always"] {
+        let line = format!("{} --set clean_up={when}", run(&shared));
+        let refusals = [
+            "--set values.fixed=40kb",
+            "--allow config --set capacity.bytes=20mb",
+            "--clients 10000",
+        ];
+        for options in refusals {
+            place.must_end(2, &format!("{line} {options}"));
+            assert_eq!(kept(), 2000, "{when} {options}");
+        }
+    }
+    place.must_end(0, &format!("{} --set clean_up=after", run(&shared)));
+    assert_eq!(server.ask::<Vec<String>>("KEYS *"), ["theirs"]);
+}
+
+#[test]
+fn a_full_memcached_is_read_without_a_lease() {
+    let Some(server) = servers::memcached(3) else {
+        return;
+    };
+    let (value, full) = (
+        "x".repeat(100),
+        |server: &crate::common::memcached::Memcached| server.stat("evictions") > 0,
+    );
+    let mut written = 0;
+    while !full(&server) {
+        let writes: String = (written..written + 500)
+            .map(|key| format!("ms more:{key} 100 q\r\n{value}\r\n"))
+            .collect();
+        server.ask(&format!("{writes}mn\r\n"), "MN");
+        written += 500;
+    }
+    let before = ["evictions", "curr_items"].map(|name| server.stat(name));
+    let place =
+        Place::with("name: w\nkeys: { count: 100 }\nvalues: { fixed: 95b }\nphases: [ read ]");
+    place.must_end(
+        0,
+        &format!(
+            "run workload.yaml --quiet --out out --target {}",
+            server.url()
+        ),
+    );
+    assert_eq!(
+        ["evictions", "curr_items"].map(|name| server.stat(name)),
+        before
+    );
+}
