@@ -3,6 +3,8 @@
 use std::path::Path;
 use std::process::{Command, Stdio};
 
+use serde_json::Value;
+
 use crate::recording::provenance::{BEHAVIOUR, Provenance, is_commit};
 
 /// The variables of a CI system.
@@ -13,15 +15,24 @@ struct System {
     head: fn() -> Option<String>,
     /// The first one with a value counts, so the branch of a pull request comes first.
     branches: &'static [&'static str],
+    /// The branch into which a pull request is to be merged.
+    target: Option<&'static str>,
+    /// The owner of the fork from which a pull request comes.
+    fork: fn() -> Option<String>,
     /// The folder of the checkout.
     workspace: &'static str,
 }
+
+/// Stands for the owner of a fork if that is unknown.
+const SOME_FORK: &str = "fork";
 
 const SYSTEMS: [System; 7] = [
     System {
         commit: "GITHUB_SHA",
         head: github_head,
         branches: &["GITHUB_HEAD_REF", "GITHUB_REF_NAME"],
+        target: Some("GITHUB_BASE_REF"),
+        fork: github_fork,
         workspace: "GITHUB_WORKSPACE",
     },
     System {
@@ -32,30 +43,43 @@ const SYSTEMS: [System; 7] = [
             "CI_COMMIT_BRANCH",
             "CI_COMMIT_REF_NAME",
         ],
+        target: Some("CI_MERGE_REQUEST_TARGET_BRANCH_NAME"),
+        fork: gitlab_fork,
         workspace: "CI_PROJECT_DIR",
     },
     System {
         commit: "BUILD_SOURCEVERSION",
         head: || variable("SYSTEM_PULLREQUEST_SOURCECOMMITID"),
         branches: &["SYSTEM_PULLREQUEST_SOURCEBRANCH", "BUILD_SOURCEBRANCH"],
+        target: Some("SYSTEM_PULLREQUEST_TARGETBRANCH"),
+        fork: || {
+            let is_fork = variable("SYSTEM_PULLREQUEST_ISFORK")?.eq_ignore_ascii_case("true");
+            is_fork.then(|| SOME_FORK.to_owned())
+        },
         workspace: "BUILD_SOURCESDIRECTORY",
     },
     System {
         commit: "BITBUCKET_COMMIT",
         head: || None,
         branches: &["BITBUCKET_BRANCH"],
+        target: Some("BITBUCKET_PR_DESTINATION_BRANCH"),
+        fork: || None,
         workspace: "BITBUCKET_CLONE_DIR",
     },
     System {
         commit: "BUILDKITE_COMMIT",
         head: || None,
         branches: &["BUILDKITE_BRANCH"],
+        target: Some("BUILDKITE_PULL_REQUEST_BASE_BRANCH"),
+        fork: buildkite_fork,
         workspace: "BUILDKITE_BUILD_CHECKOUT_PATH",
     },
     System {
         commit: "CIRCLE_SHA1",
         head: || None,
         branches: &["CIRCLE_BRANCH"],
+        target: None,
+        fork: || None,
         workspace: "CIRCLE_WORKING_DIRECTORY",
     },
     // Jenkins.
@@ -63,6 +87,8 @@ const SYSTEMS: [System; 7] = [
         commit: "GIT_COMMIT",
         head: || None,
         branches: &["CHANGE_BRANCH", "BRANCH_NAME", "GIT_BRANCH"],
+        target: Some("CHANGE_TARGET"),
+        fork: || variable("CHANGE_FORK"),
         workspace: "WORKSPACE",
     },
 ];
@@ -97,13 +123,61 @@ fn of_ci(checked_out: Option<&str>) -> Option<(String, Option<String>)> {
     if checked_out.is_some_and(is_other) && is_inside(system.workspace) {
         return None;
     }
-    let branch = system.branches.iter().copied().find_map(variable);
+    // With this event of GitHub, a job gets the base branch, unless it checks out the pull request itself.
+    let is_on_base =
+        variable("GITHUB_EVENT_NAME").is_some_and(|name| name == "pull_request_target");
+    if is_on_base && checked_out != Some(head.as_str()) {
+        return Some((commit, variable("GITHUB_REF_NAME")));
+    }
+    Some((head, branch_of(system)))
+}
+
+/// The branch of a fork is written as on GitHub, `owner:main`. No branch of the repository itself can have such a name.
+fn branch_of(system: &System) -> Option<String> {
     let plain = |branch: String| {
         let mut prefixes = ["refs/heads/", "origin/"].into_iter();
         let name = prefixes.find_map(|prefix| branch.strip_prefix(prefix));
         name.unwrap_or(&branch).to_owned()
     };
-    Some((head, branch.map(plain)))
+    let branch = plain(system.branches.iter().copied().find_map(variable)?);
+    // Within one repository, no pull request leads from a branch to itself.
+    let is_own_target = system.target.and_then(variable).map(plain).as_ref() == Some(&branch);
+    let fork = (system.fork)().or_else(|| is_own_target.then(|| SOME_FORK.to_owned()));
+    Some(match fork {
+        // Buildkite can be set to add the owner itself.
+        Some(owner) if !branch.contains(':') => format!("{owner}:{branch}"),
+        _ => branch,
+    })
+}
+
+/// The owner in the path `source` of a repository, such as `jane/shop`, if that is another one than `target`.
+fn owner_of_other(source: &str, target: &str) -> Option<String> {
+    let owner = source
+        .rsplit_once('/')
+        .map_or(SOME_FORK, |(owner, _)| owner);
+    (!source.eq_ignore_ascii_case(target)).then(|| owner.to_owned())
+}
+
+fn gitlab_fork() -> Option<String> {
+    // The pipeline can run in either project, so CI_PROJECT_PATH does not tell.
+    owner_of_other(
+        &variable("CI_MERGE_REQUEST_SOURCE_PROJECT_PATH")?,
+        &variable("CI_MERGE_REQUEST_PROJECT_PATH")?,
+    )
+}
+
+fn buildkite_fork() -> Option<String> {
+    // One address can be for SSH and the other for HTTPS.
+    let path = |name| {
+        let url = variable(name)?;
+        let mut parts = url.trim_end_matches(".git").rsplit(['/', ':']);
+        let (repository, owner) = (parts.next()?, parts.next()?);
+        Some(format!("{owner}/{repository}"))
+    };
+    owner_of_other(
+        &path("BUILDKITE_PULL_REQUEST_REPO")?,
+        &path("BUILDKITE_REPO")?,
+    )
 }
 
 /// Whether the current folder is in the one that the variable `workspace` names.
@@ -114,19 +188,27 @@ fn is_inside(workspace: &str) -> bool {
         .is_some_and(|(here, workspace)| here.starts_with(workspace))
 }
 
-/// GitHub has the last commit of a pull request only in the file with the event. With `pull_request_target`, the job gets the base
-/// branch instead of the pull request.
-fn github_head() -> Option<String> {
-    variable("GITHUB_EVENT_NAME")
-        .is_none_or(|event| event != "pull_request_target")
-        .then_some(())?;
+/// GitHub has the last commit and the repository of a pull request only in the file with the event.
+fn github_pull_request() -> Option<Value> {
     let event = std::fs::read(variable("GITHUB_EVENT_PATH")?).ok()?;
-    let event: serde_json::Value = serde_json::from_slice(&event).ok()?;
-    Some(
-        event
-            .pointer("/pull_request/head/sha")?
-            .as_str()?
-            .to_owned(),
+    let mut event: Value = serde_json::from_slice(&event).ok()?;
+    Some(event.get_mut("pull_request")?.take())
+}
+
+fn github_head() -> Option<String> {
+    Some(github_pull_request()?["head"]["sha"].as_str()?.to_owned())
+}
+
+fn github_fork() -> Option<String> {
+    let request = github_pull_request()?;
+    let target = request["base"]["repo"]["full_name"]
+        .as_str()
+        .map(str::to_owned);
+    // The repository is null if the fork has been deleted.
+    let source = request["head"].get("repo")?["full_name"].as_str();
+    owner_of_other(
+        source.unwrap_or_default(),
+        &target.or_else(|| variable("GITHUB_REPOSITORY"))?,
     )
 }
 

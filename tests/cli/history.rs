@@ -67,6 +67,90 @@ fn a_recording_holds_the_commit_and_the_branch() {
     }
 }
 
+/// Writes events of GitHub into the files `fork`, `own` and `deleted`.
+fn write_pull_requests(place: &Place, head: &str) {
+    for (file, source) in [
+        ("fork", json!({ "full_name": "jane/shop" })),
+        ("own", json!({ "full_name": "acme/shop" })),
+        ("deleted", Value::Null),
+    ] {
+        let request = json!({ "head": { "sha": head, "repo": source }, "base": { "repo": { "full_name": "acme/shop" } } });
+        fs::write(
+            place.folder().join(file),
+            json!({ "pull_request": request }).to_string(),
+        )
+        .unwrap();
+    }
+}
+
+#[test]
+fn the_main_branch_of_a_fork_is_another_branch() {
+    let place = Place::with(WORKLOAD);
+    let (base, head) = ("1".repeat(40), "2".repeat(40));
+    write_pull_requests(&place, &head);
+    let github = format!("GITHUB_SHA={base} GITHUB_HEAD_REF=main GITHUB_EVENT_PATH");
+    let gitlab = format!(
+        "CI_COMMIT_SHA={head} CI_MERGE_REQUEST_SOURCE_BRANCH_NAME=main CI_MERGE_REQUEST_PROJECT_PATH=acme/shop"
+    );
+    let buildkite = format!(
+        "BUILDKITE_COMMIT={head} BUILDKITE_BRANCH=main BUILDKITE_REPO=git@example.com:acme/shop.git BUILDKITE_PULL_REQUEST_REPO"
+    );
+    for (variables, commit, branch) in [
+        (format!("{github}=fork"), &head, "jane:main"),
+        (format!("{github}=deleted"), &head, "fork:main"),
+        (
+            format!("{github}=own GITHUB_BASE_REF=release"),
+            &head,
+            "main",
+        ),
+        (
+            format!("{github}=fork GITHUB_EVENT_NAME=pull_request_target GITHUB_REF_NAME=release"),
+            &base,
+            "release",
+        ),
+        (
+            format!("{gitlab} CI_MERGE_REQUEST_SOURCE_PROJECT_PATH=jane/shop"),
+            &head,
+            "jane:main",
+        ),
+        (
+            format!("{gitlab} CI_MERGE_REQUEST_SOURCE_PROJECT_PATH=acme/shop"),
+            &head,
+            "main",
+        ),
+        (
+            format!("{gitlab} CI_MERGE_REQUEST_TARGET_BRANCH_NAME=main"),
+            &head,
+            "fork:main",
+        ),
+        (
+            format!("{buildkite}=https://example.com/jane/shop.git"),
+            &head,
+            "jane:main",
+        ),
+        (
+            format!("{buildkite}=https://example.com/acme/shop"),
+            &head,
+            "main",
+        ),
+        (
+            format!("GIT_COMMIT={head} CHANGE_BRANCH=main CHANGE_FORK=jane"),
+            &head,
+            "jane:main",
+        ),
+    ] {
+        let mut command = place.command("run workload.yaml --quiet --out out");
+        command.envs(variables.split(' ').filter_map(|one| one.split_once('=')));
+        Ending::of(&mut command).must_be(0, &[]);
+        let recording = place.json("out/recording.json");
+        assert_eq!(
+            json!([recording["commit"], recording["branch"]]),
+            json!([commit, branch]),
+            "{variables}"
+        );
+    }
+}
+
 /// Each run has another machine, as in CI.
 #[test]
 fn a_trend_names_the_commit_at_which_the_level_changed() {
