@@ -5,6 +5,7 @@
 
 pub(crate) mod of_traces;
 mod random_text;
+pub(crate) mod starts;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;

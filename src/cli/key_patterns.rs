@@ -28,6 +28,26 @@ struct Tables {
     /// That of the recording. A later run in the same folder may have left the file there.
     started_at: String,
     tables: Vec<KeyTable>,
+    /// Earlier releases have stored whole names.
+    #[serde(default)]
+    has_short_names: bool,
+}
+
+/// The option of all subcommands whose results name keys of a trace.
+#[derive(Debug, Clone, Copy, Default, clap::Args)]
+pub(super) struct NameArgs {
+    /// Show and store the whole names of the hottest and largest keys of a trace, which can contain ids of sessions [default: shortened ids]
+    #[arg(long)]
+    show_names: bool,
+}
+
+impl NameArgs {
+    /// Shortens the whole names of `table`, unless the user has asked for them.
+    pub(super) fn apply(self, table: &mut KeyTable) {
+        if !self.show_names {
+            table.shorten_names();
+        }
+    }
 }
 
 /// Whether `file` is a trace of `cachebench record` or a log of MONITOR, going by its content.
@@ -83,9 +103,8 @@ pub(super) fn without_keys(file: &str) -> BadInput {
     ))
 }
 
-/// Reads the logs that a run or a simulation has replayed, and stores their tables in `folder`. The results of the run do not depend
-/// on that, so a failure is only a warning.
-pub(super) fn save(recording: &Recording, folder: &Path) -> Vec<KeyTable> {
+/// Reads the logs that a run or a simulation has replayed. The results of the run do not depend on that, so a failure is only a warning.
+fn tables_of(recording: &Recording) -> Vec<KeyTable> {
     let mut logs: Vec<(&RecordedTrace, u64)> = Vec::new();
     for load in recording.plan.loads() {
         if let Some(log) = load
@@ -111,16 +130,24 @@ pub(super) fn save(recording: &Recording, folder: &Path) -> Vec<KeyTable> {
     };
     // `cachebench merge` may run on a machine without the traces.
     logs.retain(|(log, _)| traces::open(log).is_ok());
-    let warn = |error: &String| {
-        terminal::warning(&format!("the table by key pattern is not kept: {error}"))
-    };
     let tables = logs
         .into_iter()
-        .filter_map(|log| table(log).inspect_err(warn).ok());
-    let all = Tables {
+        .filter_map(|log| table(log).inspect_err(|error| warn(error)).ok());
+    tables.collect()
+}
+
+fn warn(error: &str) {
+    terminal::warning(&format!("the table by key pattern is not kept: {error}"));
+}
+
+/// Stores the tables of the logs that a run or a simulation has replayed in `folder`.
+pub(super) fn save(recording: &Recording, folder: &Path, names: NameArgs) -> Vec<KeyTable> {
+    let mut all = Tables {
         started_at: recording.started_at.clone(),
-        tables: tables.collect(),
+        tables: tables_of(recording),
+        has_short_names: !names.show_names,
     };
+    all.tables.iter_mut().for_each(|table| names.apply(table));
     if !all.tables.is_empty() {
         let written = write_file(&folder.join(TABLES_FILE), |out| {
             out.write_all(crate::mask::in_json(&serde_json::to_string(&all)?).as_bytes())
@@ -133,7 +160,7 @@ pub(super) fn save(recording: &Recording, folder: &Path) -> Vec<KeyTable> {
 }
 
 /// The tables that [`save`] has stored for `recording` in `folder`.
-pub(super) fn stored(recording: &Recording, folder: &Path) -> Vec<KeyTable> {
+pub(super) fn stored(recording: &Recording, folder: &Path, names: NameArgs) -> Vec<KeyTable> {
     const BYTES_MAX: u64 = 16 << 20;
     let file = folder.join(TABLES_FILE);
     let fits = file
@@ -141,6 +168,20 @@ pub(super) fn stored(recording: &Recording, folder: &Path) -> Vec<KeyTable> {
         .is_ok_and(|file| file.is_file() && file.len() <= BYTES_MAX);
     let json = fits.then(|| std::fs::read(file).ok()).flatten();
     let stored = json.and_then(|json| serde_json::from_slice::<Tables>(&json).ok());
-    let stored = stored.filter(|one| one.started_at == recording.started_at);
-    stored.map_or(Vec::new(), |one| one.tables)
+    let Some(mut stored) = stored.filter(|one| one.started_at == recording.started_at) else {
+        return Vec::new();
+    };
+    if !stored.has_short_names {
+        (stored.tables.iter_mut()).for_each(|table| names.apply(table));
+    } else if names.show_names {
+        let whole = tables_of(recording);
+        if whole.len() == stored.tables.len() {
+            return whole;
+        }
+        terminal::warning(
+            "the names of keys stay shortened, because only the trace has them; run this where the trace is, or give it to `cachebench \
+             report TRACE --show-names`",
+        );
+    }
+    stored.tables
 }

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::path::PathBuf;
 
 use super::exit_code::BadInput;
+use super::key_patterns::NameArgs;
 use super::report::Output;
 use super::{Exit, run};
 use crate::gate::comparable::{Aspect, plan_differences};
@@ -29,6 +30,8 @@ pub(super) struct Arguments {
     out: Option<PathBuf>,
     #[command(flatten)]
     output: Output,
+    #[command(flatten)]
+    names: NameArgs,
 }
 
 /// Adds the recordings, and writes the sum and its report. The exit code is that of a run with these results.
@@ -73,6 +76,7 @@ pub(super) fn run(arguments: &Arguments) -> anyhow::Result<Exit> {
         &common.unwrap_or_default(),
         &folder,
         &arguments.output,
+        arguments.names,
         false,
     )
 }

@@ -61,6 +61,7 @@ mod trace_workload;
 mod trend;
 mod workload_args;
 mod workload_source;
+mod wrong_arguments;
 
 use std::ffi::OsString;
 
@@ -154,7 +155,7 @@ pub fn main(args: impl IntoIterator<Item = OsString>) -> Exit {
     match parse(program_name::with_subcommand(args.clone())) {
         Ok(arguments) => end(dispatch(arguments.command)),
         Err(usage) => {
-            terminal::usage(&usage);
+            wrong_arguments::report(&usage, &args);
             if usage.use_stderr() {
                 gate::after_wrong_usage(&args);
                 Exit::BadInput

@@ -7,11 +7,17 @@ use std::time::Duration;
 
 use super::exit_code::BadInput;
 use super::password_command::PasswordCommand;
+use super::provenance::variable;
 use crate::workload::plan::{Database, Endpoint, Plan, Target, Timeouts};
 use crate::{mask, origin, targets, workload};
 
 /// The environment variable with the password of servers for which no other is given, as in redis-cli.
 pub(super) const FALLBACK: &str = "REDISCLI_AUTH";
+/// As in valkey-cli, this one comes first.
+const VALKEY_FALLBACK: &str = "VALKEYCLI_AUTH";
+
+/// The options that take the name of a variable with a secret. With a `$` too many, they get the secret itself.
+const VARIABLE_OPTIONS: [&str; 2] = ["--password-env", "--hash-key-env"];
 
 /// The `password_env` of a server whose password comes from [`COMMAND`]. A workload file cannot name this variable.
 const FROM_COMMAND: &str = "--password-command";
@@ -20,7 +26,7 @@ static COMMAND: OnceLock<PasswordCommand> = OnceLock::new();
 /// The options of all subcommands that connect to a server.
 #[derive(Debug, clap::Args)]
 pub(super) struct PasswordArgs {
-    /// Environment variable with the password of the server [default: REDISCLI_AUTH, if no other password is given]
+    /// Environment variable with the password of the server [default: VALKEYCLI_AUTH or REDISCLI_AUTH, if no other password is given]
     #[arg(long, value_name = "NAME")]
     password_env: Option<String>,
     /// Shell command that prints the password of the server, such as a token of IAM or Entra ID; it runs again before that expires
@@ -64,7 +70,7 @@ impl PasswordArgs {
         }
     }
 
-    /// The password from these options, or else in `REDISCLI_AUTH`.
+    /// The password from these options, or else in `VALKEYCLI_AUTH` or `REDISCLI_AUTH`.
     ///
     /// # Errors
     ///
@@ -80,14 +86,40 @@ impl PasswordArgs {
 }
 
 fn fallback() -> Option<String> {
-    let password = std::env::var(FALLBACK).ok().filter(|text| !text.is_empty());
+    let password = variable(VALKEY_FALLBACK).or_else(|| variable(FALLBACK));
     password.inspect(|password| mask::remember(password))
 }
 
 /// Has the passwords in the command line `args` masked in all messages.
 pub(super) fn remember(args: &[OsString]) {
     let words = args.iter().map(|word| word.to_string_lossy().into_owned());
-    mask::remember_in_arguments(&words.collect::<Vec<_>>());
+    let words: Vec<String> = words.collect();
+    mask::remember_in_arguments(&words);
+    misplaced(&words).for_each(|(place, start)| mask::remember(&words[place][start..]));
+}
+
+/// The command line `words` without what stands in place of a variable's name.
+pub(super) fn without_misplaced(mut words: Vec<String>) -> Vec<String> {
+    for (place, start) in misplaced(&words).collect::<Vec<_>>() {
+        words[place].replace_range(start.., mask::MASK);
+    }
+    words
+}
+
+/// Finds the values of [`VARIABLE_OPTIONS`] that name no variable. Returns the index of each word, and where the value begins in it.
+fn misplaced(words: &[String]) -> impl Iterator<Item = (usize, usize)> {
+    words.iter().enumerate().filter_map(|(place, word)| {
+        let (place, start) = match word.split_once('=') {
+            Some((name, _)) if VARIABLE_OPTIONS.contains(&name) => (place, name.len() + 1),
+            None if VARIABLE_OPTIONS.contains(&word.as_str()) => (place + 1, 0),
+            _ => return None,
+        };
+        let value = &words.get(place)?[start..];
+        // An option in this place shows that the value is missing.
+        let is_misplaced =
+            !value.is_empty() && !value.starts_with("--") && std::env::var_os(value).is_none();
+        is_misplaced.then_some((place, start))
+    })
 }
 
 /// Sets the passwords of the server and of the database from the environment variables that the plan names.
@@ -152,20 +184,13 @@ pub(super) fn fill_endpoint(endpoint: &mut Endpoint, timeouts: &Timeouts) -> any
     Ok(())
 }
 
-/// Reads the environment variable `name`. Error messages say that `whose` needs it.
+/// Reads the environment variable `name`. The error says that `whose` needs it, and never has the name, which may be the password itself.
 fn read(name: &str, whose: &str) -> anyhow::Result<String> {
-    let is_name = name
-        .bytes()
-        .all(|byte| byte.is_ascii_alphanumeric() || byte == b'_');
     std::env::var(name).map_err(|_| {
-        BadInput(match is_name {
-            true => format!(
-                "the environment variable {name}, which should contain the password of the {whose}, is not set; run `export \
-                 {name}='PASSWORD'` first"
-            ),
-            // The text is not shown, because it is probably the password itself.
-            false => "--password-env takes the name of an environment variable; write one such as CACHE_PASSWORD, without `$`".to_owned(),
-        })
+        BadInput(format!(
+            "the environment variable for the password of the {whose} is not set; run `export NAME='PASSWORD'` first, and give \
+             --password-env or `password_env` only its name, without `$`"
+        ))
         .into()
     })
 }

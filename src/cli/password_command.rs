@@ -110,6 +110,12 @@ impl PasswordCommand {
         if status.success() {
             return Ok(output);
         }
+        // The shell would quote the command, which is the password itself if that was given by mistake.
+        if matches!(status.code(), Some(126 | 127)) {
+            return Err(format!(
+                "has failed ({status}), because a program in it does not exist or cannot be executed"
+            ));
+        }
         // With `set -x`, the errors repeat the output.
         let last = errors.lines().rfind(|line| !line.trim().is_empty());
         let last = last.map(|line| mask::message_without(line, output.lines()));

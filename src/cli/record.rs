@@ -1,5 +1,6 @@
 //! `cachebench record`: records the traffic of a command or an application through a proxy.
 
+use std::collections::BTreeSet;
 use std::ffi::OsString;
 use std::io::ErrorKind;
 use std::net::{Ipv4Addr, Ipv6Addr, SocketAddr, ToSocketAddrs as _};
@@ -25,6 +26,9 @@ use crate::{system, workload};
 const POLL_INTERVAL: Duration = Duration::from_millis(20);
 /// Minimum length in bytes of a hash key. With a short one, all keys could be tried.
 const HASH_KEY_BYTES_MIN: usize = 16;
+/// So many words with so many letters fit into the header of a trace.
+const KEPT_WORDS_MAX: usize = 200;
+const KEPT_LETTERS_MAX: usize = 32;
 
 const EXAMPLES: &str = "\
 Examples:
@@ -52,9 +56,13 @@ pub(super) struct Arguments {
     /// How long to record [default: until the command ends, or until Ctrl-C]
     #[arg(long = "for", value_name = "TIME", value_parser = objectives::length)]
     length: Option<Duration>,
-    /// Hash the names of keys and channels. Their lengths, hash tags and patterns, such as session:*, stay
+    /// Hash the names of keys and channels. Their lengths and hash tags stay, and so does the constant first word of a pattern such as
+    /// session:*
     #[arg(long)]
     hash_names: bool,
+    /// With --hash-names, leave these words readable and no others, separated by commas; '' keeps none [default: the constant first words]
+    #[arg(long, value_name = "WORD,...", value_delimiter = ',', requires = "hash_names", value_parser = kept_word)]
+    keep_words: Option<Vec<String>>,
     /// Environment variable with a secret for the hashes, so that they are the same in several traces [default: a random secret]
     #[arg(long, value_name = "NAME")]
     hash_key_env: Option<String>,
@@ -86,6 +94,15 @@ fn listen_address(text: &str) -> Result<Listen, String> {
     })
 }
 
+fn kept_word(text: &str) -> Result<String, String> {
+    match text.len() <= KEPT_LETTERS_MAX && text.bytes().all(|byte| byte.is_ascii_alphabetic()) {
+        true => Ok(text.to_owned()),
+        false => Err(format!(
+            "a word has up to {KEPT_LETTERS_MAX} letters from a to z in either case; for user:*:cart, write user,cart"
+        )),
+    }
+}
+
 fn variable_name(text: &str) -> Result<String, String> {
     match text.is_empty() || text.contains('=') {
         true => Err("write only the name of an environment variable".to_owned()),
@@ -104,7 +121,17 @@ impl Arguments {
                 ))
             })
         };
+        let kept_words = self.keep_words.as_ref().map(|words| {
+            let words = words.iter().filter(|word| !word.is_empty());
+            words.cloned().collect::<BTreeSet<_>>()
+        });
+        if (kept_words.as_ref()).is_some_and(|words| words.len() > KEPT_WORDS_MAX) {
+            return Err(BadInput(format!(
+                "--keep-words takes up to {KEPT_WORDS_MAX} words; leave out those of rare patterns"
+            )));
+        }
         Ok(Settings {
+            kept_words,
             hashes_names: self.hash_names,
             hash_key: self.hash_key_env.as_ref().map(key).transpose()?,
             length: self.length,

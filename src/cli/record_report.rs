@@ -117,6 +117,15 @@ pub(super) fn end(summary: &Summary, path: &Path, address: &Listen, has_command:
             .collect();
         text.push_str(&format!("; error replies: {}", errors.join(", ")));
     }
+    if let Some(words) = &written.kept_words {
+        text.push_str(&match words.is_empty() {
+            true => "\nAll words of names are hashed. To keep some readable: --keep-words WORD,WORD".to_owned(),
+            false => format!(
+                "\nThese words of names stay readable: {}. To keep other ones, or none: --keep-words WORD,WORD",
+                words.join(",")
+            ),
+        });
+    }
     if written.commands > 0 {
         text.push_str(&format!(
             "\nTo see its keys by pattern: cachebench report {path}"

@@ -32,7 +32,7 @@ pub(super) struct ServerArgs {
     /// Name of the user, if it is not `default`
     #[arg(long, value_name = "USER")]
     user: Option<String>,
-    /// Password of the server [default: the environment variable REDISCLI_AUTH]
+    /// Password of the server [default: the environment variable VALKEYCLI_AUTH or REDISCLI_AUTH]
     #[arg(
         short = 'a',
         long = "pass",

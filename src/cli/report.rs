@@ -3,6 +3,7 @@
 use std::path::{Path, PathBuf};
 
 use super::exit_code::{BadInput, Exit};
+use super::key_patterns::NameArgs;
 use super::long_step::LongStep;
 use super::output_format::ReportFormat;
 use super::{key_patterns, terminal};
@@ -23,6 +24,8 @@ pub(super) struct Arguments {
     out: Option<PathBuf>,
     #[command(flatten)]
     output: Output,
+    #[command(flatten)]
+    names: NameArgs,
 }
 
 /// How the result is printed.
@@ -36,7 +39,7 @@ pub(super) struct Output {
 pub(super) fn run(arguments: &Arguments) -> anyhow::Result<Exit> {
     let (source, out) = (&arguments.recording, arguments.out.as_deref());
     if key_patterns::is_log(source) {
-        return report_of_trace(source, out, arguments.output.format);
+        return report_of_trace(source, out, arguments.output.format, arguments.names);
     }
     let mut recording = LongStep::run("reading the recording", false, || {
         read::read(&arguments.recording)
@@ -47,7 +50,7 @@ pub(super) fn run(arguments: &Arguments) -> anyhow::Result<Exit> {
         .out
         .clone()
         .unwrap_or_else(|| folder_of(&arguments.recording));
-    let tables = key_patterns::stored(&recording, &folder_of(source));
+    let tables = key_patterns::stored(&recording, &folder_of(source), arguments.names);
     let files = write_report(&recording, &tables, &folder, false)?;
     arguments
         .output
@@ -55,9 +58,15 @@ pub(super) fn run(arguments: &Arguments) -> anyhow::Result<Exit> {
     Ok(Exit::Done)
 }
 
-fn report_of_trace(file: &Path, out: Option<&Path>, format: ReportFormat) -> anyhow::Result<Exit> {
+fn report_of_trace(
+    file: &Path,
+    out: Option<&Path>,
+    format: ReportFormat,
+    names: NameArgs,
+) -> anyhow::Result<Exit> {
     let [usage] = key_patterns::read([file], false)?;
-    let table = KeyTable::of(&usage);
+    let mut table = KeyTable::of(&usage);
+    names.apply(&mut table);
     let folder = super::run::folder(out, &key_patterns::name(file));
     let page = report::key_patterns::write(&table, &folder)?;
     let written = describe_files(&folder, &[page]);

@@ -4,6 +4,7 @@ use std::io::ErrorKind;
 use std::path::{Path, PathBuf};
 
 use super::exit_code::{BadInput, Exit};
+use super::key_patterns::NameArgs;
 use super::long_step::LongStep;
 use super::metrics::Metrics;
 use super::parts::PartArgs;
@@ -42,6 +43,8 @@ pub(super) struct Arguments {
     parts: PartArgs,
     #[command(flatten)]
     output: Output,
+    #[command(flatten)]
+    names: NameArgs,
     /// Serve Prometheus metrics at http://ADDRESS/metrics during the run; ADDRESS is for example 127.0.0.1:9464
     #[arg(long, value_name = "ADDRESS")]
     metrics: Option<String>,
@@ -88,6 +91,7 @@ pub(super) fn run(arguments: &Arguments) -> anyhow::Result<Exit> {
                 &provenance,
                 &folder,
                 &arguments.output,
+                arguments.names,
                 arguments.quiet,
             )?;
             parts::advise_merge(meeting.as_ref(), &recording);
@@ -160,12 +164,14 @@ pub(super) fn save_and_report(
     provenance: &Provenance,
     folder: &Path,
     output: &Output,
+    names: NameArgs,
     is_quiet: bool,
 ) -> anyhow::Result<Exit> {
     save_and_print(
         recording,
         provenance,
         folder,
+        names,
         is_quiet,
         &|recording, tables, folder, files| output.print(recording, tables, folder, files),
     )
@@ -179,6 +185,7 @@ pub(super) fn save_and_print(
     recording: &Recording,
     provenance: &Provenance,
     folder: &Path,
+    names: NameArgs,
     is_quiet: bool,
     print: Print<'_>,
 ) -> anyhow::Result<Exit> {
@@ -202,7 +209,7 @@ pub(super) fn save_and_print(
     };
     let recording = stored.as_ref().unwrap_or(recording);
     drop(saving);
-    let tables = super::key_patterns::save(recording, folder);
+    let tables = super::key_patterns::save(recording, folder, names);
     let drawn = write_report(recording, &tables, folder, is_quiet);
     let files: Vec<PathBuf> = [saved.path.clone()]
         .into_iter()
@@ -330,7 +337,7 @@ pub(super) fn own_command() -> Vec<String> {
     let words = std::env::args_os().skip(1);
     let words = words.map(|word| word.to_string_lossy().into_owned());
     let words: Vec<_> = ["cachebench".to_owned()].into_iter().chain(words).collect();
-    crate::mask::arguments(&words)
+    crate::mask::arguments(&password::without_misplaced(words))
 }
 
 #[cfg(test)]

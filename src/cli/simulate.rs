@@ -4,6 +4,7 @@ use std::path::PathBuf;
 use std::process::Command;
 
 use super::exit_code::BadInput;
+use super::key_patterns::NameArgs;
 use super::long_step::LongStep;
 use super::output_format::ReportFormat;
 use super::server_name::server_named;
@@ -75,6 +76,8 @@ pub(super) struct Arguments {
     out: Option<PathBuf>,
     #[command(flatten)]
     format: ReportFormat,
+    #[command(flatten)]
+    names: NameArgs,
 }
 
 pub(super) fn run(arguments: &Arguments) -> anyhow::Result<Exit> {
@@ -98,7 +101,7 @@ fn save_and_print(recording: &Recording, arguments: &Arguments) -> anyhow::Resul
     let folder = run::folder(arguments.out.as_deref(), &recording.plan.name);
     let saved = run::save(recording, &super::provenance::here(), &folder)?;
     let folder = saved.path.parent().unwrap_or(&folder);
-    let key_patterns = super::key_patterns::save(recording, folder);
+    let key_patterns = super::key_patterns::save(recording, folder, arguments.names);
     let files = super::report::write_report(recording, &key_patterns, folder, false)?;
     let files: Vec<PathBuf> = [saved.path.clone()].into_iter().chain(files).collect();
     let simulation = Simulation::of(recording, &files);

@@ -105,7 +105,7 @@ pub(super) fn merged(mut places: Places) -> Places {
 }
 
 /// Where `part`, which is a slice of `text`, begins in it.
-fn offset(text: &str, part: &str) -> usize {
+pub(super) fn offset(text: &str, part: &str) -> usize {
     part.as_ptr().addr() - text.as_ptr().addr()
 }
 
@@ -144,13 +144,21 @@ fn in_line(line: &str, start: usize) -> (Places, bool) {
     (places.into_iter().map(moved).collect(), is_open)
 }
 
-/// Whether `password_env` has a value with characters that suggest the password itself, and not the name of a variable.
+/// Whether `password_env` has a value that may be the password itself, because it is not written like `CACHE_PASSWORD_2` or `TOKEN`.
 fn holds_no_variable(name: &str, after: &str) -> bool {
-    let is_unusual = |letter: char| !is_in_name(letter) && !"\"',}]".contains(letter);
+    let is_variable = |value: &str| {
+        let is_usual = |letter: char| {
+            letter.is_ascii_uppercase()
+                || letter == '_'
+                || letter.is_ascii_digit() && value.contains('_')
+        };
+        value.chars().all(is_usual)
+    };
+    let after = after.strip_prefix(['"', '\'']).unwrap_or(after);
     name.ends_with("password_env")
         && after.strip_prefix([':', '=']).is_some_and(|value| {
-            let value = value.split_whitespace().next();
-            value.is_some_and(|value| value.contains(is_unusual))
+            let value = value.split_whitespace().next().unwrap_or_default();
+            !is_variable(value.trim_matches(['"', '\'', ',', '}', ']']))
         })
 }
 
@@ -334,6 +342,8 @@ mod tests {
             "compare: { tls-key-file-pass: «[a, b]» }",
             "masterauth:\n  «- a»\n  «- b»\nhz: 1",
             "password_env: «hunter2!»",
+            "{ password_env: «hunter», url: x }",
+            "password_env: '«HUNTER2»'",
             "redis.password=«a b»",
             "requirepass «a b»",
             "user: ann on >«p» ~* +@all",

@@ -1,4 +1,5 @@
-//! Makes text safe to leave the program: without passwords, and without characters that control a terminal or a CI system.
+//! Makes text safe to leave the program: without passwords, without the ids in users' keys, and without characters that control a
+//! terminal or a CI system.
 //!
 //! Passwords are found by their place in what users write ([`find`]), and the program [`remember`]s them. So its own
 //! sentences, which show forms such as `redis://USER:PASSWORD@HOST`, stay as they are, and a password is also masked
@@ -7,6 +8,7 @@
 
 mod control;
 mod find;
+mod ids;
 
 use std::borrow::Cow;
 use std::collections::BTreeSet;
@@ -16,6 +18,7 @@ use std::sync::{Mutex, MutexGuard, PoisonError};
 pub(crate) use control::{for_terminal, in_json, lines, one_line};
 pub(crate) use find::in_file;
 use find::{in_argument, is_secret};
+pub(crate) use ids::{ids_in, key_name};
 
 use crate::url;
 

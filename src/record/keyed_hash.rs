@@ -99,6 +99,11 @@ impl KeyedHash {
         hasher.finish()
     }
 
+    /// A text that is the same for the same secret, and does not give it away.
+    pub(super) fn check(&self) -> String {
+        format!("{:016x}", self.hash(u64::MAX - 1, b""))
+    }
+
     /// Replaces a field or a member. An integer becomes one that needs as much memory, and nothing else becomes an integer.
     pub(super) fn member(&self, word: &mut [u8]) {
         let class = |word: &[u8]| integer(word).map(smallest_like);

@@ -18,6 +18,7 @@ mod replies;
 mod scripts;
 mod unanswered;
 
+use std::collections::BTreeSet;
 use std::io;
 use std::path::PathBuf;
 use std::sync::Arc;
@@ -33,6 +34,7 @@ pub(crate) use journal::Totals;
 pub(crate) use listen::Listen;
 pub(crate) use output::{Output, Written};
 
+use crate::capture::key_pattern::starts::constant_starts;
 use crate::loadgen::server_address::Peer;
 use crate::loadgen::tls::Connector;
 use crate::loadgen::{Access, LoadError};
@@ -141,6 +143,8 @@ impl Server {
 #[derive(Debug)]
 pub(crate) struct Settings {
     pub(crate) hashes_names: bool,
+    /// The words that stay readable in hashed names, or `None` for those with which patterns begin.
+    pub(crate) kept_words: Option<BTreeSet<String>>,
     /// The key of all hashes, or `None` for a random one.
     pub(crate) hash_key: Option<Vec<u8>>,
     /// After this time, commands are only passed on.
@@ -230,17 +234,20 @@ impl Recorder {
             Instant::now(),
             SystemTime::UNIX_EPOCH.elapsed().unwrap_or_default(),
         );
+        let named = settings.kept_words.clone().unwrap_or_default();
         let header = Header {
             program: concat!("cachebench ", env!("CARGO_PKG_VERSION")).to_owned(),
             started_us: date.as_micros() as u64,
             has_script_commands: server.upstream.scripts.is_some(),
-            pattern_words: settings.hashes_names.then(Default::default),
+            pattern_words: (settings.hashes_names).then(|| redact::pattern_words(&named, &hash)),
+            hash_check: settings.hashes_names.then(|| hash.check()),
         };
         let mut journal = Journal::new(Redactor::new(Arc::clone(&hash), settings.hashes_names));
         journal.until_us = settings
             .length
             .map_or(u64::MAX, |length| length.as_micros() as u64);
-        let writer = Writer::start(output, header, hash, notices.clone())?;
+        let learns_words = settings.kept_words.is_none();
+        let writer = Writer::start(output, header, hash, learns_words, notices.clone())?;
         let proxy = Proxy::new(server.upstream.clone(), (journal, writer), notices, started);
         // The thread waits for this, and if it has ended, `finish` says so.
         let _ = self.start.send(proxy);
@@ -284,7 +291,7 @@ pub fn trace_of<'a>(
     journal.close_block();
     let names = journal.redactor.new_sample();
     let header = Header {
-        pattern_words: names.map(|names| redact::pattern_words(&names, &hash)),
+        pattern_words: names.map(|names| redact::pattern_words(&constant_starts(&names), &hash)),
         ..Header::default()
     };
     let (mut file, mut packer, mut last) = (header.lines(), Packer::new()?, Block::default());

@@ -4,15 +4,16 @@ use std::fs::{self, File, TryLockError};
 use std::io::{self, Read as _, Write as _};
 use std::os::unix::fs::{FileExt as _, OpenOptionsExt as _};
 use std::path::{Path, PathBuf};
-use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
 use std::sync::mpsc::{Receiver, RecvTimeoutError, Sender, channel};
+use std::sync::{Arc, Mutex, PoisonError};
 use std::thread;
 use std::time::Duration;
 
 use super::keyed_hash::KeyedHash;
 use super::redact::pattern_words;
 use super::{Notice, RecordError};
+use crate::capture::key_pattern::starts::constant_starts;
 use crate::trace::recorded::write::{Block, Packer};
 use crate::trace::recorded::{End, Header, is_trace};
 
@@ -111,15 +112,26 @@ struct Progress {
     backlog_bytes: AtomicU64,
     commands: AtomicU64,
     file_bytes: AtomicU64,
+    kept_words: Mutex<Option<Vec<String>>>,
+}
+
+impl Progress {
+    fn note_words_of(&self, header: &Header) {
+        let words = header.pattern_words.as_ref();
+        *(self.kept_words.lock()).unwrap_or_else(PoisonError::into_inner) =
+            words.map(|words| words.keys().cloned().collect());
+    }
 }
 
 /// What has reached the file.
-#[derive(Debug, Clone, Copy)]
+#[derive(Debug, Clone)]
 pub(crate) struct Written {
     pub(crate) commands: u64,
     pub(crate) bytes: u64,
     /// Whether the file has its last record.
     pub(crate) is_closed: bool,
+    /// If names are hashed, the words that stay readable.
+    pub(crate) kept_words: Option<Vec<String>>,
 }
 
 /// Hands blocks to the thread that writes them.
@@ -130,14 +142,16 @@ pub(super) struct Writer {
     notices: Sender<Notice>,
     dropped: u64,
     has_warned: bool,
+    learns_words: bool,
 }
 
 impl Writer {
-    /// Writes the header, and starts the thread.
+    /// Writes the header, and starts the thread. Unless it `learns_words`, the readable words stay those of the header.
     pub(super) fn start(
         mut output: Output,
         header: Header,
         hash: Arc<KeyedHash>,
+        learns_words: bool,
         notices: Sender<Notice>,
     ) -> Result<Self, RecordError> {
         let path = output.path.clone();
@@ -146,6 +160,7 @@ impl Writer {
         written.map_err(|source| RecordError::Output { path, source })?;
         let progress = Arc::new(Progress::default());
         progress.file_bytes.store(lines.len() as u64, Relaxed);
+        progress.note_words_of(&header);
         let mut disk = Disk {
             output,
             header,
@@ -167,6 +182,7 @@ impl Writer {
             notices,
             dropped: 0,
             has_warned: false,
+            learns_words,
         })
     }
 
@@ -185,8 +201,11 @@ impl Writer {
         let _ = (self.tasks).send(Task::Write(block, std::mem::take(&mut self.dropped)));
     }
 
-    /// Has the words of the patterns of `names` written into the header.
+    /// Has the words with which the patterns of `names` begin written into the header.
     pub(super) fn learn_patterns(&self, names: Vec<Vec<u8>>) {
+        if !self.learns_words {
+            return;
+        }
         let bytes = names.iter().map(Vec::len).sum::<usize>();
         self.progress.backlog_bytes.fetch_add(bytes as u64, Relaxed);
         let _ = self.tasks.send(Task::LearnPatterns(names));
@@ -207,7 +226,9 @@ impl Writer {
                 result => break result.unwrap_or(false),
             }
         };
+        let kept_words = self.progress.kept_words.lock();
         Written {
+            kept_words: kept_words.unwrap_or_else(PoisonError::into_inner).take(),
             commands: self.progress.commands.load(Relaxed),
             bytes: self.progress.file_bytes.load(Relaxed),
             is_closed,
@@ -239,9 +260,12 @@ impl Disk {
                     block.bytes().len()
                 }
                 Task::LearnPatterns(names) => {
-                    self.header.pattern_words = Some(pattern_words(&names, &self.hash));
+                    let words = constant_starts(&names);
+                    self.header.pattern_words = Some(pattern_words(&words, &self.hash));
                     let written = self.output.file.write_all_at(&self.header.lines(), 0);
-                    self.check(written);
+                    if self.check(written) {
+                        self.progress.note_words_of(&self.header);
+                    }
                     names.iter().map(Vec::len).sum()
                 }
                 Task::End(end, dropped) => {

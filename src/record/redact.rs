@@ -1,6 +1,6 @@
 //! Decides what is stored of each word of a command: all that a replay needs, and no values or passwords.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::io::Write as _;
 use std::sync::Arc;
 
@@ -9,7 +9,6 @@ use xxhash_rust::xxh3::xxh3_64;
 use super::commands::Words;
 use super::keyed_hash::{KeyedHash, integer, smallest_like};
 use super::layouts::{Layout, Layouts, is_module_command};
-use crate::capture::key_pattern::patterns;
 use crate::mask::MASK;
 use crate::trace::recorded::COMMAND_BYTES_MAX;
 use crate::trace::recorded::write::Word;
@@ -164,24 +163,17 @@ impl Redactor {
     }
 }
 
-/// The words in the patterns of `names`, each with its hash.
-pub(super) fn pattern_words(names: &[Vec<u8>], hash: &KeyedHash) -> BTreeMap<String, String> {
-    let mut patterns = patterns(names);
-    patterns.sort_unstable();
-    patterns.dedup();
-    let words = patterns.iter().flat_map(|pattern| {
-        let words = pattern.split(|letter: char| !letter.is_ascii_alphabetic());
-        words.filter(|word| !word.is_empty())
-    });
-    let with_hash = |word: &str| {
+/// Each of the `words` that stay readable, with its hash.
+pub(super) fn pattern_words(
+    words: &BTreeSet<String>,
+    hash: &KeyedHash,
+) -> BTreeMap<String, String> {
+    let with_hash = |word: &String| {
         let mut hashed = word.as_bytes().to_vec();
         hash.name(&mut hashed);
-        (
-            word.to_owned(),
-            String::from_utf8_lossy(&hashed).into_owned(),
-        )
+        (word.clone(), String::from_utf8_lossy(&hashed).into_owned())
     };
-    words.map(with_hash).collect()
+    words.iter().map(with_hash).collect()
 }
 
 fn is_identifier(word: &[u8]) -> bool {

@@ -144,13 +144,16 @@ fn hashed_names_keep_patterns_lengths_and_hash_tags() {
     let stored = stored_words(&commands, true).into_iter();
     let hashed: Vec<_> = stored.map(|mut words| words.remove(1)).collect();
     let names: Vec<_> = names.into_iter().map(String::into_bytes).collect();
-    assert_eq!(patterns(&hashed), patterns(&names));
-    assert_eq!(patterns(&hashed)[..2], ["session:*", "inbox:{*}:mail*"]);
+    let (found, real) = (patterns(&hashed), patterns(&names));
+    let later_word = &found[1]["inbox:{*}:".len()..][.."mail".len()];
+    let restored = found.iter().map(|one| one.replace(later_word, "mail"));
+    assert_eq!(restored.collect::<Vec<_>>(), real);
+    assert_eq!(real[..2], ["session:*", "inbox:{*}:mail*"]);
     assert!(hashed.iter().map(Vec::len).eq(names.iter().map(Vec::len)));
     assert_eq!(hashed.iter().collect::<BTreeSet<_>>().len(), names.len());
     assert_eq!(slot::of_key(&hashed[1]), slot::of_key(&hashed[240]));
     let all = String::from_utf8_lossy(&hashed.join(&b' ')).into_owned();
-    for word in ["jane", "example", "profile", "rgen"] {
+    for word in ["jane", "mail", "example", "profile", "rgen"] {
         assert!(!all.contains(word), "{word}");
     }
 }

@@ -96,7 +96,7 @@ pub(super) fn phase(
         operations_by_kind: by_kind(measured, |kind| kind.answered),
         latency_by_kind: latency_by_kind(measured),
         errors: measured.errors(),
-        unspecific_error: measured.unspecific_error(),
+        unspecific_error: (measured.unspecific_error().as_deref()).map(crate::mask::ids_in),
         due: driven.due,
         in_flight: driven.in_flight,
         hits: measured.counts.hits,

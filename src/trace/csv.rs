@@ -9,7 +9,9 @@ use super::operation::{Dialect, named};
 use super::text::Text;
 use super::time::Times;
 use super::time_unit::{self, Found};
-use super::{Access, Action, Columns, Fault, Key, Kind, Reader, Request, checked, shown};
+use super::{
+    Access, Action, Columns, Fault, Key, Kind, Reader, Request, checked, quoted_start, shown,
+};
 use crate::workload::plan::TimeNotation;
 
 /// Maximum length in bytes to which keys are extended, which is memcached's limit for keys. Some traces contain
@@ -93,7 +95,7 @@ impl Records {
     pub(super) fn description(&self) -> String {
         let used = self.used().map(|(what, place)| {
             let name = match self.headings.get(place) {
-                Some(heading) => shown(heading.as_bytes()),
+                Some(heading) => quoted_start(heading),
                 None => (place + 1).to_string(),
             };
             match Some(place) == self.layout.places.time {
@@ -266,7 +268,7 @@ impl Records {
         }
         let kind = named(name, self.dialect);
         kind.map(Some).ok_or_else(|| {
-            let word = String::from_utf8_lossy(name);
+            let word = crate::mask::ids_in(&String::from_utf8_lossy(name));
             format!(
                 "the operation {} is unknown; with format: csv you can define it, for example with operations: \
                  {{ \"{word}\": get }} (or set, delete, skip and others)",

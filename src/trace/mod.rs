@@ -299,6 +299,21 @@ impl Trace {
         }
     }
 
+    /// The header of a trace of `cachebench record`.
+    pub(crate) fn header(&self) -> Option<&recorded::Header> {
+        match &self.records {
+            Records::Recorded(records) => Some(records.header()),
+            _ => None,
+        }
+    }
+
+    /// Makes these words readable in hashed names, in place of those of the header. Each has its hash.
+    pub(crate) fn restore_words(&mut self, hashes: &std::collections::BTreeMap<String, String>) {
+        if let Records::Recorded(records) = &mut self.records {
+            records.restore_words(hashes);
+        }
+    }
+
     /// Returns the headings of the columns that are not read.
     pub(crate) fn unused_columns(&self) -> Vec<String> {
         match &self.records {
@@ -529,17 +544,22 @@ impl SecondsSinceFirst {
     }
 }
 
-/// Returns the start of a text from a trace in quotes, for an error message.
+const SHOWN_BYTES_MAX: usize = 60;
+
+/// Returns the start of a text from a trace in quotes, for an error message, without passwords and whole ids.
 fn shown(bytes: &[u8]) -> String {
-    const LONGEST: usize = 60;
     // The line can be an AUTH command. It is masked before it is cut, and a password is recognized by what follows it.
-    let start = bytes.get(..20 * LONGEST).unwrap_or(bytes);
+    let start = bytes.get(..20 * SHOWN_BYTES_MAX).unwrap_or(bytes);
     let masked = crate::mask::excerpt(&String::from_utf8_lossy(start));
-    let bytes = masked.as_bytes();
-    let cut = bytes.get(..LONGEST).map_or("", |_| "…");
+    quoted_start(&crate::mask::ids_in(&masked))
+}
+
+fn quoted_start(text: &str) -> String {
+    let start = text.as_bytes().get(..SHOWN_BYTES_MAX);
     format!(
-        "`{}{cut}`",
-        String::from_utf8_lossy(bytes.get(..LONGEST).unwrap_or(bytes)).escape_debug()
+        "`{}{}`",
+        String::from_utf8_lossy(start.unwrap_or(text.as_bytes())).escape_debug(),
+        start.map_or("", |_| "…")
     )
 }
 

@@ -20,13 +20,13 @@ fn told(request: Request<'_>) -> String {
     let what = match request.action {
         Action::Command(arguments) => arguments
             .iter()
-            .map(|a| shown(a))
+            .map(|a| quoted_start(&String::from_utf8_lossy(a)))
             .collect::<Vec<_>>()
             .join(" "),
         Action::Access(access) => {
             let key = match access.key {
                 Key::Id(id) => id.to_string(),
-                Key::Name(name) => shown(name),
+                Key::Name(name) => quoted_start(&String::from_utf8_lossy(name)),
             };
             format!(
                 "{:?} {key} {:?} {:?}",

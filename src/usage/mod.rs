@@ -6,6 +6,7 @@
 pub(crate) mod histogram;
 pub(crate) mod model;
 mod sent;
+mod shared_words;
 mod stored;
 pub(crate) mod table;
 
@@ -16,6 +17,7 @@ use crate::trace::{Action, Exchange, Outcome, Request, Trace};
 use crate::workload::command_table::Command;
 use model::{NO_KEY, PatternUsage, Usage};
 use sent::{SentCommand, SentCounter, is_pop};
+use shared_words::SharedWords;
 use stored::StoredCounter;
 
 /// The commands whose cost grows with the whole database.
@@ -35,12 +37,16 @@ pub(crate) struct Log<'a> {
 /// these are not used, so that both are counted alike.
 pub(crate) fn read<const N: usize>(logs: &[Log<'_>; N], limit: u64) -> Result<[Usage; N], String> {
     let (mut names, mut keys, mut are_recorded) = (KeyNames::default(), Vec::new(), true);
+    let shared = match &logs[..] {
+        [first, second] => SharedWords::of([&(first.open)()?, &(second.open)()?]),
+        _ => SharedWords::All,
+    };
     for (index, log) in logs.iter().enumerate() {
-        let (trace, _) = for_each_command(log, limit, &mut |words, _, _| {
+        let (trace, _) = for_each_command(log, &shared, limit, &mut |words, _, _| {
             if let Some(command) = Command::of(words).filter(|one| one.find_keys(words, &mut keys))
             {
                 for name in keys.iter().filter_map(|place| words.get(*place)) {
-                    names.add(name, command.name, index > 0);
+                    names.add(name, &shared.comparable(name), command.name, index > 0);
                 }
             }
         })?;
@@ -49,7 +55,7 @@ pub(crate) fn read<const N: usize>(logs: &[Log<'_>; N], limit: u64) -> Result<[U
     let patterns = names.patterns();
     let mut all = [(); N].map(|()| Usage::default());
     for (usage, log) in all.iter_mut().zip(logs) {
-        *usage = count(log, limit, &patterns, are_recorded)?;
+        *usage = count(log, &shared, limit, &patterns, are_recorded)?;
     }
     Ok(all)
 }
@@ -57,10 +63,12 @@ pub(crate) fn read<const N: usize>(logs: &[Log<'_>; N], limit: u64) -> Result<[U
 /// Returns the trace, and whether it has more than `limit` records.
 fn for_each_command(
     log: &Log<'_>,
+    shared: &SharedWords,
     limit: u64,
     tell: &mut impl FnMut(&[Vec<u8>], &Request<'_>, &Exchange<'_>),
 ) -> Result<(Trace, bool), String> {
     let (mut trace, mut left) = ((log.open)()?, limit);
+    shared.restore_in(&mut trace);
     while let Some((request, exchange)) =
         trace.next_exchange().map_err(|error| error.to_string())?
     {
@@ -77,30 +85,33 @@ fn for_each_command(
 
 fn count(
     log: &Log<'_>,
+    shared: &SharedWords,
     limit: u64,
     patterns: &Patterns,
     has_round_trips: bool,
 ) -> Result<Usage, String> {
     let mut counter = Counter {
         usage: Usage::default(),
+        shared,
         sent: SentCounter::new(patterns),
         stored: StoredCounter::new(patterns),
         keys: Vec::new(),
     };
     let mut execution = Execution::new(ServerMemory::Redis82);
-    let (trace, is_shortened) = for_each_command(log, limit, &mut |words, request, exchange| {
-        let mut exchange = *exchange;
-        if !has_round_trips {
-            exchange.round_trip = None;
-            exchange
-                .reply
-                .take_if(|reply| reply.outcome != Outcome::Error);
-        }
-        counter.count_sent(words, request, &exchange);
-        execution.accept(request, &exchange, &mut |executed| {
-            counter.count_executed(executed)
-        });
-    })?;
+    let (trace, is_shortened) =
+        for_each_command(log, shared, limit, &mut |words, request, exchange| {
+            let mut exchange = *exchange;
+            if !has_round_trips {
+                exchange.round_trip = None;
+                exchange
+                    .reply
+                    .take_if(|reply| reply.outcome != Outcome::Error);
+            }
+            counter.count_sent(words, request, &exchange);
+            execution.accept(request, &exchange, &mut |executed| {
+                counter.count_executed(executed)
+            });
+        })?;
     execution.finish(&mut |executed| counter.count_executed(executed));
     counter.sent.finish();
     counter.stored.finish();
@@ -120,6 +131,7 @@ fn count(
         file: log.file.clone(),
         is_recorded: trace.is_recorded(),
         is_shortened,
+        has_unknown_words: (patterns.names().iter()).any(|name| shared.lacks_word_of(name)),
         gaps: trace.gaps().filter(|_| !is_shortened),
         exit_code: trace.exit_code(),
         left_out: coverage
@@ -135,6 +147,7 @@ fn count(
 
 struct Counter<'a> {
     usage: Usage,
+    shared: &'a SharedWords,
     sent: SentCounter<'a>,
     stored: StoredCounter<'a>,
     keys: Vec<usize>,
@@ -190,7 +203,7 @@ impl Counter<'_> {
         let calls = &mut self.usage.database_commands;
         let mut call = (
             command.name,
-            glob.map_or(String::new(), |glob| of_glob(glob)),
+            glob.map_or(String::new(), |glob| of_glob(&self.shared.comparable(glob))),
         );
         if calls.len() >= GLOBS_MAX && !calls.contains_key(&call) {
             call.1.clear();

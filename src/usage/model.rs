@@ -15,6 +15,8 @@ pub(crate) struct Usage {
     pub(crate) is_recorded: bool,
     /// Whether the trace has further commands, which were not read.
     pub(crate) is_shortened: bool,
+    /// Whether patterns have words that are hashed in another way in the other trace, so that only their lengths are compared.
+    pub(crate) has_unknown_words: bool,
     /// Why commands are missing in the trace, as a sentence.
     pub(crate) gaps: Option<String>,
     /// The exit code of the command whose traffic was recorded.

@@ -71,7 +71,7 @@ pub(crate) struct PatternRow {
 /// A key with a figure.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub(crate) struct NamedKey {
-    /// The name, with escapes for bytes that are not printable.
+    /// The name, with escapes for bytes that are not printable. Its ids are shortened and end with `…`, unless `--show-names` was given.
     pub(crate) name: String,
     /// A number of requests or bytes.
     pub(crate) value: u64,
@@ -94,6 +94,15 @@ impl KeyTable {
             round_trips: usage.is_recorded.then_some(usage.round_trips),
             patterns,
             warnings: usage.gaps.iter().chain(&usage.left_out).cloned().collect(),
+        }
+    }
+
+    /// Shortens the ids in the names of keys, which can be secrets such as the ids of sessions.
+    pub(crate) fn shorten_names(&mut self) {
+        for row in &mut self.patterns {
+            for key in row.hottest_key.iter_mut().chain(&mut row.largest_key) {
+                key.name = crate::mask::key_name(&key.name, &row.pattern);
+            }
         }
     }
 }

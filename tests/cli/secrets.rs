@@ -6,7 +6,7 @@ use std::net::TcpListener;
 
 use serde_json::Value;
 
-use crate::common::{Kind, Server};
+use crate::common::{Kind, Server, free_port};
 use crate::tool::{Ending, Place, cachebench};
 
 const PHASES: &str = "keys: { count: 10 }\nphases: [ save ]\n";
@@ -58,11 +58,57 @@ fn errors_about_arguments_show_no_password() {
     }
 }
 
+#[test]
+fn a_password_in_the_wrong_place_is_not_repeated() {
+    let place = Place::with(PHASES);
+    let target = format!("127.0.0.1:{}", free_port());
+    for password in ["hush", "HUSH", "Hush4711", "4711Hush!"] {
+        let endpoint =
+            format!("target: {{ endpoint: {{ url: {target}, password_env: {password} }} }}");
+        fs::write(
+            place.folder().join("named.yaml"),
+            format!("{PHASES}{endpoint}\n"),
+        )
+        .unwrap();
+        for line in [
+            "run named.yaml",
+            "run workload.yaml --target HOST --password-env SECRET",
+            "run workload.yaml --target HOST --password-env=SECRET",
+            "run workload.yaml --target HOST --password-env first SECRET",
+            "run workload.yaml --target HOST --password-command SECRET",
+            "run workload.yaml --quiet=SECRET",
+            "bench HOST --password-env SECRET",
+            "capture HOST --password-env SECRET",
+            "capture HOST SECRET",
+            "record --hash-key-env SECRET -- true",
+            "redis-cli -p SECRET PING",
+            "bench -p SECRET",
+        ] {
+            let line = line.replace("HOST", &target).replace("SECRET", password);
+            let text = printed(&place, &line, 2);
+            assert!(!text.contains(password), "{line}: {text}");
+        }
+    }
+    for line in ["run workload.yaml --seed Hush4711", "Hush4711"] {
+        let text = printed(&place, line, 2);
+        assert!(
+            text.contains("is shown as ***") && !text.contains("Hush"),
+            "{text}"
+        );
+    }
+    assert!(printed(&place, "run workload.yaml --seed many", 2).contains("'many'"));
+}
+
 /// Runs a command line with the password `Hush` in the environment variable `variable`.
 fn with_password(place: &Place, line: &str, variable: &str) -> Ending {
     let mut command = cachebench();
     command.current_dir(place.folder()).args(line.split(' '));
-    let ending = Ending::of(command.env_remove("REDISCLI_AUTH").env(variable, "Hush"));
+    let ending = Ending::of(
+        command
+            .env_remove("REDISCLI_AUTH")
+            .env_remove("VALKEYCLI_AUTH")
+            .env(variable, "Hush"),
+    );
     assert!(
         !(ending.stdout.clone() + &ending.stderr).contains("Hush"),
         "{line}"
@@ -94,6 +140,7 @@ fn every_way_to_give_a_password_logs_in() {
         ("valkey://Hush@HOST", "OTHER"),
         ("HOST?password=Hush&protocol=3&db=2", "OTHER"),
         ("HOST", "REDISCLI_AUTH"),
+        ("HOST", "VALKEYCLI_AUTH"),
         ("redis://default@HOST", "REDISCLI_AUTH"),
         ("redis://:wrong@HOST --password-env MINE", "MINE"),
     ]
@@ -116,6 +163,9 @@ fn every_way_to_give_a_password_logs_in() {
     .must_be(0, &[]);
     let ping = ending("redis-cli -p PORT --password-env MINE PING", "MINE");
     assert_eq!(ping.stdout, "PONG\n");
+    let mut both = place.command(&format!("redis-cli -p {} PING", server.port));
+    both.envs([("VALKEYCLI_AUTH", "Hush"), ("REDISCLI_AUTH", "wrong")]);
+    assert_eq!(Ending::of(&mut both).stdout, "PONG\n");
     ending("capture HOST --for 1s", "REDISCLI_AUTH").must_be(0, &[]);
     ending("run workload.yaml --target HOST", "OTHER").must_be(1, &["--password-env"]);
     ending(

@@ -274,17 +274,17 @@ fn a_password_in_two_places() {
 keys: { count: 10 }
 phases: [ save ]"#,
         r#"
-w.yaml:1:67: `A-B` is not the name of an environment variable; write one such as CACHE_PASSWORD
+w.yaml:1:67: `password_env` takes the name of an environment variable; write one such as CACHE_PASSWORD
   |
-1 | point: { url: redis://ann:***@host, password_env: A-B, client_name: my tool } }
+1 | point: { url: redis://ann:***@host, password_env: ***, client_name: my tool } }
   |                                                   ^^^
 w.yaml:1:67: `url` contains a password although `password_env` names another one; remove the password from `url`, or remove `password_env`
   |
-1 | point: { url: redis://ann:***@host, password_env: A-B, client_name: my tool } }
+1 | point: { url: redis://ann:***@host, password_env: ***, client_name: my tool } }
   |                                                   ^^^
 w.yaml:1:85: `my tool` is not a valid client name; use ASCII characters without spaces
   |
-1 | s://ann:***@host, password_env: A-B, client_name: my tool } }
+1 | s://ann:***@host, password_env: ***, client_name: my tool } }
   |                                                   ^^^^^^^
 "#,
     );

@@ -14,6 +14,8 @@ const SLUGS_MIN: usize = 4;
 const HYPHENATED_SLUGS_MIN: usize = 2;
 /// If each trace has so many prefixes of its own, they are random. Fewer have probably been renamed.
 const RANDOM_PREFIXES_MIN: usize = 3;
+/// An id that cannot be guessed has at least so many letters, and few words do.
+const ID_LETTERS_MIN: usize = 16;
 /// Words that follow more parts than this are not examined.
 const PARTS_MAX: usize = 16;
 /// Further patterns are shortened to their first word.
@@ -84,22 +86,17 @@ impl Shapes {
 }
 
 impl KeyNames {
-    /// Notes that `command` has used the key `name` in the first or the second trace.
-    pub(crate) fn add(&mut self, name: &[u8], command: &str, is_second: bool) {
+    /// Notes that `command` has used the key `name` in the first or the second trace. Its pattern is that of `seen_as`.
+    pub(crate) fn add(&mut self, name: &[u8], seen_as: &[u8], command: &str, is_second: bool) {
         let trace = usize::from(is_second);
         if let Some(Key { index, traces, .. }) = self.keys.get_mut(name) {
             self.shapes.all[*index].keys[trace] += usize::from(!traces[trace]);
             traces[trace] = true;
             return;
         }
-        let (version, rest) = split_django_version(name);
+        let (version, rest) = split_django_version(seen_as);
         let rest = rest.get(..=NAME_BYTES_MAX).unwrap_or(rest);
-        let pattern = match rest.len() > NAME_BYTES_MAX {
-            true => masked(&without_random_text(
-                masked(rest).replace('*', "0").as_bytes(),
-            )),
-            false => masked(&without_random_text(rest)),
-        };
+        let pattern = of_name(rest);
         let letters = |text: &[u8]| text.iter().filter(|one| one.is_ascii_alphabetic()).count();
         let has_only_numbers = pattern.ends_with('*')
             && letters(pattern.as_bytes()) == letters(rest)
@@ -190,6 +187,16 @@ impl Patterns {
     }
 }
 
+/// The pattern of a name by itself, with all its words.
+pub(super) fn of_name(name: &[u8]) -> String {
+    match name.len() > NAME_BYTES_MAX {
+        true => masked(&without_random_text(
+            masked(name).replace('*', "0").as_bytes(),
+        )),
+        false => masked(&without_random_text(name)),
+    }
+}
+
 /// The pattern of an argument of KEYS, in which `*` stays.
 pub(crate) fn of_glob(glob: &[u8]) -> String {
     let digit_for_star = |byte: &u8| if *byte == b'*' { b'0' } else { *byte };
@@ -201,7 +208,7 @@ pub(crate) fn of_glob(glob: &[u8]) -> String {
     masked(&without_random_text(&glob))
 }
 
-fn split_django_version(name: &[u8]) -> (Option<&[u8]>, &[u8]) {
+pub(super) fn split_django_version(name: &[u8]) -> (Option<&[u8]>, &[u8]) {
     let mut parts = name.splitn(3, |byte| *byte == b':');
     match (parts.next(), parts.next(), parts.next()) {
         (Some([]), Some(version), Some(rest))
@@ -386,7 +393,13 @@ impl<'a> Siblings<'a> {
             let has_word = rest.iter().any(|part| split_part(part).1 != ANY);
             let is_rare = shape.most_keys() * COMMON_WORD_IN < self.keys;
             let most = if has_word { WORDS_MAX } else { PATTERNS_MAX };
-            return count > most && is_rare || random >= RANDOM_PREFIXES_MIN;
+            // The id of a session with several keys can look like a word by chance, but is long, and stands among other ids.
+            let word = shape.word(self.place);
+            let is_id = word.len() >= ID_LETTERS_MIN
+                && word.bytes().all(|byte| byte.is_ascii_alphabetic())
+                && !is_first
+                && self.wildcards.iter().any(|one| one.lengths != 0);
+            return count > most && is_rare || random >= RANDOM_PREFIXES_MIN || is_id;
         }
         let used_alike = |one: &&&Shape| {
             one.parts.len() == shape.parts.len() && one.commands & shape.commands != 0
@@ -451,7 +464,7 @@ mod tests {
         for (trace, keys) in traces.into_iter().enumerate() {
             for key in keys.split_whitespace() {
                 let (command, key) = key.split_once('>').unwrap_or(("get", key));
-                names.add(key.as_bytes(), command, trace == 1);
+                names.add(key.as_bytes(), key.as_bytes(), command, trace == 1);
                 all.push(key);
             }
         }
@@ -478,6 +491,10 @@ mod tests {
             (
                 "user:ann:cart user:bob:cart user:eve:cart user:joe:cart",
                 "user:*:cart",
+            ),
+            (
+                "s:x7k2m9q4:1 s:x7k2m9q4:2 s:wolitupakemosina:1 s:wolitupakemosina:2 s:new:1 s:new:2",
+                "s:* s:new:*",
             ),
             ("product:1234 product:list", "product:* product:list"),
             (

@@ -3,7 +3,7 @@
 use std::path::Path;
 
 use crate::cli::exit_code::BadInput;
-use crate::cli::{key_patterns, workload_source};
+use crate::cli::{key_patterns, terminal, workload_source};
 use crate::gate::traces::compare;
 use crate::gate::traces::leeway::Leeway;
 use crate::report::gate::Explained;
@@ -30,6 +30,12 @@ pub(super) fn verdict(
         return Err(BadInput(format!(
             "the baseline {file} is incomplete: {gaps}; record it again"
         )));
+    }
+    if now.has_unknown_words {
+        terminal::warning(
+            "the traces are not hashed with the same secret, so a hashed word is shown as xxx, and patterns that differ only in such \
+             words of the same length count as one; record both with the same --hash-key-env, or name the words in --keep-words",
+        );
     }
     let name = key_patterns::name(subject);
     Ok(Explained::of_traces(&name, &compare(&before, &now, leeway)))

@@ -18,6 +18,7 @@ use shown_address::{Shown, Source};
 use yaml::{Map, Yaml};
 
 use super::exit_code::{BadInput, Exit};
+use super::key_patterns::NameArgs;
 use super::password::PasswordArgs;
 use super::report::{Output, describe_files};
 use super::run::{self, Observers};
@@ -268,6 +269,7 @@ impl OwnArgs {
                 &recording,
                 &provenance,
                 &folder,
+                NameArgs::default(),
                 is_quiet,
                 &|stored, tables, folder, files| {
                     let Some(text) = &text else {

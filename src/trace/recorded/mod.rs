@@ -71,9 +71,12 @@ pub(crate) struct Header {
     pub(crate) started_us: u64,
     /// Whether the commands that scripts have executed are stored.
     pub(crate) has_script_commands: bool,
-    /// If names are hashed, the words of their patterns, each with its hash.
+    /// If names are hashed, the words that stay readable, each with its hash.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) pattern_words: Option<BTreeMap<String, String>>,
+    /// If names are hashed, a text that is equal in traces with the same secret. Earlier releases did not write it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) hash_check: Option<String>,
 }
 
 /// The last record of a complete file, in JSON.

@@ -1,7 +1,7 @@
 //! Reads a trace of `cachebench record`, and returns its commands in the order in which they were sent.
 
 use std::cmp::Reverse;
-use std::collections::BinaryHeap;
+use std::collections::{BTreeMap, BinaryHeap};
 use std::io::{BufRead as _, Read as _};
 
 use super::names::PatternWords;
@@ -366,6 +366,14 @@ impl Records {
             text.push_str(", without the commands inside of scripts");
         }
         text
+    }
+
+    pub(in crate::trace) fn header(&self) -> &Header {
+        &self.header
+    }
+
+    pub(in crate::trace) fn restore_words(&mut self, hashes: &BTreeMap<String, String>) {
+        self.pattern_words = PatternWords::new(hashes);
     }
 
     pub(in crate::trace) fn exit_code(&self) -> Option<i32> {

@@ -93,7 +93,7 @@ fn check_password(endpoint: &plan::Endpoint, name: &str, span: Span, cx: &Contex
         || name.starts_with(|first: char| first.is_ascii_digit())
         || !name.chars().all(is_letter)
     {
-        cx.report(span, format!("`{name}` is not the name of an environment variable; write one such as CACHE_PASSWORD"));
+        cx.report(span, "`password_env` takes the name of an environment variable; write one such as CACHE_PASSWORD");
     }
     if !endpoint.password.is_empty() {
         let message = "`url` contains a password although `password_env` names another one; remove the password from `url`, or \

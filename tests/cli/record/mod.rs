@@ -2,6 +2,7 @@
 
 mod command;
 mod files;
+mod names;
 mod protocol;
 mod servers;
 
