@@ -65,7 +65,7 @@ pub(crate) fn measure(rounds: usize) {
             requests,
         };
         for theirs in &peers {
-            let ours = Generator::cachebench_like(theirs);
+            let ours = Generator::cachebench(theirs.options);
             let round = |_| (ours.cpu_us(&server, load), theirs.cpu_us(&server, load));
             let (own, other): (Vec<_>, Vec<_>) = (0..rounds).map(round).unzip();
             println!(
@@ -77,8 +77,42 @@ pub(crate) fn measure(rounds: usize) {
             );
         }
     }
+    print_watching(&server, rounds);
     if let Some(memtier) = peers.iter().find(|one| one.options == Options::Memtier) {
         print_memory(&server, memtier);
+    }
+}
+
+/// Compares a run that has to protect a key of others with one on the same server without a memory limit.
+fn print_watching(server: &Server, rounds: usize) {
+    println!(
+        "\nClient CPU while it watches the free memory; ratio = watching / not watching: min median max"
+    );
+    let ours = Generator::cachebench(Options::Memtier);
+    // FLUSHDB of the measurement leaves this key.
+    redis::pipe()
+        .cmd("SELECT")
+        .arg(1)
+        .set("theirs", 1)
+        .exec(&mut server.connect())
+        .expect("a key of others");
+    for (pipeline, requests) in SLICES {
+        let load = Load {
+            connections: CONNECTIONS,
+            pipeline,
+            requests,
+        };
+        let with_limit = |limit: &str| {
+            server.ask::<()>(&format!("CONFIG SET maxmemory {limit}"));
+            ours.cpu_us(server, load)
+        };
+        let (watching, free): (Vec<_>, Vec<_>) = (0..rounds)
+            .map(|_| (with_limit("1gb"), with_limit("0")))
+            .unzip();
+        println!(
+            "pipeline {pipeline:>2}   {}",
+            Spread::of_ratios(&watching, &free)
+        );
     }
 }
 
@@ -92,7 +126,7 @@ fn print_memory(server: &Server, memtier: &Generator) {
             pipeline: 1,
             requests: 200_000,
         };
-        for generator in [&Generator::cachebench_like(memtier), memtier] {
+        for generator in [&Generator::cachebench(memtier.options), memtier] {
             let [all, anonymous] = generator.megabytes(server, load);
             println!(
                 "{connections:>5} connections   {:<17} {all:7.1} {anonymous:7.1}",
@@ -131,9 +165,9 @@ fn peers() -> Vec<Generator> {
 }
 
 impl Generator {
-    /// Returns cachebench with the options of `other`, or with those of memtier_benchmark, which mixes requests as cachecannon does.
-    fn cachebench_like(other: &Self) -> Self {
-        let (subcommand, options) = match other.options {
+    /// Returns cachebench with the `options` of another tool, or with those of memtier_benchmark, which mixes requests as cachecannon does.
+    fn cachebench(options: Options) -> Self {
+        let (subcommand, options) = match options {
             Options::Benchmark => ("bench", Options::Benchmark),
             Options::Memtier | Options::Cachecannon => ("memtier", Options::Memtier),
         };
@@ -149,7 +183,7 @@ impl Generator {
     fn cpu_us(&self, server: &Server, load: Load) -> f64 {
         let folder = tempfile::tempdir().expect("a temporary folder");
         let mut connection = server.connect();
-        for words in [&["FLUSHALL"][..], &["CONFIG", "RESETSTAT"]] {
+        for words in [&["FLUSHDB"][..], &["CONFIG", "RESETSTAT"]] {
             let mut command = redis::cmd(words[0]);
             command
                 .arg(&words[1..])

@@ -152,8 +152,6 @@ fn evictions_by_the_owner_are_told_first() {
         .spawn()
         .unwrap();
     wait_while_running(&mut child, "the reads begin", || server.calls("get") > 10);
-    let before = server.info("used_memory");
-    // The server evicts in one step, so that the run never sees it full.
     let mut owner = redis::pipe();
     owner
         .cmd("SETRANGE")
@@ -161,7 +159,7 @@ fn evictions_by_the_owner_are_told_first() {
         .ping()
         .del("large");
     owner.exec(&mut server.connect()).unwrap();
-    assert!(server.info("evicted_keys") > 0, "{before}");
+    assert!(server.info("evicted_keys") > 0);
     rustix::process::kill_process(
         rustix::process::Pid::from_child(&child),
         rustix::process::Signal::INT,
@@ -174,7 +172,7 @@ fn evictions_by_the_owner_are_told_first() {
         .collect::<Vec<_>>()
         .join(" ");
     let answer = text.find("keys of others may be among them").expect(&text);
-    assert!(answer < text.find("interrupted").expect(&text), "{text}");
+    assert!(answer < text.find("Hit ratio").expect(&text), "{text}");
     let evicted = cachebench::stats::format::count(server.info("evicted_keys"));
     assert!(
         text.contains(&format!("evicted {evicted} keys during the run")),

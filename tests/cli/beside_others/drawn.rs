@@ -212,7 +212,7 @@ impl Case {
                 2 * writes / clients
             ),
             Mode::AbTest => format!(
-                "gate workload.yaml --quiet --out out --baseline {url} --candidate {url} --metric p50 --tolerance p50=10s --pair 10ms \
+                "gate workload.yaml --quiet --out out --baseline {url} --candidate embedded --metric p50 --tolerance p50=10s --pair 10ms \
                  --warm-up 10ms"
             ),
             Mode::Parts => {
