@@ -60,7 +60,7 @@ use std::time::Instant;
 pub use bulk::run_for_each_key;
 pub(crate) use bulk::{delete_named, run_for_keys};
 pub use connect::open_connection;
-pub(crate) use connect::open_unguarded;
+pub(crate) use connect::{Allowances, enforce, open_unguarded};
 pub use cpu_time::ThreadUsage;
 pub use error::LoadError;
 pub use interleaved::{InterleavedLoad, SliceResult};

@@ -9,10 +9,10 @@ use super::error::TargetError;
 use super::memcached::slabs;
 use super::{RunningTarget, free_memory};
 use crate::loadgen::allowance::{
-    self, Allowance, Allowances, BLOCK_BYTES, Free, NEW_KEY_BYTES_MIN, Shortage, SlabClass, Slabs,
+    Allowance, BLOCK_BYTES, Free, NEW_KEY_BYTES_MIN, Shortage, SlabClass, Slabs,
 };
 use crate::loadgen::server_address::Peer;
-use crate::loadgen::{Access, StopFlag};
+use crate::loadgen::{Access, Allowances, StopFlag, enforce};
 
 /// The part of the free memory that is left to other clients, as a divisor.
 const LEFT_TO_OTHERS: u64 = 10;
@@ -99,7 +99,7 @@ impl RunningTarget {
             stop: stop.clone(),
             watched: Mutex::default(),
         });
-        allowance::enforce(Arc::downgrade(&nodes) as Weak<dyn Allowances>);
+        enforce(Arc::downgrade(&nodes) as Weak<dyn Allowances>);
         self.guard = Some(Guard(nodes));
     }
 
@@ -342,6 +342,20 @@ mod tests {
             36 * MIB - ADMINISTRATION_BYTES - table - TABLE_BYTES
         );
         assert_eq!(bytes(&info, false, 3), 5 * MIB);
+    }
+
+    #[test]
+    fn reserved_memory_is_not_free() {
+        let reserved = format!(
+            "maxmemory_reservation:{0} maxfragmentationmemory_desired_reservation:{0}",
+            10 * MIB
+        );
+        let info = format!(
+            "maxmemory:{} used_memory:{} {reserved}",
+            100 * MIB,
+            60 * MIB
+        );
+        assert_eq!(bytes(&info, false, 1), 18 * MIB - ADMINISTRATION_BYTES);
     }
 
     #[test]

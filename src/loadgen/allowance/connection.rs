@@ -12,9 +12,7 @@ use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 use super::Allowance;
 use super::bytes::Observed;
 use super::ledger::Debts;
-use crate::loadgen::error::LoadError;
 use crate::loadgen::resp::scan::{Scanner, Step};
-use crate::loadgen::transport::Stream;
 
 /// Spends an allowance for one connection, and settles its debts when it is dropped.
 pub(in crate::loadgen) struct Payer {
@@ -23,18 +21,18 @@ pub(in crate::loadgen) struct Payer {
 }
 
 impl Payer {
-    /// Waits until `allowance` covers another connection.
-    pub(in crate::loadgen) async fn new(allowance: Arc<Allowance>) -> Result<Self, LoadError> {
+    /// Waits until `allowance` covers another connection. Returns none if the run is stopped before.
+    pub(in crate::loadgen) async fn new(allowance: Arc<Allowance>) -> Option<Self> {
         let debts = Debts::default();
         let mut payer = Self { allowance, debts };
         let Self { allowance, debts } = &mut payer;
         let covered = poll_fn(|cx| {
             match allowance.with(|ledger| (ledger.connect(debts, cx.waker()), ledger.shortage)) {
-                (true, _) => Poll::Ready(Ok(())),
+                (true, _) => Poll::Ready(Some(())),
                 (false, None) if !allowance.stop.is_stopped() => Poll::Pending,
                 (false, shortage) => {
                     shortage.inspect(|_| allowance.stop.end_run());
-                    Poll::Ready(Err(LoadError::Cancelled))
+                    Poll::Ready(None)
                 }
             }
         });
@@ -66,8 +64,8 @@ impl Drop for Payer {
 }
 
 /// It accepts all requests at once, and sends those that have to wait when replies are read.
-pub(in crate::loadgen) struct GuardedConnection {
-    stream: Stream,
+pub(in crate::loadgen) struct GuardedConnection<S> {
+    stream: S,
     payer: Payer,
     /// Requests, of which the first `admitted` bytes are paid for, and the first `sent` bytes are sent.
     output: Vec<u8>,
@@ -82,14 +80,14 @@ pub(in crate::loadgen) struct GuardedConnection {
     observed: Vec<Observed>,
 }
 
-impl fmt::Debug for GuardedConnection {
+impl<S> fmt::Debug for GuardedConnection<S> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.debug_struct("GuardedConnection").finish_non_exhaustive()
     }
 }
 
-impl GuardedConnection {
-    pub(in crate::loadgen) fn new(stream: Stream, mut payer: Payer) -> Self {
+impl<S: AsyncRead + AsyncWrite + Unpin> GuardedConnection<S> {
+    pub(in crate::loadgen) fn new(stream: S, mut payer: Payer) -> Self {
         payer.settle(0, &[]);
         Self {
             stream,
@@ -111,22 +109,19 @@ impl GuardedConnection {
         requests: &[u8],
         waker: &Waker,
     ) -> io::Result<usize> {
-        let mut rest = requests;
+        let (mut rest, cx) = (requests, &mut Context::from_waker(waker));
+        // Usually all requests are sent at once, without a copy.
         if self.output.is_empty() {
-            let admitted = self.payer.admit(requests, waker);
-            let sent = match requests.get(..admitted) {
-                Some(paid @ [_, ..]) => self.stream.write_now(paid, waker)?,
-                _ => 0,
-            };
-            rest = requests.get(sent..).unwrap_or_default();
-            self.admitted = admitted - sent;
-        }
-        if !rest.is_empty() {
-            self.output.extend_from_slice(rest);
-            if let Poll::Ready(Err(error)) = self.poll_send(&mut Context::from_waker(waker)) {
-                return Err(error);
+            self.admitted = self.payer.admit(requests, waker);
+            if let Some(paid @ [_, ..]) = requests.get(..self.admitted)
+                && let Poll::Ready(sent) = Pin::new(&mut self.stream).poll_write(cx, paid)?
+            {
+                rest = requests.get(sent..).unwrap_or_default();
+                self.admitted -= sent;
             }
         }
+        self.output.extend_from_slice(rest);
+        let _ = self.poll_send(cx)?;
         Ok(requests.len())
     }
 

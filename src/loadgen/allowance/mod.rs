@@ -17,14 +17,13 @@ mod slabs;
 #[cfg(test)]
 mod tests;
 
-use std::sync::{Arc, Condvar, Mutex, MutexGuard, PoisonError, Weak};
+use std::sync::{Condvar, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 
 pub(crate) use bytes::{BLOCK_BYTES, NEW_KEY_BYTES_MIN};
 pub(super) use connection::{GuardedConnection, Payer};
 pub(crate) use slabs::{SlabClass, Slabs};
 
-use super::server_address::{Access, Peer};
 use super::stop_flag::StopFlag;
 use ledger::Ledger;
 
@@ -50,31 +49,6 @@ pub(crate) enum Shortage {
     Connection,
     Write,
     Reply,
-}
-
-/// Knows the allowances of the nodes of one target.
-pub(crate) trait Allowances: Send + Sync {
-    /// Returns none if `peer` is no node of the target.
-    fn of(&self, peer: &Peer) -> Option<Arc<Allowance>>;
-}
-
-/// [`Access`] is released and gets no new field, so connections find their allowance here.
-static GUARDED: Mutex<Vec<Weak<dyn Allowances>>> = Mutex::new(Vec::new());
-
-/// Makes new connections to the nodes of `target` spend their allowances, until it is dropped.
-pub(crate) fn enforce(target: Weak<dyn Allowances>) {
-    let mut all = lock(&GUARDED);
-    all.retain(|one| one.strong_count() > 0);
-    all.push(target);
-}
-
-/// Returns the allowance that a connection with `access` spends. One to a cluster has none, but each of its connections to a node.
-pub(super) fn of(access: &Access) -> Option<Arc<Allowance>> {
-    if access.cluster.is_some() || access.library.is_some() {
-        return None;
-    }
-    let all: Vec<_> = lock(&GUARDED).iter().filter_map(Weak::upgrade).collect();
-    all.iter().find_map(|target| target.of(&access.peer))
 }
 
 /// What a run may use of the memory of one node.
@@ -137,7 +111,7 @@ impl Allowance {
     }
 
     fn ledger(&self) -> MutexGuard<'_, Ledger> {
-        lock(&self.ledger)
+        self.ledger.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     /// Changes the ledger, and asks for a renewal if that makes one necessary.
@@ -150,8 +124,4 @@ impl Allowance {
         }
         result
     }
-}
-
-fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
-    mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }

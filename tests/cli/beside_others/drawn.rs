@@ -147,7 +147,11 @@ impl Case {
             writes
         };
         let load = format!("clients: {clients}, pipeline: {pipeline}");
-        let ttl = if self.mix.1 { "none" } else { ttl };
+        let ttl = if self.mix.0.split(", ").any(|one| one.starts_with("set:")) {
+            ttl
+        } else {
+            "none"
+        };
         let mix = format!(
             "operations: {{ {} }}, keys: uniform, ttl: {ttl}, {load}",
             self.mix.0

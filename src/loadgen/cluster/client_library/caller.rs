@@ -16,6 +16,7 @@ use super::Library;
 use super::call::call;
 use crate::loadgen::allowance::GuardedConnection;
 use crate::loadgen::memcached::MemcachedConnection;
+use crate::loadgen::transport::Stream;
 
 /// A request that the library is working on.
 enum Work {
@@ -28,12 +29,12 @@ enum Work {
 #[derive(Debug)]
 pub struct LibraryConnection(Kind);
 
-/// [`Stream`](crate::loadgen::transport::Stream) is public and gets no new variant, so the later kinds of connections are among these.
+/// [`Stream`] is public and gets no new variant, so the later kinds of connections are among these.
 #[derive(Debug)]
 enum Kind {
     Cluster(Caller),
     Memcached(Box<MemcachedConnection>),
-    Guarded(Box<GuardedConnection>),
+    Guarded(Box<GuardedConnection<Stream>>),
 }
 
 /// A caller of an emulated client library.
@@ -68,7 +69,7 @@ impl LibraryConnection {
         Self(Kind::Memcached(Box::new(connection)))
     }
 
-    pub(in crate::loadgen) fn guarded(connection: GuardedConnection) -> Self {
+    pub(in crate::loadgen) fn guarded(connection: GuardedConnection<Stream>) -> Self {
         Self(Kind::Guarded(Box::new(connection)))
     }
 
