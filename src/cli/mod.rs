@@ -153,7 +153,13 @@ pub fn main(args: impl IntoIterator<Item = OsString>) -> Exit {
     let args: Vec<OsString> = args.into_iter().collect();
     password::remember(&args);
     match parse(program_name::with_subcommand(args.clone())) {
-        Ok(arguments) => end(dispatch(arguments.command)),
+        Ok(arguments) => {
+            let result = dispatch(arguments.command);
+            for text in crate::targets::take_unrestored() {
+                terminal::warning(&text);
+            }
+            end(result)
+        }
         Err(usage) => {
             wrong_arguments::report(&usage, &args);
             if usage.use_stderr() {

@@ -36,6 +36,7 @@ pub(crate) mod trace_summary;
 #[doc(hidden)]
 pub mod traces;
 mod unclear_reads;
+mod unplanned_failovers;
 mod warm_up;
 mod warnings;
 mod written_keys;
@@ -136,6 +137,7 @@ pub fn run_part(
     run.warn(look.remarks);
     run.warn(scaled.iter().map(|text| warnings::remark(text)));
     let outcome = run.run_all_variants();
+    run.warn(targets::take_unrestored());
     let servers = run.take_servers();
     let outcome = run.part(outcome);
     let expectations = match run.is_first() {

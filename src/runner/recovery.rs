@@ -4,6 +4,7 @@
 use std::sync::Arc;
 use std::time::Instant;
 
+use super::unplanned_failovers::{Observed, UnplannedFailovers};
 use crate::loadgen::cluster::{Interruption, Map};
 use crate::loadgen::server_address::Peer;
 use crate::recording::model::{EventRecord, RecoveryRecord};
@@ -21,10 +22,12 @@ const OLD_RATE: f64 = 0.9;
 /// Replies that were on their way can arrive up to this many seconds after the event that interrupts the requests.
 const ON_THEIR_WAY_S: f64 = 0.25;
 
-/// Observes the successful requests of a phase with events.
+/// Observes the successful requests of a phase that may have events.
 pub(super) struct Recovery {
     map: Arc<Map>,
     origin: Instant,
+    /// For each hash slot, the index of its master at the start of the phase.
+    owners: Vec<u16>,
     step_s: f64,
     /// The numbers of successful requests by master at several times, in seconds since `origin`.
     samples: Vec<(f64, Vec<u64>)>,
@@ -35,6 +38,7 @@ impl Recovery {
     pub(super) fn begin(map: Arc<Map>, origin: Instant) -> Self {
         map.begin_counting_successes();
         let mut recovery = Self {
+            owners: map.owners(),
             map,
             origin,
             step_s: STEP_S,
@@ -70,12 +74,26 @@ impl Recovery {
         self.origin.elapsed().as_secs_f64()
     }
 
-    /// Ends the phase, and adds to each event how long the masters took to recover. `name` returns the name of a node.
-    pub(super) fn end(mut self, events: &mut Vec<EventRecord>, name: impl Fn(&Peer) -> String) {
+    /// Ends the phase that began at `began_s`, adds the `unplanned` failovers to its events, and adds to each event how long the masters
+    /// took to recover. `name` returns the name of a node.
+    pub(super) fn end(
+        mut self,
+        began_s: f64,
+        events: &mut Vec<EventRecord>,
+        unplanned: Option<&mut UnplannedFailovers>,
+        name: impl Fn(&Peer) -> String,
+    ) {
         self.sample();
         let interruptions = self.map.end_counting_successes();
-        if events.is_empty() {
-            events.extend(self.failovers(&interruptions));
+        if let Some(unplanned) = unplanned {
+            let phase = Observed {
+                map: &self.map,
+                origin: self.origin,
+                began_s,
+                owners: &self.owners,
+                interruptions: &interruptions,
+            };
+            unplanned.add_to(events, &phase, &name);
         }
         let names: Vec<String> = self.map.peers().iter().map(name).collect();
         let starts: Vec<f64> = events.iter().map(|event| event.at_s).collect();
@@ -83,31 +101,6 @@ impl Recovery {
             let next_s = starts.get(place + 1).copied().unwrap_or(f64::INFINITY);
             event.recoveries = self.after(event.at_s, next_s, &interruptions, &names);
         }
-    }
-
-    /// Returns the failovers of Sentinels during the phase as events. One that has ended an interruption begins with that.
-    fn failovers(&self, interruptions: &[Interruption]) -> Vec<EventRecord> {
-        let since = |time: Instant| (time - self.origin).as_secs_f64();
-        let began_s = self.samples.first().map_or(0.0, |(at_s, _)| *at_s);
-        let failovers = self
-            .map
-            .failovers()
-            .into_iter()
-            .filter(|at| since(*at) > began_s);
-        let event = |at: Instant| {
-            let mut ended = interruptions
-                .iter()
-                .filter(|one| one.from <= at && one.until.is_none_or(|until| until >= at));
-            EventRecord {
-                at_s: since(ended.next().map_or(at, |one| one.from)),
-                ended_s: None,
-                what: "failover by the Sentinels".to_owned(),
-                stopped: Vec::new(),
-                failure: None,
-                recoveries: Vec::new(),
-            }
-        };
-        failovers.map(event).collect()
     }
 
     /// Returns the masters that were affected by an event at `at_s`. `next_s` is the time of the next event.

@@ -283,6 +283,10 @@ impl Run<'_> {
             .server
             .watch(state.origin, self.plan.min_duration())
             .map_err(|error| self.stop(error))?;
+        if let Some(slot_load) = &mut state.slot_load {
+            let failovers = state.server.watch_failovers();
+            slot_load.record_failovers(failovers.map_err(|error| self.stop(error))?);
+        }
         let (began_s, before) = (unix_s(), info_if_evicting(state));
         let result = self.phases(state);
         record_slot_load(state);
@@ -546,7 +550,8 @@ impl Run<'_> {
         });
         let start = others.as_ref().and_then(OtherParts::start);
         if let Some(slot_load) = &mut slot_load {
-            slot_load.end(index, &mut done, |node| node_name(hand.as_ref(), node));
+            let phase = (index, driven.iter().flatten().next());
+            slot_load.end(phase, &mut done, |node| node_name(hand.as_ref(), node));
         }
         let replayed = jobs
             .iter()

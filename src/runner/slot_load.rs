@@ -5,10 +5,13 @@ use std::sync::Arc;
 use std::time::Instant;
 
 use super::recovery::Recovery;
+use super::unplanned_failovers::UnplannedFailovers;
+use crate::loadgen::PhaseResult;
 use crate::loadgen::cluster::Map;
 use crate::loadgen::server_address::Peer;
 use crate::recording::model::{ClusterLoad, ClusterSlice, EventRecord, HotSlot, SlotsRecord};
 use crate::recording::packed_columns::pack_numbers;
+use crate::targets::FailoverWatch;
 use crate::workload::plan::SLOTS;
 
 /// Initial length in seconds of the time slices for which requests are counted.
@@ -38,6 +41,7 @@ pub(super) struct SlotLoad {
     hottest: Vec<HotSlot>,
     /// Observes the recovery from the events of the current phase, if it has any.
     recovery: Option<Recovery>,
+    unplanned: Option<UnplannedFailovers>,
 }
 
 #[derive(Debug, Clone, Default)]
@@ -69,13 +73,19 @@ impl SlotLoad {
             changes: Vec::new(),
             hottest: Vec::new(),
             recovery: None,
+            unplanned: None,
         }
+    }
+
+    /// Records the failovers of Sentinels, or those that `watch` sees, as events. Of a run in parts, only the first part does that.
+    pub(super) fn record_failovers(&mut self, watch: Option<FailoverWatch>) {
+        self.unplanned = UnplannedFailovers::of(&self.map, watch);
     }
 
     /// Starts counting the requests of a new phase.
     pub(super) fn begin(&mut self, has_events: bool) {
         let recovery = || Recovery::begin(Arc::clone(&self.map), self.origin);
-        self.recovery = (has_events || self.map.sentinels().is_some()).then(recovery);
+        self.recovery = (has_events || self.unplanned.is_some()).then(recovery);
         self.before = self.counts();
         self.began.clone_from(&self.before.slots);
         self.at_s = self.now_s();
@@ -95,18 +105,19 @@ impl SlotLoad {
         }
     }
 
-    /// Ends the phase with the index `phase`. Records its hottest hash slot, and the recovery from its `events`. `name` converts the address
+    /// Ends the phase with the index `phase` and the `result`. Records its hottest hash slot, and the recovery from its `events`. `name` converts the address
     /// of a node to its name.
     pub(super) fn end(
         &mut self,
-        phase: usize,
+        (phase, result): (usize, Option<&PhaseResult>),
         events: &mut Vec<EventRecord>,
         name: impl Fn(&Peer) -> String,
     ) {
-        if let Some(recovery) = self.recovery.take() {
-            recovery.end(events, name);
-        }
         let now_s = self.now_s();
+        if let Some(recovery) = self.recovery.take() {
+            let began_s = result.map_or(now_s, super::to_recording::started_s);
+            recovery.end(began_s, events, self.unplanned.as_mut(), name);
+        }
         self.note_owners(now_s);
         self.close(now_s);
         let slots = self.before.slots.iter().zip(&self.began);

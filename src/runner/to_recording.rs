@@ -90,7 +90,7 @@ pub(super) fn phase(
     let elapsed_s = driven.ended_ns.saturating_sub(driven.began_ns) as f64 * SECONDS_PER_NS;
     let mut record = PhaseRecord {
         name: name.to_owned(),
-        started_s: driven.began_ns as f64 * SECONDS_PER_NS,
+        started_s: started_s(driven),
         elapsed_s,
         operations: measured.counts.operations,
         operations_by_kind: by_kind(measured, |kind| kind.answered),
@@ -245,6 +245,11 @@ pub(super) fn pause(name: &str, started_s: f64, elapsed_s: f64) -> Option<PhaseR
         server_cpu_s: None,
         drawn: None,
     })
+}
+
+/// Returns the start of a phase in seconds since the start of the repetition.
+pub(super) fn started_s(driven: &PhaseResult) -> f64 {
+    driven.began_ns as f64 * SECONDS_PER_NS
 }
 
 /// Returns the timeline of phase `phase`, which lasted from `began_ns` to `ended_ns`.

@@ -57,6 +57,15 @@ impl Control {
     ///
     /// When the server cannot be reached or refuses the connection.
     pub fn open(access: &Access) -> Result<Self, TargetError> {
+        let mut control = Self::without_ping(access)?;
+        control.access.login_commands.push(ping());
+        control.connection = Some(control.connect()?);
+        Ok(control)
+    }
+
+    /// Returns a connection that the first command opens. A replica that is loading the data of its new master rejects PING, but accepts
+    /// CONFIG and INFO.
+    pub(super) fn without_ping(access: &Access) -> Result<Self, TargetError> {
         let runtime = Builder::new_current_thread()
             .enable_all()
             .build()
@@ -69,19 +78,21 @@ impl Control {
             access.peer = master;
             access.cluster.take()
         });
-        access
-            .login_commands
-            .push(LoginCommand::required(&["PING"]));
-        let mut control = Self {
+        Ok(Self {
             access,
             runtime,
             connection: None,
             closing: BTreeSet::new(),
             followed,
             reply_limit: TIMEOUT,
-        };
-        control.connection = Some(control.connect()?);
-        Ok(control)
+        })
+    }
+
+    /// Opens further connections as [`Self::without_ping`] does.
+    pub(super) fn skip_ping(&mut self) {
+        self.access
+            .login_commands
+            .retain(|command| *command != ping());
     }
 
     pub(super) fn with_reply_limit(self, reply_limit: Duration) -> Self {
@@ -355,6 +366,10 @@ impl Connection {
             }
         }
     }
+}
+
+fn ping() -> LoginCommand {
+    LoginCommand::required(&["PING"])
 }
 
 /// Whether the server has closed the connection, so that the command can be sent on a new one.

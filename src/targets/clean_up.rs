@@ -243,6 +243,8 @@ impl RunningTarget {
             let cleared = self.clear(clearing, &StopFlag::new());
             let cleared = cleared.and_then(|()| self.control.ask::<()>(&["DEL", &clearing.lease]));
             (self.access, self.control) = own;
+            let cleared =
+                cleared.and_then(|()| lease::delete_copy_of_settings(&self.access, &peer));
             match cleared {
                 // A replica refuses DEL, but gets the deletions of its master.
                 Ok(()) if info.text("role") == "slave" => left.clear(),

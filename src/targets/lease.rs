@@ -13,6 +13,8 @@ use std::time::{Duration, SystemTime};
 use super::admin_connection::{Control, Info};
 use super::error::TargetError;
 use super::external::reach;
+use super::killed_run::{self, Change};
+use super::sentinel::SentinelClient;
 use crate::loadgen::cluster::Redirection;
 use crate::loadgen::resp::value::{FromReply, Value};
 use crate::loadgen::server_address::Peer;
@@ -79,15 +81,6 @@ struct Held {
     is_emptied: bool,
 }
 
-/// A directive changed by a run. It is written to the lease, so that a later run can restore it if this one is killed.
-#[derive(Debug, Clone, PartialEq, Eq)]
-struct Change {
-    name: String,
-    before: String,
-    /// The changed value as reported by the server; empty while the directive is being changed.
-    now: String,
-}
-
 /// Which keys of a workload may be on an external server.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Keys {
@@ -109,20 +102,9 @@ impl Held {
 
     fn value(&self) -> String {
         let changes = self.changes.iter();
-        let lines =
-            changes.map(|Change { name, before, now }| format!("\n{name}\t{before}\t{now}"));
+        let lines = changes.map(|change| format!("\n{}", change.line()));
         self.sign.clone() + &lines.collect::<String>()
     }
-}
-
-/// Parses the changed directives in the value of a lease, one per line after the first.
-fn changes(value: &str) -> Vec<Change> {
-    let change = |line: &str| {
-        let mut fields = line.split('\t').map(str::to_owned);
-        let (name, before, now) = (fields.next()?, fields.next()?, fields.next()?);
-        Some(Change { name, before, now })
-    };
-    value.lines().skip(1).filter_map(change).collect()
 }
 
 static HELD: Mutex<Vec<Held>> = Mutex::new(Vec::new());
@@ -206,22 +188,18 @@ pub(super) fn rewrite_leases(access: &Access, control: &mut Control) {
     }
 }
 
-/// Records in the lease for CONFIG SET that a directive was changed from `before` to `now`.
-pub(super) fn note_change(access: &Access, name: &str, before: &str, now: &str) {
+/// Records in the lease for CONFIG SET that a directive was changed.
+pub(super) fn note_change(access: &Access, change: Change) {
     // Everybody who may read keys can read the lease, so it gets no password.
-    if [before, now]
+    if [&change.before, &change.now]
         .iter()
-        .any(|value| crate::mask::directive(name, value) != *value)
+        .any(|value| crate::mask::directive(&change.name, value) != **value)
     {
         return;
     }
     let noted = with(access, SETTINGS, |one| {
-        one.changes.retain(|change| change.name != name);
-        one.changes.push(Change {
-            name: name.to_owned(),
-            before: before.to_owned(),
-            now: now.to_owned(),
-        });
+        one.changes.retain(|other| other.name != change.name);
+        one.changes.push(change);
         one.clone()
     });
     // If the lease cannot be written, as on a full server, the next renewal tries again.
@@ -229,6 +207,23 @@ pub(super) fn note_change(access: &Access, name: &str, before: &str, now: &str) 
         && let Ok(mut control) = Control::open(&one.access)
     {
         let _ = control.ask::<()>(&["MSET", SETTINGS, &one.value()]);
+    }
+}
+
+/// Deletes the copy of this run's lease for CONFIG SET from `promoted`, a former replica of `access`. The next run there would take it
+/// for the lease of a killed run.
+pub(super) fn delete_copy_of_settings(access: &Access, promoted: &Peer) -> Result<(), TargetError> {
+    let Some(one) = with(access, SETTINGS, |one| one.clone()) else {
+        return Ok(());
+    };
+    // With Sentinels, the lease itself has moved to the new master.
+    if access.sentinels().is_some() {
+        return Ok(());
+    }
+    let mut control = Control::open(&super::replication::sibling(&one.access, promoted))?;
+    match control.ask::<Option<String>>(&["GET", SETTINGS])? {
+        Some(copy) if holder(&copy) == holder(&one.sign) => control.ask(&["DEL", SETTINGS]),
+        _ => Ok(()),
     }
 }
 
@@ -384,7 +379,7 @@ impl Reservation {
         let keys = match taken {
             Ok(Taken::Free | Taken::Unwritten) => Keys::Removed,
             Ok(Taken::Left(found)) => {
-                self.remarks.extend(lease.restore_directives(&found)?);
+                self.remarks.extend(lease.restore_directives(&found, plan)?);
                 let sign = found.lines().next().unwrap_or_default();
                 self.gone = sign.rsplit_once('-').map(|(id, _)| id.to_owned());
                 Keys::Unknown
@@ -477,11 +472,13 @@ impl Reservation {
                     holder(&now)
                 )));
             }
-            Seen::Still => self.remarks.extend(changes(&found).iter().map(|change| {
-                let Change { name, before, now } = change;
+            Seen::Still => self.remarks.extend(Change::all_in(&found, peer).iter().map(|change| {
+                let Change { name, before, now, server } = change;
                 format!(
-                    "a killed run has changed {name} on {peer} from \"{before}\" to \"{now}\": run the workload of that run again, \
-                     which restores {name}, or send the server CONFIG SET {name} \"{before}\" and then DEL {SETTINGS}"
+                    "a killed run has changed {name} on {} from \"{before}\" to \"{now}\": run the workload of that run again, \
+                     which restores {name}, or send the server {}. Then send {peer} DEL {SETTINGS}",
+                    server.address,
+                    change.cure()
                 )
             })),
         }
@@ -569,21 +566,15 @@ impl Lease {
         format!("{}{}", self.id, self.beats)
     }
 
-    /// Restores the directives that a killed run had changed, unless their values have changed since. `found` is the
-    /// value of its lease. Returns a message for each restored directive.
-    fn restore_directives(&mut self, found: &str) -> Result<Vec<String>, TargetError> {
-        let mut told = Vec::new();
-        for Change { name, before, now } in changes(found) {
-            let is = self.control.configuration(&name)?.remove(&name);
-            if now.is_empty() || is.as_ref() == Some(&now) {
-                self.control.configure(&name, &before)?;
-                told.push(format!(
-                    "{name} was restored to \"{before}\" on {}, because a killed run had changed it",
-                    self.access.peer
-                ));
-            }
-        }
-        Ok(told)
+    /// Restores the directives that a killed run had changed. `found` is the value of its lease. Returns messages for the user.
+    fn restore_directives(&mut self, found: &str, plan: &Plan) -> Result<Vec<String>, TargetError> {
+        let replicas = || {
+            let endpoint = plan.target.endpoint();
+            let sentinels = endpoint.and_then(|one| SentinelClient::of(one, plan.timeouts.connect));
+            sentinels.map_or_else(Vec::new, |mut client| client.all_replicas())
+        };
+        let changes = Change::all_in(found, &self.access.peer);
+        killed_run::restore(&changes, &self.access, &mut self.control, replicas)
     }
 
     /// Takes the lease, unless another run holds it. The run with the id `gone` is known to have ended.
@@ -853,11 +844,17 @@ mod tests {
 
     #[test]
     fn a_lease_contains_its_holder_and_the_changed_directives() {
-        let change = Change {
-            name: "save".to_owned(),
-            before: "3600 1 300 100".to_owned(),
-            now: String::new(),
-        };
+        let peer = Peer::Tcp(([127, 0, 0, 1], 1).into());
+        let change = Change::all_in("an earlier release\nsave\t3600 1 300 100\t", &peer).remove(0);
+        assert_eq!(
+            [
+                &change.name,
+                &change.before,
+                &change.now,
+                &change.server.address
+            ],
+            ["save", "3600 1 300 100", "", "127.0.0.1:1"]
+        );
         let mut one = Held {
             access: Access::plain(([127, 0, 0, 1], 1).into(), RENEWAL_INTERVAL),
             at: Peer::Tcp(([127, 0, 0, 1], 1).into()),
@@ -871,7 +868,8 @@ mod tests {
             may_empty: false,
             is_emptied: false,
         };
-        assert_eq!(changes(&one.value()), [change]);
+        let new_master = Peer::Tcp(([127, 0, 0, 1], 2).into());
+        assert_eq!(Change::all_in(&one.value(), &new_master), [change]);
         assert!(holder(&one.value()).ends_with('Z'), "{}", one.value());
         assert!(!has_ended(&one.value()) && has_ended(&format!("{}{ENDED}", id())));
         let mut beside = one.access.clone();

@@ -39,6 +39,12 @@ pub(super) fn master(info: &Info) -> Option<Peer> {
     (info.text("role") == "slave").then(|| Peer::announced(info.text("master_host"), port))
 }
 
+/// Returns the replicas in any state and the master of the server whose INFO is `info`.
+pub(super) fn neighbours(info: &Info) -> Vec<Peer> {
+    let replicas = replicas_in(info, |_| true).into_iter();
+    replicas.chain(master(info)).collect()
+}
+
 /// Lets the clients of the master `access` read from its replicas.
 pub(super) fn use_replicas(access: &mut Access, control: &mut Control) -> Result<(), TargetError> {
     if access.cluster.is_none() {
@@ -132,7 +138,7 @@ impl ReplicaSet {
 }
 
 /// Returns the settings for a connection to `peer`, which has the login of `server`.
-fn sibling(server: &Access, peer: &Peer) -> Access {
+pub(super) fn sibling(server: &Access, peer: &Peer) -> Access {
     Access {
         peer: peer.clone(),
         timeout: server.timeout.min(REPLY),

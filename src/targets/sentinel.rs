@@ -268,6 +268,15 @@ impl SentinelClient {
         replicas
     }
 
+    /// Returns all replicas that the Sentinels know. An old master is among them before they have reconfigured it.
+    pub(super) fn all_replicas(&mut self) -> Vec<Peer> {
+        // This moves on to a Sentinel that answers.
+        let _ = self.master();
+        let replicas = self.list("replicas");
+        let addresses = replicas.iter().filter_map(address_in);
+        addresses.filter_map(|address| peer(&address)).collect()
+    }
+
     /// The time after which the Sentinels take the master as down.
     fn down_after(&mut self) -> Duration {
         let name = self.sentinels.name.clone();
@@ -351,7 +360,7 @@ fn is_down(error: &TargetError) -> bool {
 }
 
 /// Whether a server is a master. If the user may send neither ROLE nor INFO, the Sentinels are believed.
-fn is_master(control: &mut Control) -> Result<bool, TargetError> {
+pub(super) fn is_master(control: &mut Control) -> Result<bool, TargetError> {
     match control.ask::<Value>(&["ROLE"]) {
         Ok(Value::List(role)) => Ok(role.first().and_then(Value::text) == Some("master")),
         Ok(_) | Err(TargetError::Command { .. }) => Ok(control.info()?.text("role") != "slave"),

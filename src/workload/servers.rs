@@ -39,10 +39,11 @@ impl Plan {
         self.target.is_cluster() && self.deployment().servers == Servers::Plain
     }
 
-    /// Whether the phase with this index has events, or external Sentinels may fail over in it.
+    /// Whether the phase with this index has events, or Sentinels or an external cluster may fail over in it.
     pub(crate) fn may_have_events_in(&self, phase: usize) -> bool {
         self.events.iter().any(|event| event.phase == phase)
             || matches!(self.deployment().servers, Servers::Sentinel(_))
+            || self.target.is_external() && self.has_hash_slots()
     }
 
     /// The name of the target for a recording.

@@ -154,7 +154,14 @@ impl Server {
         if kind == Kind::Cachebench {
             command.arg("serve");
         }
+        // A configuration file must be the first argument.
+        let (file, directives) = directives.split_at(usize::from(
+            directives
+                .first()
+                .is_some_and(|word| word.ends_with(".conf")),
+        ));
         command
+            .args(file)
             .args(["--port", &port.to_string(), "--bind", "127.0.0.1"])
             .args(["--save", "", "--appendonly", "no"])
             .args(directives)

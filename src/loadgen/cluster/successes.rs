@@ -43,7 +43,7 @@ struct Master {
 /// The successful requests of a phase, by master.
 #[derive(Debug)]
 pub(super) struct Successes {
-    /// Whether requests are counted. This is only needed in a phase with events.
+    /// Whether requests are counted. This is only needed in a phase that may have events.
     is_active: AtomicBool,
     began: Instant,
     /// For each hash slot, the index of the master that served it at the start of the phase.
@@ -81,7 +81,9 @@ impl Successes {
     /// Records that a request for a key in the hash slot `slot` is sent for the first time.
     #[inline]
     pub(super) fn want(&self, slot: u16) {
-        if self.is_active.load(Relaxed) {
+        // Under load, other requests are usually waiting already, which saves reading the clock.
+        let is_first = |(_, master): (usize, &Master)| master.wanted_us.load(Relaxed) == 0;
+        if self.is_active.load(Relaxed) && self.master(slot).is_some_and(is_first) {
             self.want_now(slot, Instant::now());
         }
     }

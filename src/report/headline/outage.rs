@@ -30,7 +30,7 @@ fn eventful<'a>(run: &Run<'a>) -> Vec<&'a Phase> {
     let indices: Vec<usize> = (0..run.plan.phases.len()).collect();
     let steps =
         indices.chunk_by(|_, next| run.plan.phases.get(*next).is_some_and(|one| one.beside));
-    // Sentinels can fail over in a phase without planned events.
+    // Sentinels and external clusters can fail over in a phase without planned events.
     let has_recovered = |phase: &Phase| {
         run.has_measured(&Subject::of_phase(
             run.plan,

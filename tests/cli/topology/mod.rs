@@ -1,5 +1,7 @@
 //! Tests sharded servers, replicas and Sentinels, against the real programs.
 
+mod cluster_failovers;
+mod config_files;
 mod sentinel;
 mod sharding;
 

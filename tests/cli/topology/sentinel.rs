@@ -28,15 +28,15 @@ fn replicated() -> Option<(Server, Server)> {
     Some((master, replica))
 }
 
-struct Sentinel {
+pub(super) struct Sentinel {
     process: Child,
-    port: u16,
+    pub(super) port: u16,
     _folder: tempfile::TempDir,
 }
 
 impl Sentinel {
     /// Starts a Sentinel with the password `watch` for the master `shop`, and waits until it knows its replica.
-    fn start(master: &Server) -> Self {
+    pub(super) fn start(master: &Server) -> Self {
         let (folder, port) = (tempfile::tempdir().unwrap(), free_port());
         let file = folder.path().join("sentinel.conf");
         let text = format!(
@@ -65,6 +65,19 @@ impl Sentinel {
             port,
             _folder: folder,
         }
+    }
+
+    /// Sends SENTINEL FAILOVER until the Sentinel accepts it.
+    pub(super) fn fail_over(&self) {
+        let client = redis::Client::open(format!("redis://:watch@127.0.0.1:{}", self.port));
+        let mut connection = client.unwrap().get_connection().unwrap();
+        wait_until("the failover begins", || {
+            let mut command = redis::cmd("SENTINEL");
+            command
+                .arg(&["FAILOVER", "shop"])
+                .exec(&mut connection)
+                .is_ok()
+        });
     }
 }
 
