@@ -12,7 +12,7 @@ use tokio::time::timeout;
 
 use super::error::TargetError;
 use super::error::{CLOSED, WRONG_TYPE};
-use super::{hidden_figures, lease};
+use super::{held_leases, hidden_figures};
 use crate::loadgen::cluster::Map;
 use crate::loadgen::resp::encode::append_command;
 use crate::loadgen::resp::scan::{Scanner, Step};
@@ -308,7 +308,9 @@ impl Control {
     /// Parses an INFO reply and subtracts the lease keys of this process from the key counts.
     fn read(&self, text: &str) -> Info {
         let mut info = Info::parse(text);
-        lease::subtract_leases(&self.access.peer, &mut info);
+        for database in held_leases::databases_on(&self.access.peer) {
+            info.leave_out_key(database);
+        }
         info
     }
 

@@ -9,6 +9,10 @@ use super::replication;
 use crate::loadgen::Access;
 use crate::loadgen::server_address::Peer;
 
+/// Why the directives of a server cannot be restored if the target no longer leads to it.
+pub(super) const NOT_FOUND: &str =
+    "the target now leads to another server, and the changed one is none of its reachable replicas";
+
 /// A server just before a run changed its first directive. The lease for CONFIG SET stores it for the run after a killed one.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) struct ChangedServer {

@@ -10,7 +10,7 @@ use super::cluster_faults::{ClusterControl, Layout, layout_of};
 use super::error::TargetError;
 use super::other_keys::{self, Own};
 use super::sentinel::SentinelClient;
-use super::{cluster, lease, shard_map};
+use super::{cluster, held_leases, shard_map};
 use crate::loadgen::resp::value::Value;
 use crate::loadgen::server_address::{LoginCommand, Peer};
 use crate::loadgen::tls::Connector;
@@ -98,13 +98,21 @@ fn has_any(reply: &Value, texts: &[&str]) -> bool {
     }
 }
 
+pub(super) fn sets_directives(plan: &Plan) -> bool {
+    let of_variants = plan
+        .variants
+        .iter()
+        .any(|variant| !variant.directives.is_empty());
+    of_variants || !plan.directives.is_empty() || plan.capacity != Capacity::AsConfigured
+}
+
 /// Returns an error if `plan` changes directives, and the server has no CONFIG or only that of a hosted service.
 pub(super) fn check_config(
     control: &mut Control,
     endpoint: &Endpoint,
     plan: &Plan,
 ) -> Result<(), TargetError> {
-    if !lease::sets_directives(plan) {
+    if !sets_directives(plan) {
         return Ok(());
     }
     let why = match control.configuration("maxmemory") {
@@ -182,7 +190,7 @@ pub(super) fn check_one_server(
         let is_master = info.text("role") == "master" && !info.is_cluster_node();
         Some(info.text("run_id").to_owned()).filter(|id| is_master && !id.is_empty())
     };
-    if access.cluster.is_some() || lease::count_on(&access.peer, endpoint.database) == 0 {
+    if access.cluster.is_some() || held_leases::count_on(&access.peer, endpoint.database) == 0 {
         return Ok(());
     }
     let Some(id) = master_id(control) else {

@@ -1,10 +1,9 @@
 //! Restores the directives that a killed run has changed, from the entries in its lease for CONFIG SET.
 
 use super::admin_connection::Control;
-use super::changed_server::ChangedServer;
+use super::changed_server::{ChangedServer, NOT_FOUND};
 use super::config_file::{self, ConfigFile, Saved};
 use super::error::TargetError;
-use super::restore_config::NOT_FOUND;
 use crate::loadgen::Access;
 use crate::loadgen::server_address::Peer;
 

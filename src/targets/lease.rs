@@ -6,13 +6,14 @@
 //! killed.
 
 use std::sync::mpsc::{self, RecvTimeoutError, Sender};
-use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::thread::{self, JoinHandle};
 use std::time::{Duration, SystemTime};
 
 use super::admin_connection::{Control, Info};
 use super::error::TargetError;
-use super::external::reach;
+use super::external::{reach, sets_directives};
+use super::held_leases::{Held, held, with};
+pub(super) use super::held_leases::{Keys, SETTINGS, count_on};
 use super::killed_run::{self, Change};
 use super::sentinel::SentinelClient;
 use crate::loadgen::cluster::Redirection;
@@ -20,7 +21,7 @@ use crate::loadgen::resp::value::{FromReply, Value};
 use crate::loadgen::server_address::Peer;
 use crate::loadgen::{Access, LoadError, StopFlag};
 use crate::workload::permission::{Footprint, footprint};
-use crate::workload::plan::{Capacity, Choice, Endpoint, Plan};
+use crate::workload::plan::{Choice, Endpoint, Plan};
 
 /// Time between two renewals of a lease.
 const RENEWAL_INTERVAL: Duration = Duration::from_secs(1);
@@ -38,8 +39,6 @@ const TIMELY: Duration = Duration::from_secs(3);
 const FULL_MS: &str = "3600000";
 /// Maximum number of redirections that a command for the lease follows in a cluster.
 const REDIRECTIONS: u32 = 5;
-/// The lease key of runs that change directives with CONFIG SET. There is one per server, in database 0.
-pub(super) const SETTINGS: &str = "cachebench:settings";
 /// The end of a lease's first line if its run has ended but could not delete all of its keys.
 const ENDED: &str = "ended";
 
@@ -54,70 +53,6 @@ pub(super) fn exists(plan: &Plan, access: &Access) -> bool {
     let ask = |node: &Access| Control::open(node)?.ask::<u64>(&["EXISTS", &key]);
     // In a cluster, all nodes but one reply with a redirection.
     access.nodes().iter().any(|node| matches!(ask(node), Ok(1)))
-}
-
-/// A lease that this process holds.
-#[derive(Debug, Clone)]
-struct Held {
-    /// The server or cluster, as given in the workload.
-    access: Access,
-    /// The server that stores the lease key; in a cluster, one of the nodes.
-    at: Peer,
-    database: u32,
-    key: String,
-    /// The first line of the lease's value, which names this run and changes with every renewal.
-    sign: String,
-    /// The directives changed by this run. Only the lease for CONFIG SET has any.
-    changes: Vec<Change>,
-    /// Which keys of this workload may be on the server.
-    keys: Keys,
-    /// Whether the server stores the lease. A full server may have rejected it.
-    is_stored: bool,
-    /// Whether another run has taken the lease.
-    is_lost: bool,
-    /// Whether this run may empty the database that contains the lease, so that a missing lease is no surprise.
-    may_empty: bool,
-    /// Whether another client has emptied the database that contains the lease.
-    is_emptied: bool,
-}
-
-/// Which keys of a workload may be on an external server.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum Keys {
-    /// The server has no keys of the workload.
-    Removed,
-    /// The server has only keys that this run may write.
-    Ours,
-    /// The server may also have keys of a killed run, which may have had a larger key space.
-    Unknown,
-}
-
-impl Held {
-    /// Whether this lease protects the given server and database. The lease for CONFIG SET protects all databases.
-    fn is_at(&self, access: &Access) -> bool {
-        let is_for_all = self.key == SETTINGS;
-        self.access.is_same_target(access)
-            && (is_for_all || self.access.login_commands == access.login_commands)
-    }
-
-    fn value(&self) -> String {
-        let changes = self.changes.iter();
-        let lines = changes.map(|change| format!("\n{}", change.line()));
-        self.sign.clone() + &lines.collect::<String>()
-    }
-}
-
-static HELD: Mutex<Vec<Held>> = Mutex::new(Vec::new());
-
-fn held() -> MutexGuard<'static, Vec<Held>> {
-    HELD.lock().unwrap_or_else(PoisonError::into_inner)
-}
-
-/// Calls `act` with the lease `key` on the given server. Returns `None` if this process does not hold that lease.
-fn with<T>(access: &Access, key: &str, act: impl FnOnce(&mut Held) -> T) -> Option<T> {
-    let mut all = held();
-    let mut all = all.iter_mut();
-    all.find(|one| one.key == key && one.is_at(access)).map(act)
 }
 
 /// Returns which keys of the workload with the lease `key` may be on the server.
@@ -154,20 +89,6 @@ pub(super) fn emptying(access: &Access, key: &str) -> Option<String> {
     })
 }
 
-/// Subtracts the lease keys of this process from the key counts in `info`.
-pub(super) fn subtract_leases(peer: &Peer, info: &mut Info) {
-    for one in held().iter().filter(|one| one.at == *peer && one.is_stored) {
-        info.leave_out_key(one.database);
-    }
-}
-
-/// Returns the number of lease keys of this process in a database of `peer`.
-pub(super) fn count_on(peer: &Peer, database: u32) -> u64 {
-    let all = held();
-    let is_there = |one: &&Held| one.at == *peer && one.database == database && one.is_stored;
-    all.iter().filter(is_there).count() as u64
-}
-
 /// Records that this process is about to empty the database, so that the missing lease is not blamed on another client.
 pub(super) fn expect_emptying(access: &Access) {
     let mut all = held();
@@ -198,8 +119,8 @@ pub(super) fn note_change(access: &Access, change: Change) {
         return;
     }
     let noted = with(access, SETTINGS, |one| {
-        one.changes.retain(|other| other.name != change.name);
-        one.changes.push(change);
+        one.changes.retain(|(name, _)| *name != change.name);
+        one.changes.push((change.name.clone(), change.line()));
         one.clone()
     });
     // If the lease cannot be written, as on a full server, the next renewal tries again.
@@ -235,7 +156,7 @@ pub(super) fn has_lost_settings(access: &Access) -> bool {
 /// Records in the lease for CONFIG SET that the original value of a directive was restored.
 pub(super) fn note_restored(access: &Access, name: &str) {
     with(access, SETTINGS, |one| {
-        one.changes.retain(|change| change.name != name);
+        one.changes.retain(|(other, _)| other != name);
     });
 }
 
@@ -339,14 +260,6 @@ pub fn reserve(plans: &[&Plan], interrupt: &StopFlag) -> Result<Reservation, Tar
         }
     }
     Ok(reservation)
-}
-
-pub(super) fn sets_directives(plan: &Plan) -> bool {
-    let of_variants = plan
-        .variants
-        .iter()
-        .any(|variant| !variant.directives.is_empty());
-    of_variants || !plan.directives.is_empty() || plan.capacity != Capacity::AsConfigured
 }
 
 /// Returns a text that identifies this run, with the process id, the host and the start time.
@@ -861,7 +774,7 @@ mod tests {
             database: 0,
             key: SETTINGS.to_owned(),
             sign: format!("{}7", id()),
-            changes: vec![change.clone()],
+            changes: vec![(change.name.clone(), change.line())],
             keys: Keys::Ours,
             is_stored: true,
             is_lost: false,

@@ -28,6 +28,7 @@ mod fill;
 mod free_memory;
 mod free_port;
 mod guard;
+mod held_leases;
 mod hidden_figures;
 mod info_sampler;
 mod key_list;

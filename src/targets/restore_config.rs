@@ -8,17 +8,13 @@ use std::cell::RefCell;
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
 use super::admin_connection::Control;
-use super::changed_server::ChangedServer;
+use super::changed_server::{ChangedServer, NOT_FOUND};
 use super::config_file::{self, ConfigFile};
 use super::error::TargetError;
 use super::killed_run::Change;
 use super::lease;
 use crate::loadgen::Access;
 use crate::workload::plan::Directive;
-
-/// Why the directives of a server cannot be restored if the target no longer leads to it.
-pub(super) const NOT_FOUND: &str =
-    "the target now leads to another server, and the changed one is none of its reachable replicas";
 
 /// The original value of a directive that was changed with CONFIG SET.
 #[derive(Debug, Clone)]
