@@ -186,6 +186,11 @@ fn the_next_run_restores_the_old_master_of_a_killed_run() {
     let sentinel = Sentinel::start(&master.server);
     let place = Place::with(WORKLOAD);
     let run = master.under_load(&place, &address_of(&sentinel));
+    // A master holds back its writes for up to a second after the first synchronization.
+    wait_until("the replica knows the changes", || {
+        let lease: Option<String> = replica.server.ask("GET cachebench:settings");
+        lease.is_some_and(|text| text.contains("\t8388608\t"))
+    });
     sentinel.fail_over();
     wait_until("the run writes to the new master", || {
         let clients: String = replica.server.ask("CLIENT LIST TYPE normal");
