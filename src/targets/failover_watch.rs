@@ -15,6 +15,8 @@ use crate::loadgen::server_address::Peer;
 
 /// Time between two questions to the cluster.
 const LOOK_EVERY: Duration = Duration::from_millis(250);
+/// At the end of a phase, up to this many nodes are asked, because the next one may be the master that has failed.
+const NODES_TRIED: u32 = 5;
 
 /// A replica has taken over the hash slots of its master.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -97,7 +99,11 @@ impl FailoverWatch {
     /// end right after the failover.
     pub(crate) fn take(&self) -> Vec<Failover> {
         let mut watcher = locked(&self.watcher);
-        watcher.look();
+        for _ in 0..NODES_TRIED {
+            if watcher.look() {
+                break;
+            }
+        }
         std::mem::take(&mut watcher.failovers)
     }
 }
@@ -107,7 +113,8 @@ fn locked(watcher: &Mutex<Watcher>) -> MutexGuard<'_, Watcher> {
 }
 
 impl Watcher {
-    fn look(&mut self) {
+    /// Returns whether a working node has answered.
+    fn look(&mut self) -> bool {
         let told = self.view.ask(&self.map, |node, control| {
             let shards = cluster::shards(&node.peer, control)?;
             let mut replicas: Vec<_> = shards.iter().flat_map(Shard::replicas).collect();
@@ -117,9 +124,11 @@ impl Watcher {
             }
             Ok((shards, replicas))
         });
-        if let Some((shards, replicas)) = told {
-            self.failovers.extend(self.roles.update(&shards, replicas));
-        }
+        let Some((shards, replicas)) = told else {
+            return false;
+        };
+        self.failovers.extend(self.roles.update(&shards, replicas));
+        true
     }
 }
 
