@@ -193,8 +193,13 @@ fn the_next_run_restores_the_old_master_of_a_killed_run() {
     });
     sentinel.fail_over();
     wait_until("the run writes to the new master", || {
-        let clients: String = replica.server.ask("CLIENT LIST TYPE normal");
-        clients.contains("cmd=set ")
+        // The Sentinel closes all connections of the replica that it promotes.
+        let mut client = redis::Client::open(replica.server.url()).unwrap();
+        let mut command = redis::cmd("CLIENT");
+        let clients = command
+            .arg(&["LIST", "TYPE", "normal"])
+            .query::<String>(&mut client);
+        clients.is_ok_and(|text| text.contains("cmd=set "))
     });
     kill(run);
     master.reconfigure(&replica);
