@@ -12,7 +12,7 @@ use tokio::time::timeout;
 
 use super::error::TargetError;
 use super::error::{CLOSED, WRONG_TYPE};
-use super::{hidden_figures, lease};
+use super::{held_leases, hidden_figures};
 use crate::loadgen::cluster::Map;
 use crate::loadgen::resp::encode::append_command;
 use crate::loadgen::resp::scan::{Scanner, Step};
@@ -57,6 +57,15 @@ impl Control {
     ///
     /// When the server cannot be reached or refuses the connection.
     pub fn open(access: &Access) -> Result<Self, TargetError> {
+        let mut control = Self::without_ping(access)?;
+        control.access.login_commands.push(ping());
+        control.connection = Some(control.connect()?);
+        Ok(control)
+    }
+
+    /// Returns a connection that the first command opens. A replica that is loading the data of its new master rejects PING, but accepts
+    /// CONFIG and INFO.
+    pub(super) fn without_ping(access: &Access) -> Result<Self, TargetError> {
         let runtime = Builder::new_current_thread()
             .enable_all()
             .build()
@@ -69,19 +78,21 @@ impl Control {
             access.peer = master;
             access.cluster.take()
         });
-        access
-            .login_commands
-            .push(LoginCommand::required(&["PING"]));
-        let mut control = Self {
+        Ok(Self {
             access,
             runtime,
             connection: None,
             closing: BTreeSet::new(),
             followed,
             reply_limit: TIMEOUT,
-        };
-        control.connection = Some(control.connect()?);
-        Ok(control)
+        })
+    }
+
+    /// Opens further connections as [`Self::without_ping`] does.
+    pub(super) fn skip_ping(&mut self) {
+        self.access
+            .login_commands
+            .retain(|command| *command != ping());
     }
 
     pub(super) fn with_reply_limit(self, reply_limit: Duration) -> Self {
@@ -297,7 +308,9 @@ impl Control {
     /// Parses an INFO reply and subtracts the lease keys of this process from the key counts.
     fn read(&self, text: &str) -> Info {
         let mut info = Info::parse(text);
-        lease::subtract_leases(&self.access.peer, &mut info);
+        for database in held_leases::databases_on(&self.access.peer) {
+            info.leave_out_key(database);
+        }
         info
     }
 
@@ -355,6 +368,10 @@ impl Connection {
             }
         }
     }
+}
+
+fn ping() -> LoginCommand {
+    LoginCommand::required(&["PING"])
 }
 
 /// Whether the server has closed the connection, so that the command can be sent on a new one.

@@ -6,19 +6,22 @@
 //! killed.
 
 use std::sync::mpsc::{self, RecvTimeoutError, Sender};
-use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::thread::{self, JoinHandle};
 use std::time::{Duration, SystemTime};
 
 use super::admin_connection::{Control, Info};
 use super::error::TargetError;
-use super::external::reach;
+use super::external::{reach, sets_directives};
+use super::held_leases::{Held, held, with};
+pub(super) use super::held_leases::{Keys, SETTINGS, count_on};
+use super::killed_run::{self, Change};
+use super::sentinel::SentinelClient;
 use crate::loadgen::cluster::Redirection;
 use crate::loadgen::resp::value::{FromReply, Value};
 use crate::loadgen::server_address::Peer;
 use crate::loadgen::{Access, LoadError, StopFlag};
 use crate::workload::permission::{Footprint, footprint};
-use crate::workload::plan::{Capacity, Choice, Endpoint, Plan};
+use crate::workload::plan::{Choice, Endpoint, Plan};
 
 /// Time between two renewals of a lease.
 const RENEWAL_INTERVAL: Duration = Duration::from_secs(1);
@@ -36,8 +39,6 @@ const TIMELY: Duration = Duration::from_secs(3);
 const FULL_MS: &str = "3600000";
 /// Maximum number of redirections that a command for the lease follows in a cluster.
 const REDIRECTIONS: u32 = 5;
-/// The lease key of runs that change directives with CONFIG SET. There is one per server, in database 0.
-pub(super) const SETTINGS: &str = "cachebench:settings";
 /// The end of a lease's first line if its run has ended but could not delete all of its keys.
 const ENDED: &str = "ended";
 
@@ -52,90 +53,6 @@ pub(super) fn exists(plan: &Plan, access: &Access) -> bool {
     let ask = |node: &Access| Control::open(node)?.ask::<u64>(&["EXISTS", &key]);
     // In a cluster, all nodes but one reply with a redirection.
     access.nodes().iter().any(|node| matches!(ask(node), Ok(1)))
-}
-
-/// A lease that this process holds.
-#[derive(Debug, Clone)]
-struct Held {
-    /// The server or cluster, as given in the workload.
-    access: Access,
-    /// The server that stores the lease key; in a cluster, one of the nodes.
-    at: Peer,
-    database: u32,
-    key: String,
-    /// The first line of the lease's value, which names this run and changes with every renewal.
-    sign: String,
-    /// The directives changed by this run. Only the lease for CONFIG SET has any.
-    changes: Vec<Change>,
-    /// Which keys of this workload may be on the server.
-    keys: Keys,
-    /// Whether the server stores the lease. A full server may have rejected it.
-    is_stored: bool,
-    /// Whether another run has taken the lease.
-    is_lost: bool,
-    /// Whether this run may empty the database that contains the lease, so that a missing lease is no surprise.
-    may_empty: bool,
-    /// Whether another client has emptied the database that contains the lease.
-    is_emptied: bool,
-}
-
-/// A directive changed by a run. It is written to the lease, so that a later run can restore it if this one is killed.
-#[derive(Debug, Clone, PartialEq, Eq)]
-struct Change {
-    name: String,
-    before: String,
-    /// The changed value as reported by the server; empty while the directive is being changed.
-    now: String,
-}
-
-/// Which keys of a workload may be on an external server.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum Keys {
-    /// The server has no keys of the workload.
-    Removed,
-    /// The server has only keys that this run may write.
-    Ours,
-    /// The server may also have keys of a killed run, which may have had a larger key space.
-    Unknown,
-}
-
-impl Held {
-    /// Whether this lease protects the given server and database. The lease for CONFIG SET protects all databases.
-    fn is_at(&self, access: &Access) -> bool {
-        let is_for_all = self.key == SETTINGS;
-        self.access.is_same_target(access)
-            && (is_for_all || self.access.login_commands == access.login_commands)
-    }
-
-    fn value(&self) -> String {
-        let changes = self.changes.iter();
-        let lines =
-            changes.map(|Change { name, before, now }| format!("\n{name}\t{before}\t{now}"));
-        self.sign.clone() + &lines.collect::<String>()
-    }
-}
-
-/// Parses the changed directives in the value of a lease, one per line after the first.
-fn changes(value: &str) -> Vec<Change> {
-    let change = |line: &str| {
-        let mut fields = line.split('\t').map(str::to_owned);
-        let (name, before, now) = (fields.next()?, fields.next()?, fields.next()?);
-        Some(Change { name, before, now })
-    };
-    value.lines().skip(1).filter_map(change).collect()
-}
-
-static HELD: Mutex<Vec<Held>> = Mutex::new(Vec::new());
-
-fn held() -> MutexGuard<'static, Vec<Held>> {
-    HELD.lock().unwrap_or_else(PoisonError::into_inner)
-}
-
-/// Calls `act` with the lease `key` on the given server. Returns `None` if this process does not hold that lease.
-fn with<T>(access: &Access, key: &str, act: impl FnOnce(&mut Held) -> T) -> Option<T> {
-    let mut all = held();
-    let mut all = all.iter_mut();
-    all.find(|one| one.key == key && one.is_at(access)).map(act)
 }
 
 /// Returns which keys of the workload with the lease `key` may be on the server.
@@ -172,20 +89,6 @@ pub(super) fn emptying(access: &Access, key: &str) -> Option<String> {
     })
 }
 
-/// Subtracts the lease keys of this process from the key counts in `info`.
-pub(super) fn subtract_leases(peer: &Peer, info: &mut Info) {
-    for one in held().iter().filter(|one| one.at == *peer && one.is_stored) {
-        info.leave_out_key(one.database);
-    }
-}
-
-/// Returns the number of lease keys of this process in a database of `peer`.
-pub(super) fn count_on(peer: &Peer, database: u32) -> u64 {
-    let all = held();
-    let is_there = |one: &&Held| one.at == *peer && one.database == database && one.is_stored;
-    all.iter().filter(is_there).count() as u64
-}
-
 /// Records that this process is about to empty the database, so that the missing lease is not blamed on another client.
 pub(super) fn expect_emptying(access: &Access) {
     let mut all = held();
@@ -206,22 +109,18 @@ pub(super) fn rewrite_leases(access: &Access, control: &mut Control) {
     }
 }
 
-/// Records in the lease for CONFIG SET that a directive was changed from `before` to `now`.
-pub(super) fn note_change(access: &Access, name: &str, before: &str, now: &str) {
+/// Records in the lease for CONFIG SET that a directive was changed.
+pub(super) fn note_change(access: &Access, change: Change) {
     // Everybody who may read keys can read the lease, so it gets no password.
-    if [before, now]
+    if [&change.before, &change.now]
         .iter()
-        .any(|value| crate::mask::directive(name, value) != *value)
+        .any(|value| crate::mask::directive(&change.name, value) != **value)
     {
         return;
     }
     let noted = with(access, SETTINGS, |one| {
-        one.changes.retain(|change| change.name != name);
-        one.changes.push(Change {
-            name: name.to_owned(),
-            before: before.to_owned(),
-            now: now.to_owned(),
-        });
+        one.changes.retain(|(name, _)| *name != change.name);
+        one.changes.push((change.name.clone(), change.line()));
         one.clone()
     });
     // If the lease cannot be written, as on a full server, the next renewal tries again.
@@ -229,6 +128,23 @@ pub(super) fn note_change(access: &Access, name: &str, before: &str, now: &str) 
         && let Ok(mut control) = Control::open(&one.access)
     {
         let _ = control.ask::<()>(&["MSET", SETTINGS, &one.value()]);
+    }
+}
+
+/// Deletes the copy of this run's lease for CONFIG SET from `promoted`, a former replica of `access`. The next run there would take it
+/// for the lease of a killed run.
+pub(super) fn delete_copy_of_settings(access: &Access, promoted: &Peer) -> Result<(), TargetError> {
+    let Some(one) = with(access, SETTINGS, |one| one.clone()) else {
+        return Ok(());
+    };
+    // With Sentinels, the lease itself has moved to the new master.
+    if access.sentinels().is_some() {
+        return Ok(());
+    }
+    let mut control = Control::open(&super::replication::sibling(&one.access, promoted))?;
+    match control.ask::<Option<String>>(&["GET", SETTINGS])? {
+        Some(copy) if holder(&copy) == holder(&one.sign) => control.ask(&["DEL", SETTINGS]),
+        _ => Ok(()),
     }
 }
 
@@ -240,7 +156,7 @@ pub(super) fn has_lost_settings(access: &Access) -> bool {
 /// Records in the lease for CONFIG SET that the original value of a directive was restored.
 pub(super) fn note_restored(access: &Access, name: &str) {
     with(access, SETTINGS, |one| {
-        one.changes.retain(|change| change.name != name);
+        one.changes.retain(|(other, _)| other != name);
     });
 }
 
@@ -346,14 +262,6 @@ pub fn reserve(plans: &[&Plan], interrupt: &StopFlag) -> Result<Reservation, Tar
     Ok(reservation)
 }
 
-pub(super) fn sets_directives(plan: &Plan) -> bool {
-    let of_variants = plan
-        .variants
-        .iter()
-        .any(|variant| !variant.directives.is_empty());
-    of_variants || !plan.directives.is_empty() || plan.capacity != Capacity::AsConfigured
-}
-
 /// Returns a text that identifies this run, with the process id, the host and the start time.
 fn id() -> String {
     let host = crate::system::host_name();
@@ -384,7 +292,7 @@ impl Reservation {
         let keys = match taken {
             Ok(Taken::Free | Taken::Unwritten) => Keys::Removed,
             Ok(Taken::Left(found)) => {
-                self.remarks.extend(lease.restore_directives(&found)?);
+                self.remarks.extend(lease.restore_directives(&found, plan)?);
                 let sign = found.lines().next().unwrap_or_default();
                 self.gone = sign.rsplit_once('-').map(|(id, _)| id.to_owned());
                 Keys::Unknown
@@ -477,11 +385,13 @@ impl Reservation {
                     holder(&now)
                 )));
             }
-            Seen::Still => self.remarks.extend(changes(&found).iter().map(|change| {
-                let Change { name, before, now } = change;
+            Seen::Still => self.remarks.extend(Change::all_in(&found, peer).iter().map(|change| {
+                let Change { name, before, now, server } = change;
                 format!(
-                    "a killed run has changed {name} on {peer} from \"{before}\" to \"{now}\": run the workload of that run again, \
-                     which restores {name}, or send the server CONFIG SET {name} \"{before}\" and then DEL {SETTINGS}"
+                    "a killed run has changed {name} on {} from \"{before}\" to \"{now}\": run the workload of that run again, \
+                     which restores {name}, or send the server {}. Then send {peer} DEL {SETTINGS}",
+                    server.address,
+                    change.cure()
                 )
             })),
         }
@@ -569,21 +479,15 @@ impl Lease {
         format!("{}{}", self.id, self.beats)
     }
 
-    /// Restores the directives that a killed run had changed, unless their values have changed since. `found` is the
-    /// value of its lease. Returns a message for each restored directive.
-    fn restore_directives(&mut self, found: &str) -> Result<Vec<String>, TargetError> {
-        let mut told = Vec::new();
-        for Change { name, before, now } in changes(found) {
-            let is = self.control.configuration(&name)?.remove(&name);
-            if now.is_empty() || is.as_ref() == Some(&now) {
-                self.control.configure(&name, &before)?;
-                told.push(format!(
-                    "{name} was restored to \"{before}\" on {}, because a killed run had changed it",
-                    self.access.peer
-                ));
-            }
-        }
-        Ok(told)
+    /// Restores the directives that a killed run had changed. `found` is the value of its lease. Returns messages for the user.
+    fn restore_directives(&mut self, found: &str, plan: &Plan) -> Result<Vec<String>, TargetError> {
+        let replicas = || {
+            let endpoint = plan.target.endpoint();
+            let sentinels = endpoint.and_then(|one| SentinelClient::of(one, plan.timeouts.connect));
+            sentinels.map_or_else(Vec::new, |mut client| client.all_replicas())
+        };
+        let changes = Change::all_in(found, &self.access.peer);
+        killed_run::restore(&changes, &self.access, &mut self.control, replicas)
     }
 
     /// Takes the lease, unless another run holds it. The run with the id `gone` is known to have ended.
@@ -853,25 +757,32 @@ mod tests {
 
     #[test]
     fn a_lease_contains_its_holder_and_the_changed_directives() {
-        let change = Change {
-            name: "save".to_owned(),
-            before: "3600 1 300 100".to_owned(),
-            now: String::new(),
-        };
+        let peer = Peer::Tcp(([127, 0, 0, 1], 1).into());
+        let change = Change::all_in("an earlier release\nsave\t3600 1 300 100\t", &peer).remove(0);
+        assert_eq!(
+            [
+                &change.name,
+                &change.before,
+                &change.now,
+                &change.server.address
+            ],
+            ["save", "3600 1 300 100", "", "127.0.0.1:1"]
+        );
         let mut one = Held {
             access: Access::plain(([127, 0, 0, 1], 1).into(), RENEWAL_INTERVAL),
             at: Peer::Tcp(([127, 0, 0, 1], 1).into()),
             database: 0,
             key: SETTINGS.to_owned(),
             sign: format!("{}7", id()),
-            changes: vec![change.clone()],
+            changes: vec![(change.name.clone(), change.line())],
             keys: Keys::Ours,
             is_stored: true,
             is_lost: false,
             may_empty: false,
             is_emptied: false,
         };
-        assert_eq!(changes(&one.value()), [change]);
+        let new_master = Peer::Tcp(([127, 0, 0, 1], 2).into());
+        assert_eq!(Change::all_in(&one.value(), &new_master), [change]);
         assert!(holder(&one.value()).ends_with('Z'), "{}", one.value());
         assert!(!has_ended(&one.value()) && has_ended(&format!("{}{ENDED}", id())));
         let mut beside = one.access.clone();
