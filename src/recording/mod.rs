@@ -31,6 +31,7 @@ pub mod read;
 pub(crate) mod search;
 mod servers;
 pub(crate) mod starved;
+pub(crate) mod unequal_starts;
 pub(crate) mod warnings;
 pub mod write;
 

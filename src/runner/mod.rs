@@ -24,8 +24,11 @@ mod moved_keys;
 pub(crate) mod needs;
 mod node_figures;
 mod observer;
+mod own_count;
 pub(crate) mod own_data;
 mod own_plans;
+mod pages;
+mod reconcile;
 mod recovery;
 mod repetition;
 mod scale;
@@ -136,6 +139,7 @@ pub fn run_part(
     run.warn(look.remarks);
     run.warn(scaled.iter().map(|text| warnings::remark(text)));
     let outcome = run.run_all_variants();
+    run.tell_pages();
     let servers = run.take_servers();
     let outcome = run.part(outcome);
     let expectations = match run.is_first() {
@@ -229,6 +233,7 @@ struct Run<'a> {
     doubts: Vec<Doubt>,
     /// The index of a warning with each repetition in which it arose.
     warned_in: Vec<(usize, usize)>,
+    pages: pages::PageLog,
 }
 
 impl<'a> Run<'a> {
@@ -253,6 +258,7 @@ impl<'a> Run<'a> {
             warnings: Vec::new(),
             doubts: Vec::new(),
             warned_in: Vec::new(),
+            pages: pages::PageLog::default(),
         }
     }
 
@@ -302,6 +308,7 @@ impl<'a> Run<'a> {
         self.with_each_plan(|run| {
             free_memory::check(run.plan, run.interrupt).map_err(|error| run.stop(error))
         })?;
+        self.note_pages_before()?;
         let reservation = targets::reserve(&self.all_plans(), self.interrupt);
         let reservation = reservation.map_err(|error| self.stop(error))?;
         self.warn(

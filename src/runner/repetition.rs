@@ -86,7 +86,7 @@ pub(super) struct RepetitionState {
     /// Whether a phase has begun whose requests are not all in `taken`, because it is running or has failed.
     has_uncounted: bool,
     /// Whether the server may have contained keys before the first request.
-    had_keys: bool,
+    pub(super) had_keys: bool,
     /// Number of workers of each phase, over all parts of the run.
     workers: u64,
     /// The numbers of the workers in this process; `None` for all of them.
@@ -141,6 +141,8 @@ impl Run<'_> {
             .err();
         self.look_at_evicted_others(&state);
         self.observer.on_step("cleaning up");
+        let was_full = room(self.plan, &state.repetition).is_some();
+        self.note_idle_pages(&mut state, was_full);
         self.note_written_keys(&mut state);
         let left = state.server.leave();
         self.warn(left);
@@ -150,8 +152,20 @@ impl Run<'_> {
         }
     }
 
-    /// Tells an external server's cleanup which keys were written, if this process has generated and counted all requests.
+    /// Tells an external server's cleanup which keys were written, if they are known.
     fn note_written_keys(&self, state: &mut RepetitionState) {
+        let phases = self.generated_phases(state);
+        if let Some(keys) = phases.and_then(|phases| written_keys(self.plan, phases.into_iter())) {
+            state.server.note_written(keys);
+        }
+    }
+
+    /// Returns the traffic of each phase on an external server with the number of requests of each worker, if this process has
+    /// generated and counted all requests.
+    pub(super) fn generated_phases<'s>(
+        &'s self,
+        state: &'s RepetitionState,
+    ) -> Option<Vec<(PhaseTraffic<'s>, &'s [u64])>> {
         let is_counted =
             !state.has_uncounted && self.parts.is_none() && state.application.is_none();
         let has_sequences =
@@ -160,7 +174,7 @@ impl Run<'_> {
             && !has_sequences
             && self.plan.searches().next().is_none();
         if !is_counted || !self.plan.target.is_external() || !is_regenerated {
-            return;
+            return None;
         }
         let phases = self.plan.phases.iter().zip(&state.taken).enumerate();
         let phases = phases.filter_map(|(index, (phase, taken))| {
@@ -169,9 +183,7 @@ impl Run<'_> {
                 taken.as_slice(),
             ))
         });
-        if let Some(keys) = written_keys(self.plan, phases) {
-            state.server.note_written(keys);
-        }
+        Some(phases.collect())
     }
 
     /// Starts the server for a repetition and prepares the measurements.
@@ -284,6 +296,7 @@ impl Run<'_> {
             .watch(state.origin, self.plan.min_duration())
             .map_err(|error| self.stop(error))?;
         let (began_s, before) = (unix_s(), info_if_evicting(state));
+        let removals = self.removals_before(state);
         let result = self.phases(state);
         record_slot_load(state);
         if let Some(parts) = self.parts.as_mut() {
@@ -308,6 +321,7 @@ impl Run<'_> {
         result.and(gathered)?;
         self.look_at_missed_events(state);
         self.probe(state)?;
+        self.reconcile(state, removals.as_ref());
         self.read_back(state)?;
         self.all_parts_there(state)?;
         self.observer.on_step("analysing the requests");
@@ -672,11 +686,7 @@ impl Run<'_> {
             survival: &survival,
         });
         state.repetition.survival = Some(survival);
-        self.warn(evictions::look_at(
-            self.plan,
-            &mut state.repetition,
-            state.origin.elapsed(),
-        ));
+        self.warn(evictions::look_at(self.plan, &state.repetition));
         Ok(())
     }
 
@@ -876,7 +886,7 @@ impl Run<'_> {
         self.warn(told.collect::<Vec<_>>());
     }
 
-    fn label(&self, variant: usize) -> String {
+    pub(super) fn label(&self, variant: usize) -> String {
         self.plan
             .variants
             .get(variant)

@@ -23,8 +23,7 @@ pub(super) fn written_keys<'a>(
         if load.fan_out.is_some() || only_reads {
             continue;
         }
-        let requests: u64 = taken.iter().sum();
-        if !repeats_exactly(load) || requests / REQUESTS_PER_KEY_MAX > traffic.keys.count {
+        if !is_regenerated(&traffic, taken) {
             return None;
         }
         let cycle = plan.cycle(traffic.phase as usize);
@@ -37,6 +36,12 @@ pub(super) fn written_keys<'a>(
         }
     }
     Some(written)
+}
+
+/// Whether the requests of a phase can be generated again, in less time than it takes to delete all keys.
+pub(super) fn is_regenerated(traffic: &PhaseTraffic<'_>, taken: &[u64]) -> bool {
+    let requests: u64 = taken.iter().sum();
+    repeats_exactly(traffic.load) && requests / REQUESTS_PER_KEY_MAX <= traffic.keys.count
 }
 
 /// Whether the keys of `load` depend only on the seed, and not on a trace or on the order of replies.

@@ -46,6 +46,7 @@ impl RunningTarget {
             replica_set: Default::default(),
             guard: None,
             is_refused: false,
+            pages: None,
         })
     }
 }

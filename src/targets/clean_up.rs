@@ -147,6 +147,7 @@ impl RunningTarget {
                 lease::note_keys(&self.access, &clearing.lease, Keys::Removed);
             }
         }
+        self.return_pages();
         let left = left.iter().map(|(peer, error)| {
             format!(
                 "keys of this run may remain on {peer}: {error}; the next run of this workload deletes them"

@@ -20,6 +20,9 @@ use crate::workload::plan::{
     Address, Capacity, Endpoint, Plan, Protocol, ReadFrom, Servers, Timeouts, Tls,
 };
 
+/// The number of further connections that must reach the same keys. A balancer may send several in a row to one server.
+const CONNECTIONS_COMPARED: usize = 4;
+
 /// An external server, with its address and login settings.
 #[derive(Debug)]
 pub(super) struct ExternalServer {
@@ -169,7 +172,7 @@ pub(super) fn check_new_limit(
     }))
 }
 
-/// Returns an error if a second connection reaches another master that does not have the same keys, as behind a load balancer. The
+/// Returns an error if a further connection reaches another master that does not have the same keys, as behind a load balancer. The
 /// checks for the keys of others and the cleanup would see only one of them. `lease` is the key with which the run has reserved the server.
 pub(super) fn check_one_server(
     control: &mut Control,
@@ -180,27 +183,49 @@ pub(super) fn check_one_server(
     let master_id = |control: &mut Control| {
         let info = control.info().ok()?;
         let is_master = info.text("role") == "master" && !info.is_cluster_node();
-        Some(info.text("run_id").to_owned()).filter(|id| is_master && !id.is_empty())
+        info.process().filter(|_| is_master)
     };
     if access.cluster.is_some() || lease::count_on(&access.peer, endpoint.database) == 0 {
         return Ok(());
     }
-    let Some(id) = master_id(control) else {
-        return Ok(());
-    };
-    let Ok(mut second) = Control::open(access) else {
-        return Ok(());
-    };
+    // memcached has no unique id, and its proxies have none at all.
+    let (id, is_memcached) = (master_id(control), access.wire().is_memcached());
     // A proxy that shards the keys may pass INFO on to any of its servers, but shows the same keys to all clients.
     let lacks_lease =
         |control: &mut Control| matches!(control.ask::<u64>(&["EXISTS", lease]), Ok(0));
-    let is_other = master_id(&mut second).is_some_and(|other| other != id);
-    if !is_other || !(lacks_lease(control) || lacks_lease(&mut second)) {
+    let is_apart = |other: &mut Control| {
+        let is_other = id.is_some() && master_id(other).is_some_and(|other| Some(other) != id);
+        if !is_other && !is_memcached {
+            return false;
+        }
+        // A single server may evict the lease between two lookups, so the first connection looks twice.
+        let (first, second, again) = (
+            lacks_lease(control),
+            lacks_lease(other),
+            lacks_lease(control),
+        );
+        is_other && (first || second) || first == again && first != second
+    };
+    let count = if id.is_some() || is_memcached {
+        CONNECTIONS_COMPARED
+    } else {
+        0
+    };
+    // They stay open together, because a balancer may choose the server with the fewest connections.
+    let mut others: Vec<Control> = (0..count)
+        .map_while(|_| Control::open(access).ok())
+        .collect();
+    if !others.iter_mut().any(is_apart) {
         return Ok(());
     }
+    let example = if is_memcached {
+        "memcached://a:11211,b:11211"
+    } else {
+        "redis://a:6379,b:6379"
+    };
     Err(TargetError::NotAllowed(format!(
         "two connections to {endpoint} have reached different servers that do not share their keys, so cachebench could neither find \
-         its keys nor delete them; write the address of one server, or those of all, as in redis://a:6379,b:6379"
+         its keys nor delete them; write the address of one server, or those of all, as in {example}"
     )))
 }
 

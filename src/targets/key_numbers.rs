@@ -11,6 +11,13 @@ impl KeyNumbers {
         *self.0.entry(key / 64).or_default() |= 1 << (key % 64);
     }
 
+    pub(crate) fn len(&self) -> u64 {
+        self.0
+            .values()
+            .map(|bits| u64::from(bits.count_ones()))
+            .sum()
+    }
+
     pub(super) fn iter(&self) -> impl Iterator<Item = u64> {
         self.0.iter().flat_map(|(block, bits)| {
             let members = (0..64).filter(move |bit| bits & (1 << bit) != 0);

@@ -39,6 +39,7 @@ mod move_slots;
 mod other_keys;
 mod probe_keys;
 mod rebalance;
+mod removals;
 mod replica_lag;
 mod replicas;
 mod replication;
@@ -66,6 +67,7 @@ pub(crate) use key_list::KeyList;
 pub(crate) use key_numbers::KeyNumbers;
 pub use lease::{Reservation, reserve};
 pub use meeting_server::LocalMeetingServer;
+pub(crate) use removals::Removals;
 pub(crate) use replica_lag::ReplicaLag;
 pub use restore_config::restore_all;
 
@@ -141,6 +143,8 @@ pub struct RunningTarget {
     guard: Option<Guard>,
     /// Whether the run was refused before its first request, so that it deletes nothing.
     is_refused: bool,
+    /// The pages of a running memcached at the start.
+    pages: Option<memcached::pages::Pages>,
 }
 
 #[derive(Debug)]
@@ -290,6 +294,7 @@ impl RunningTarget {
             replica_set: ReplicaSet::default(),
             guard: None,
             is_refused: false,
+            pages: None,
         };
         if !running.has_left {
             running.prepare(plan, target, directives, interrupt)?;
@@ -340,7 +345,9 @@ impl RunningTarget {
         external::check_module_commands(&mut self.control, endpoint, plan)?;
         external::check_new_limit((&self.access, &mut self.control), endpoint, plan)?;
         self.replica_set = ReplicaSet::of(&self.access, &self.control.info()?);
+        self.note_pages();
         self.clear_before_run(plan, interrupt)?;
+        self.return_pages();
         if matches!(plan.capacity, Capacity::Keys(_)) {
             self.idle_memory_info()?;
             memory_overhead::fill_backlog(&mut self.control, &filler_key(plan))?;

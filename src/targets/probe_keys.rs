@@ -2,9 +2,10 @@
 
 use std::time::Duration;
 
+use super::memcached::extstore::remove_dead_keys;
 use super::{Control, Kind, RunningTarget, TargetError};
 use crate::loadgen::resp::encode::Encoder;
-use crate::loadgen::{LoadError, StopFlag, StoredValue, read_back};
+use crate::loadgen::{Access, LoadError, StopFlag, StoredValue, read_back};
 use crate::workload::plan::Operation;
 
 /// Error replies of a cluster in which some nodes are down or starting.
@@ -23,19 +24,20 @@ const READS_WHEN_DOWN: &str = "cluster-allow-reads-when-down";
 
 impl RunningTarget {
     /// Returns for each key number whether the key exists, or `None` if the key's cluster node is down. This does not
-    /// change the last access of the keys.
+    /// change the last access of the keys, unless only a read shows whether the server has their values.
     ///
     /// # Errors
     ///
     /// When the server does not reply, or when the user stops the run.
     pub fn present(&mut self, interrupt: &StopFlag) -> Result<Vec<Option<bool>>, TargetError> {
         self.raise_limit_for_lookup()?;
-        match self.run_for_each_key(&Operation::exists(), interrupt) {
+        let lookup = self.lookup(interrupt);
+        match self.run_for_each_key(&lookup, interrupt) {
             Err(TargetError::Drive(LoadError::KeyCommand(why)))
                 if NODE_DOWN_ERRORS.iter().any(|sign| why.starts_with(sign)) =>
             {
                 let keys: Vec<u64> = (0..self.keys.count).collect();
-                let found = self.read_back(&Operation::exists(), &keys, interrupt)?;
+                let found = self.read_back(&lookup, &keys, interrupt)?;
                 let is_there = |found| match found {
                     StoredValue::Unread => None,
                     found => Some(found != StoredValue::Missing),
@@ -43,6 +45,15 @@ impl RunningTarget {
                 Ok(found.into_iter().map(is_there).collect())
             }
             found => Ok(found?.into_iter().map(Some).collect()),
+        }
+    }
+
+    /// Prepares a lookup of the keys, and returns the operation that finds exactly those that can be read.
+    pub(super) fn lookup(&self, interrupt: &StopFlag) -> Operation {
+        let is_honest = |node: &Access| remove_dead_keys(node, interrupt);
+        match !self.access.wire().is_memcached() || self.access.nodes().iter().all(is_honest) {
+            true => Operation::exists(),
+            false => Operation::get(),
         }
     }
 

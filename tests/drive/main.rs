@@ -31,6 +31,7 @@ mod memory_like;
 mod nominal_rate;
 mod operations;
 mod other_servers;
+mod own_count;
 mod parts;
 mod reach;
 mod repeat;

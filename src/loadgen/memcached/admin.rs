@@ -19,7 +19,17 @@ pub(crate) const SLABS: &str = "memcached_slabs_";
 const FIELDS: [(&str, &[&str]); 9] = [
     ("used_memory", &["bytes"]),
     ("maxmemory", &["limit_maxbytes"]),
-    ("evicted_keys", &["evictions"]),
+    // `evictions` lacks the items that are dropped with a page of memory that moves to another slab class, or a page of extstore.
+    (
+        "evicted_keys",
+        &[
+            "evictions",
+            "slab_reassign_evictions_nomem",
+            "slab_reassign_busy_deletes",
+            "extstore_objects_evicted",
+            "extstore_compact_lost",
+        ],
+    ),
     // An expired key is removed when it is read, when its memory is needed, or by the crawler.
     (
         "expired_keys",

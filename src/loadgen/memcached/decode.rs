@@ -47,7 +47,7 @@ pub(super) enum Answer<'a> {
 pub(super) enum Failure {
     UnknownCommand,
     OutOfMemory,
-    /// The crawler, which lists the keys, is doing other work.
+    /// The crawler, which lists the keys, or the thread that moves pages is doing other work.
     Busy,
     Login,
     Client,
@@ -101,7 +101,7 @@ fn of_line(line: &[u8]) -> Option<Answer<'_>> {
         {
             Answer::Failed(Failure::Login, rest)
         }
-        b"CLIENT_ERROR" | b"BADCLASS" => Answer::Failed(Failure::Client, rest),
+        b"CLIENT_ERROR" | b"BADCLASS" | b"NOSPARE" => Answer::Failed(Failure::Client, rest),
         b"SERVER_ERROR" if rest.starts_with(b"out of memory") => {
             Answer::Failed(Failure::OutOfMemory, rest)
         }

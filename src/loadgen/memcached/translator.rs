@@ -13,6 +13,9 @@ use crate::workload::plan::{Expiry, MemcachedRequest, Store, StoreMode};
 /// A key that PING reads through a proxy without `version`.
 pub(super) const PING_KEY: &[u8] = b"cachebench:ping";
 
+/// Lets the server remove the items that are expired or flushed, or whose values extstore has dropped.
+const CRAWL: &[u8] = b"lru_crawler crawl all\r\n";
+
 /// The version of a server, as far as it matters for the commands.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Release {
@@ -130,6 +133,18 @@ impl Translator {
                 ask("", STATS);
                 Expected::KeyCount
             }
+            // Redis lacks the next two commands.
+            [b"LRU_CRAWLER", b"CRAWL"] if dialect != Dialect::Binary => {
+                encoder.raw(CRAWL);
+                Expected::Stored
+            }
+            // Class 0 is the global pool.
+            [b"SLABS", b"REASSIGN", class]
+                if dialect != Dialect::Binary && number(class).is_ok() =>
+            {
+                encoder.raw(&[b"slabs reassign ", *class, b" 0\r\n"].concat());
+                Expected::Stored
+            }
             [b"SCAN", cursor, options @ ..] if dialect != Dialect::Binary => {
                 let pattern = options.windows(2).find_map(|pair| match pair {
                     [b"MATCH", pattern] => Some(*pattern),
@@ -245,8 +260,7 @@ impl<'a> Sender<'a> {
                 self.expecting(Expected::Stored).flush();
                 // Flushed items count in `stats` until the crawler has removed them.
                 if self.encoder.dialect != Dialect::Binary {
-                    self.expecting(Expected::Ignored)
-                        .raw(b"lru_crawler crawl all\r\n");
+                    self.expecting(Expected::Ignored).raw(CRAWL);
                 }
             }
             Request::Ping => self.expecting(Expected::Pong).ping(),

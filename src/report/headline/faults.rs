@@ -35,7 +35,9 @@ pub(super) fn tell(run: &Run<'_>, draft: &mut Draft) {
         let pause = Unit::Seconds.format(pause_s);
         draft.say(format!("{variant} is behind only because of one pause of {pause}; `repeat` shows whether it comes again."));
     }
-    if let Some(share) = draft.starved {
+    if run.recording.has_unequal_starts() {
+        draft.say("The variants had different amounts of free memory, so none is ranked; see the warning.".to_owned());
+    } else if let Some(share) = draft.starved {
         draft.say(format!(
             "The machine was too busy for a verdict on speed: cachebench waited for a CPU for up to {:.0}% of the time.",
             100.0 * share

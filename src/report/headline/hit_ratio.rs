@@ -70,7 +70,7 @@ fn other_leader(run: &Run<'_>, last: &Subject<'_>, earlier: &[Subject<'_>]) -> O
             )
         })
     });
-    told.filter(|_| run.is_complete())
+    told.filter(|_| run.is_fair())
 }
 
 /// Explains why eviction settings made no difference.

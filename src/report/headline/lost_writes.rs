@@ -9,7 +9,7 @@ use crate::recording::model::Repetition;
 use crate::report::lost_writes::ReadBackFigures;
 use crate::stats::format;
 use crate::workload::plan::metric::PhaseMeasure;
-use crate::workload::plan::{Effect, Operation, Plan, Ttl};
+use crate::workload::plan::{Operation, Plan, Ttl};
 
 fn sum(run: &Run<'_>, count: fn(&ReadBackFigures) -> u64) -> f64 {
     let checked = run
@@ -161,13 +161,7 @@ fn lost(run: &Run<'_>, draft: &mut Draft) -> Option<String> {
 /// Returns the number of written keys that were missing at the end, if nothing but an event can have removed them. This finds
 /// lost hashes and other values that are not read back.
 fn vanished(plan: &Plan, repetition: &Repetition) -> u64 {
-    let only_adds = |one: &Operation| {
-        !one.may_change_data()
-            || one.keeps_value()
-            || one.counting_key().is_some()
-            || one.writes_elements() && one.effect == Effect::Write
-    };
-    let can_stay = plan.operations().all(only_adds)
+    let can_stay = plan.operations().all(Operation::only_adds)
         && plan
             .loads()
             .all(|load| load.ttl == Ttl::None && load.recorded.is_none())

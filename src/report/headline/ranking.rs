@@ -184,7 +184,7 @@ pub(super) fn rank(run: &Run<'_>, subject: &Subject<'_>, draft: &mut Draft) -> O
     let is_starved = note(run, subject, &entries, draft);
     if loads::vary(run) {
         entries.retain(|one| !is_optimal(one.variant));
-        let is_fair = !is_starved && run.is_complete();
+        let is_fair = !is_starved && run.is_fair();
         return (!entries.is_empty())
             .then(|| loads::compare(run, subject, &entries, is_fair, draft));
     }
@@ -206,7 +206,7 @@ pub(super) fn rank(run: &Run<'_>, subject: &Subject<'_>, draft: &mut Draft) -> O
     };
     let is_judged = !extreme.is_empty()
         && !is_starved
-        && run.is_complete()
+        && run.is_fair()
         && !subject.is_flattered(best.variant.record)
         && subject.format(best.value) != subject.format(worst.value);
     let leaders = leaders(subject, &entries);

@@ -58,6 +58,11 @@ impl<'a> Run<'a> {
         self.recording.outcome == Outcome::Complete
     }
 
+    /// Whether all variants had the same chance, so that one may be called the best.
+    pub(super) fn is_fair(&self) -> bool {
+        self.is_complete() && !self.recording.has_unequal_starts()
+    }
+
     pub(super) fn is_simulated(&self) -> bool {
         self.recording.server.target == SIMULATED
     }

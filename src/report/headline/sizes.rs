@@ -73,7 +73,7 @@ pub(super) fn compare(
     Some(match settings.as_slice() {
         [only] if only.is_empty() => format!("{}: {curve}.", capitalized(&title)),
         [only] => format!("{} with {only}: {curve}.", capitalized(&title)),
-        _ if run.is_complete() && subject.better() != Better::Neither => {
+        _ if run.is_fair() && subject.better() != Better::Neither => {
             format!(
                 "{}; the best {title} was {curve}.",
                 winners(run, subject, &sizes)

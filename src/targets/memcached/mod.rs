@@ -2,6 +2,8 @@
 //! by the connection, so the other modules send it the commands of Redis.
 
 pub(super) mod command_line;
+pub(super) mod extstore;
+pub(crate) mod pages;
 pub(super) mod slabs;
 
 use std::collections::BTreeMap;

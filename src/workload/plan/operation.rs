@@ -356,13 +356,25 @@ impl Operation {
 
     /// `None` for a command that only overwrites, as SET and HSET do.
     pub(crate) fn growth(&self) -> Option<Growth> {
-        Command::named(self.command())?.growth(|option| {
-            self.words.iter().any(|word| match word {
-                Argument::One(parts) => {
-                    matches!(parts.as_slice(), [ArgumentPart::Text(text)] if text.eq_ignore_ascii_case(option))
-                }
-                _ => false,
-            })
+        Command::named(self.command())?.growth(|option| self.has_option(option))
+    }
+
+    /// Whether the command removes no key, and certainly creates its key if it writes at all.
+    pub(crate) fn only_adds(&self) -> bool {
+        let is_conditional = self.has_option("xx") || self.has_option("nomkstream");
+        !self.may_change_data()
+            || self.keeps_value()
+            || self.words == Self::set(true).words
+            || self.counting_key().is_some()
+            || self.writes_elements() && self.effect == Effect::Write && !is_conditional
+    }
+
+    fn has_option(&self, option: &str) -> bool {
+        self.words.iter().any(|word| match word {
+            Argument::One(parts) => {
+                matches!(parts.as_slice(), [ArgumentPart::Text(text)] if text.eq_ignore_ascii_case(option))
+            }
+            _ => false,
         })
     }
 

@@ -7,6 +7,7 @@ use std::process::{Child, Command, Stdio};
 
 use super::flood::{SMALL, flood};
 use super::{REPLAY, keys, phases, redis, trace};
+use crate::common::memcached::Memcached;
 use crate::common::{Server, free_port, program_or_skip, wait_while_running};
 use crate::tool::Place;
 
@@ -118,17 +119,41 @@ fn haproxy_may_close_idle_connections() {
     assert_eq!(keys(&server), [""; 0]);
 }
 
+fn round_robin(ports: &[u16]) -> Option<Proxy> {
+    let mut settings = "global\n maxconn 100\n nbthread 1\nlisten cache\n mode tcp\n balance roundrobin\n bind 127.0.0.1:PORT\n \
+         timeout connect 5s\n timeout client 1m\n timeout server 1m\n".to_owned();
+    for (number, port) in ports.iter().enumerate() {
+        settings += &format!(" server s{number} 127.0.0.1:{port}\n");
+    }
+    Proxy::start("haproxy", "-db -f", &settings)
+}
+
+#[test]
+fn a_load_balancer_may_lead_to_one_memcached_but_not_to_several() {
+    let Some((first, second)) = Memcached::start("").zip(Memcached::start("")) else {
+        return;
+    };
+    let place = Place::with("keys: { count: 10 }\nphases: [ save ]");
+    let (a, b) = (first.port, second.port);
+    let refusal = ["reached different servers", "memcached://a"].as_slice();
+    for (ports, code, words) in [([a, a, a], 0, [].as_slice()), ([a, a, b], 2, refusal)] {
+        let Some(proxy) = round_robin(&ports) else {
+            return;
+        };
+        let url = proxy.url.replace("redis", "memcached");
+        place
+            .must_end(code, &format!("run workload.yaml --out out --target {url}"))
+            .must_be(code, words);
+        assert_eq!(first.stat("curr_items") + second.stat("curr_items"), 0);
+    }
+}
+
 #[test]
 fn a_load_balancer_before_independent_servers_is_refused() {
     let Some((first, second)) = redis(SMALL).zip(redis(SMALL)) else {
         return;
     };
-    let settings = format!(
-        "global\n maxconn 100\n nbthread 1\nlisten cache\n mode tcp\n balance roundrobin\n bind 127.0.0.1:PORT\n timeout connect 5s\n \
-         timeout client 1m\n timeout server 1m\n server one 127.0.0.1:{}\n server two 127.0.0.1:{}\n",
-        first.port, second.port
-    );
-    let Some(proxy) = Proxy::start("haproxy", "-db -f", &settings) else {
+    let Some(proxy) = round_robin(&[first.port, second.port]) else {
         return;
     };
     let place = Place::with("keys: { count: 10 }\nphases: [ save ]");

@@ -1,5 +1,7 @@
 //! Runs workloads on the real memcached, also through twemproxy, and compares the results with what the server itself reports.
 
+mod counts;
+mod pages;
 mod protocols;
 mod refusals;
 

@@ -140,11 +140,11 @@ fn keys_of_others_are_not_evicted_without_permission() {
         .must_be(2, &words);
     assert_eq!(server.stat("cmd_set"), 885);
 
-    // The second run finds the pages of the first, which stay with their size class.
+    // Each run returns its pages, but for one that has to stay with the keys of the other client.
     place.must_end(0, &line);
     place.must_end(0, &line);
     let other_size = format!("{line} --set keys.count=1000 --set values.fixed=3000b");
-    place.must_end(2, &other_size).must_be(2, &words);
+    place.must_end(0, &other_size);
     let stats = ["curr_items", "evictions", "cmd_flush"].map(|name| server.stat(name));
     assert_eq!(stats, [885, 0, 0]);
 
