@@ -67,6 +67,18 @@ pub(crate) fn delete_named(
     run_for_all(access, names.iter(), append, limit, interrupt).map(drop)
 }
 
+/// Sends MEMORY USAGE for each of `names`, which is no access to a key. The allowance of its node learns from the reply.
+pub(crate) fn ask_for_sizes(
+    access: &Access,
+    names: impl Iterator<Item = Vec<u8>>,
+    limit: Duration,
+    interrupt: &StopFlag,
+) -> Result<(), LoadError> {
+    let append =
+        |name: Vec<u8>, out: &mut Vec<u8>| append_command(&[b"MEMORY", b"USAGE", &name], out);
+    run_for_all(access, names, append, limit, interrupt).map(drop)
+}
+
 /// Sends the request that `append` encodes for each of `keys`.
 fn run_for_all<K>(
     access: &Access,

@@ -60,7 +60,11 @@ pub async fn open_connection(access: &Access) -> Result<Stream, LoadError> {
         return open_unguarded(access).await;
     };
     let payer = Payer::new(allowance).await.ok_or(LoadError::Cancelled)?;
-    let connection = GuardedConnection::new(open_unguarded(access).await?, payer);
+    let connection = GuardedConnection::new(
+        open_unguarded(access).await?,
+        payer,
+        !access.login_commands.is_empty(),
+    );
     Ok(Stream::Library(LibraryConnection::guarded(connection)))
 }
 

@@ -58,7 +58,7 @@ use std::thread;
 use std::time::Instant;
 
 pub use bulk::run_for_each_key;
-pub(crate) use bulk::{delete_named, run_for_keys};
+pub(crate) use bulk::{ask_for_sizes, delete_named, run_for_keys};
 pub use connect::open_connection;
 pub(crate) use connect::{Allowances, enforce, open_unguarded};
 pub use cpu_time::ThreadUsage;

@@ -346,15 +346,13 @@ impl<'a> AbRun<'a> {
         sides: &mut AbServers,
         took: Duration,
     ) -> Result<(), RunError> {
-        let contest = self.contest;
         let sides = [
-            ("baseline", contest.baseline, &mut sides.baseline),
-            ("candidate", contest.candidate, &mut sides.candidate),
+            ("baseline", &mut sides.baseline),
+            ("candidate", &mut sides.candidate),
         ];
         let mut stopped = None;
-        for (name, plan, server) in sides {
-            let shortage =
-                free_memory::shortage(plan, server, &format!("on the {name} of the A/B test"));
+        for (name, server) in sides {
+            let shortage = free_memory::shortage(server, &format!("on the {name} of the A/B test"));
             let waited = server
                 .watched()
                 .filter(|_| shortage.is_none())

@@ -53,19 +53,14 @@ pub(super) fn check(plan: &Plan, interrupt: &StopFlag) -> Result<(), TargetError
     if sharing.shared.is_empty() || !stores(plan) {
         return Ok(());
     }
-    // Without SCAN, the keys of a killed run look like those of others until they are deleted.
-    if plan.clean_up() != CleanUp::Always || plan.is_on_memcached() || !sharing.has_lease_of(plan) {
+    if plan.clean_up() != CleanUp::Always || !sharing.may_be_leftovers(plan) {
         check_watchable(plan, endpoint, &sharing.shared)?;
     }
     match certain_shortage(plan, &sharing) {
         None => Ok(()),
-        Some((node, bytes, free)) => Err(TargetError::NotAllowed(format!(
-            "{}: this workload writes at least {} there, but the free memory has room for at most {}; use fewer or smaller keys, or an \
-             empty server{}. {OR_EVICT}",
-            at_stake(node),
-            format::bytes(bytes as f64),
-            format::bytes(free as f64),
-            or_flush(endpoint)
+        Some((node, lack)) => Err(TargetError::NotAllowed(format!(
+            "{}: this workload {lack}; use fewer or smaller keys, or an empty server. {OR_EVICT}",
+            at_stake(node)
         ))),
     }
 }
@@ -97,6 +92,18 @@ pub(super) fn guard(
             sharers,
         };
         server.guard(demand, interrupt);
+        if (plan.reads_existing_keys() || has_kept_keys) && !plan.is_on_memcached() {
+            let names = KeyNames::new(&plan.keys);
+            let numbered = (0..plan.keys.count).map(|key| {
+                let mut name = Vec::new();
+                names.append(key, &mut name);
+                name
+            });
+            match plan.found_keys() {
+                Some(found) => server.measure_keys(found.into_iter(), interrupt),
+                None => server.measure_keys(numbered, interrupt),
+            }
+        }
     }
     Ok(())
 }
@@ -106,9 +113,8 @@ fn check_watchable(plan: &Plan, endpoint: &Endpoint, shared: &[Shared]) -> Resul
     let others: Option<u64> = shared.iter().map(|node| node.others).sum();
     if !shared.is_empty() && plan.scaling().is_some() {
         return Err(TargetError::NotAllowed(format!(
-            "this workload fills the whole server (`scale: true`), but {endpoint} {}; use an empty server{}. {OR_EVICT}",
-            contains(others),
-            or_flush(endpoint)
+            "this workload fills the whole server (`scale: true`), but {endpoint} {}; use an empty server. {OR_EVICT}",
+            contains(others)
         )));
     }
     let is_negligible = || others.is_none() && key_memory::is_at_most(plan, NEGLIGIBLE_BYTES);
@@ -129,8 +135,8 @@ fn check_watchable(plan: &Plan, endpoint: &Endpoint, shared: &[Shared]) -> Resul
     )))
 }
 
-/// Returns a node that has no room for the keys that `plan` certainly writes to it, their bytes, and the bytes that are free.
-fn certain_shortage<'a>(plan: &Plan, sharing: &'a Sharing) -> Option<(&'a Shared, u64, u64)> {
+/// Returns a node that has no room for the keys that `plan` certainly writes to it, and says what is lacking.
+fn certain_shortage<'a>(plan: &Plan, sharing: &'a Sharing) -> Option<(&'a Shared, String)> {
     let (names, mut name) = (KeyNames::new(&plan.keys), Vec::new());
     let values = ValueGenerator::of(&plan.keys, &plan.values, plan.seed);
     let peers: Vec<_> = sharing
@@ -171,12 +177,15 @@ fn certain_shortage<'a>(plan: &Plan, sharing: &'a Sharing) -> Option<(&'a Shared
     }
     nodes.into_iter().find_map(|(node, bytes, chunks)| {
         let (node, memory) = (node?, node?.memory.as_ref()?);
-        let free = match &memory.slabs {
-            _ if node.has_own_keys => memory.limit,
-            None => memory.free,
-            Some(slabs) => slabs.share_that_fits(&chunks, bytes),
-        };
-        (bytes > free).then_some((node, bytes, free))
+        if let Some(slabs) = memory.slabs.as_ref().filter(|_| !node.has_own_keys) {
+            let (pages, free) = (slabs.pages_for(chunks), slabs.free_pages);
+            let lack = format!("needs {pages} more pages of 1 MiB there, at least one for each slab class, but {free} are free");
+            return (pages > free).then_some((node, lack));
+        }
+        let free = if node.has_own_keys { memory.limit } else { memory.free };
+        let [needed, most] = [bytes, free].map(|bytes| format::bytes(bytes as f64));
+        let lack = format!("writes at least {needed} there, but the free memory has room for at most {most}");
+        (bytes > free).then_some((node, lack))
     })
 }
 
@@ -217,23 +226,28 @@ fn certain_keys(plan: &Plan) -> Vec<Range<u64>> {
 
 /// Says why the run was stopped `place`, as in "in phase `save`", if an allowance on `server` has run out. A run that has sent nothing
 /// counts as refused.
-pub(super) fn shortage(plan: &Plan, server: &mut RunningTarget, place: &str) -> Option<String> {
+pub(super) fn shortage(server: &mut RunningTarget, place: &str) -> Option<String> {
     let watched = server.watched()?;
     let (peer, what, free) = watched.shortage?;
-    if watched.requests == 0 {
+    if watched.is_untouched {
         server.refuse();
     }
     let (what, cure) = match what {
-        Shortage::Connection => ("another connection", "fewer clients"),
-        Shortage::Write => ("the next write", "fewer or smaller keys"),
+        Shortage::Connection => ("the buffers of another client", "fewer clients"),
+        Shortage::Write => ("the next write", "fewer or smaller keys, fewer clients"),
         Shortage::Reply => ("the next reply", "smaller values or ranges"),
     };
+    // A run without results has no warnings.
+    let evicted = evictions(server)
+        .into_iter()
+        .filter(|_| watched.is_untouched);
     Some(format!(
         "the run was stopped {place}, after {} requests, to protect the keys of others: {peer} has no free memory for {what}. It had {} \
-         at the start, of which a tenth is left to other clients. Use {cure}, or an empty server{}. {OR_EVICT}",
+         at the start for keys, the buffers of clients and the replication backlog, and a tenth of that is left to other clients. \
+         Use {cure}, or an empty server. {OR_EVICT}{}",
         format::count(watched.requests),
         format::bytes(free as f64),
-        plan.target.endpoint().map_or("", or_flush)
+        evicted.map(|text| format!("; {text}")).collect::<String>()
     ))
 }
 
@@ -242,8 +256,8 @@ pub(super) fn evictions(server: &RunningTarget) -> Vec<String> {
     let warning = |(peer, keys)| {
         format!(
             "{EVICTED_OTHERS}: {peer} evicted {} keys during the run, although cachebench kept within its allowance. Other clients \
-             write there too, or the server was full from the start. For results without their influence, use a server with more \
-             free memory",
+             write there too, the server was full from the start, or a script or a reply was much larger than those before it. Use a \
+             server with more free memory",
             format::count(keys)
         )
     };
@@ -277,15 +291,5 @@ fn contains(others: Option<u64>) -> String {
     match others {
         Some(others) => format!("contains {others} keys that cachebench has not written"),
         None => "may contain an unknown number of keys that cachebench has not written".to_owned(),
-    }
-}
-
-/// Returns the advice to permit that the database is emptied, if that is not permitted yet.
-fn or_flush(endpoint: &Endpoint) -> &'static str {
-    match endpoint.allow_flush {
-        true => "",
-        false => {
-            ", or, if its database may be emptied, write `target: { endpoint: { url: …, allow: [flush] } }`"
-        }
     }
 }

@@ -128,7 +128,7 @@ fn about_left_pages(server: &Endpoint, left: &[(u64, u64)]) -> Option<Warning> {
     };
     (count > 0).then(|| {
         remark(&format!(
-            "the run leaves {} of 1 MiB on {server} empty, but reserved for items of {sizes}. {why}",
+            "the run leaves {} of 1 MiB on {server} empty, but reserved for items of {sizes}, so items of other sizes are evicted that much earlier. {why}",
             pages(count)
         ))
     })

@@ -492,7 +492,9 @@ impl Run<'_> {
         ));
         let variant = self.plan.variants.get(state.variant);
         // With a client library, failed and slow requests are the results that the user wants.
-        if variant.is_none_or(|variant| self.plan.client_of(variant).is_plain()) {
+        let is_plain = variant.is_none_or(|variant| self.plan.client_of(variant).is_plain());
+        // Requests that no allowance has covered were never sent, and the error says so.
+        if is_plain && !self.interrupt.has_run_ended() {
             self.warn(self.phase_warnings(&self.label(state.variant), &record));
         }
         let redirected = detect_cluster::check_redirections(self.plan, &record);

@@ -131,9 +131,7 @@ impl RunningTarget {
         let loss = lease::loss(&self.access, &clearing.lease);
         let (mut left, mut failover) = (Vec::new(), None);
         if self.is_refused {
-            if lease::keys(&self.access, &clearing.lease) == Keys::Ours
-                && clearing.when != CleanUp::Never
-            {
+            if lease::keys(&self.access, &clearing.lease) == Keys::Ours {
                 lease::note_keys(&self.access, &clearing.lease, Keys::Removed);
             }
         } else if loss.is_none() && clearing.when != CleanUp::Never {

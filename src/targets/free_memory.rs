@@ -156,9 +156,17 @@ impl Sharing {
         Self::look(&server.access, &Own::of(plan, endpoint))
     }
 
-    /// Whether an earlier run of `plan` has left its lease, so that keys which SCAN could not tell apart may be those of the workload.
-    pub(crate) fn has_lease_of(&self, plan: &Plan) -> bool {
-        lease::exists(plan, &self.access)
+    /// Whether the keys that were counted may be those of a killed run of `plan`. Without SCAN, that shows only when they are deleted.
+    pub(crate) fn may_be_leftovers(&self, plan: &Plan) -> bool {
+        let lacks_scan = |node: &Access| {
+            let scanned = Control::open(node)
+                .and_then(|mut node| node.ask::<()>(&["SCAN", "0", "COUNT", "1"]));
+            matches!(scanned, Err(TargetError::Command { .. }))
+        };
+        let are_counted = self.shared.iter().all(|node| node.others.is_some());
+        are_counted
+            && lease::exists(plan, &self.access)
+            && self.access.nodes().iter().any(lacks_scan)
     }
 
     pub(super) fn look(access: &Access, own: &Own) -> Result<Self, TargetError> {

@@ -8,11 +8,9 @@ use super::admin_connection::{Control, Info};
 use super::error::TargetError;
 use super::memcached::slabs;
 use super::{RunningTarget, free_memory};
-use crate::loadgen::allowance::{
-    Allowance, BLOCK_BYTES, Free, NEW_KEY_BYTES_MIN, Shortage, SlabClass, Slabs,
-};
+use crate::loadgen::allowance::{Allowance, Free, NEW_KEY_BYTES_MIN, Shortage, SlabClass, Slabs};
 use crate::loadgen::server_address::Peer;
-use crate::loadgen::{Access, Allowances, StopFlag, enforce};
+use crate::loadgen::{Access, Allowances, StopFlag, ask_for_sizes, enforce};
 
 /// The part of the free memory that is left to other clients, as a divisor.
 const LEFT_TO_OTHERS: u64 = 10;
@@ -25,6 +23,8 @@ const ADMINISTRATION_BYTES: u64 = 320 << 10;
 const READING_BYTES: u64 = 4 << 20;
 /// The bytes per key of a hash table that has just doubled: 16 in Redis, and 2 × 64 / 7 in Valkey.
 const TABLE_BYTES: u64 = 19;
+/// Asking for the sizes of this many keys takes a few seconds.
+const MEASURED_MAX: usize = 1_000_000;
 /// The allowance on a node without a limit.
 const UNLIMITED: u64 = 1 << 50;
 
@@ -46,6 +46,8 @@ pub(crate) struct Watched {
     /// The first node whose allowance has run out, with the memory that was free there at the start.
     pub(crate) shortage: Option<(Peer, Shortage, u64)>,
     pub(crate) requests: u64,
+    /// Whether neither this process nor another part of the run can have sent a request.
+    pub(crate) is_untouched: bool,
     /// The longest time for which requests have waited for the allowance of one node.
     pub(crate) waited: Duration,
 }
@@ -85,6 +87,7 @@ struct First {
     /// 0 for no limit. Some servers tell it only in CONFIG GET.
     limit: u64,
     used: u64,
+    client_bytes: u64,
     free: u64,
     free_pages: u64,
     has_evicted: bool,
@@ -103,16 +106,28 @@ impl RunningTarget {
         self.guard = Some(Guard(nodes));
     }
 
+    /// Asks for the sizes of keys that the run may read without having written them, so that the allowances know them.
+    pub(crate) fn measure_keys(&self, names: impl Iterator<Item = Vec<u8>>, stop: &StopFlag) {
+        // The replies to other keys are guessed, and so are all on a server that does not tell.
+        let _ = ask_for_sizes(
+            &self.access,
+            names.take(MEASURED_MAX),
+            self.limits.reply,
+            stop,
+        );
+    }
+
     /// Returns none if the server is not guarded.
     pub(crate) fn watched(&self) -> Option<Watched> {
-        let mut all = Watched::default();
-        for node in self.guard.as_ref()?.nodes() {
+        let (guard, mut all) = (self.guard.as_ref()?, Watched::default());
+        for node in guard.nodes() {
             let usage = node.allowance.usage();
             all.requests += usage.requests;
             all.waited = all.waited.max(usage.waited);
             let located = |what| (node.peer.clone(), what, *lock(&node.free_at_start));
             all.shortage = all.shortage.or(node.allowance.shortage().map(located));
         }
+        all.is_untouched = all.requests == 0 && guard.0.demand.sharers == 1;
         Some(all)
     }
 
@@ -185,8 +200,7 @@ impl Node {
             self.allowance.renew(|| {
                 let (info, first) = lock(&self.gauge).read().ok()?;
                 *lock(&self.free_at_start) = first.free;
-                let connections = self.allowance.usage().connections;
-                granted(&info, first, demand, connections)
+                granted(&info, first, demand, self.allowance.usage().client_bytes)
             });
             if !self.allowance.wait() {
                 return;
@@ -232,6 +246,7 @@ impl First {
         Self {
             limit,
             used: info.count("used_memory"),
+            client_bytes: info.count("mem_clients_normal"),
             free: free_memory::free_bytes(info, limit),
             free_pages: free_pages.unwrap_or(0),
             has_evicted: info.count("evicted_keys") > 0,
@@ -239,8 +254,8 @@ impl First {
     }
 }
 
-/// Returns what the run may use of a node with this `info`, on which it has so many `connections`. None if figures are missing.
-fn granted(info: &Info, first: First, demand: Demand, connections: u64) -> Option<Free> {
+/// Returns what the run may use of a node with this `info`, on which its connections keep `client_bytes`. None if figures are missing.
+fn granted(info: &Info, first: First, demand: Demand, client_bytes: u64) -> Option<Free> {
     if let Some(slabs) = slabs::free(info) {
         return Some(Free::Slabs(granted_slabs(slabs, first, demand.sharers)));
     }
@@ -262,11 +277,30 @@ fn granted(info: &Info, first: First, demand: Demand, connections: u64) -> Optio
         let tables = ["keys", "expires"].map(|table| info.of_database(demand.database, table));
         bytes = tables.into_iter().fold(bytes, beside_table);
     }
-    let is_full = first.has_evicted || first.free < 2 * ADMINISTRATION_BYTES || !info.evicts();
     // A replica evicts nothing by itself.
-    if is_full && !demand.stores || info.text("role") == "slave" {
-        let reading = READING_BYTES.max(limit / 100);
-        bytes = bytes.max(reading.saturating_sub(connections * 2 * BLOCK_BYTES));
+    let is_replica = info.text("role") == "slave";
+    if !demand.stores || is_replica {
+        let is_full = first.has_evicted || first.free < 2 * ADMINISTRATION_BYTES || !info.evicts();
+        // What was free at the start stays granted, because only others can have filled it with keys.
+        let most = match is_full || is_replica {
+            true => u64::MAX,
+            false => share(
+                first.free - ADMINISTRATION_BYTES,
+                first.free,
+                demand.sharers,
+            ),
+        };
+        // The server updates this figure only now and then, but it includes what waits for slow subscribers.
+        let buffers = info
+            .count("mem_clients_normal")
+            .saturating_sub(first.client_bytes);
+        let taken = buffers.max(client_bytes);
+        bytes = bytes.max(
+            READING_BYTES
+                .max(limit / 100)
+                .min(most)
+                .saturating_sub(taken),
+        );
     }
     Some(Free::Bytes { bytes, own_bytes })
 }

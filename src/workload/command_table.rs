@@ -65,6 +65,8 @@ pub(crate) enum Returns {
     Elements,
     /// `range`: the elements that a count or two indexes after the key select.
     Range,
+    /// `sample`: as many random elements as the count after the key says. With a negative count, they can repeat.
+    Sample,
     /// `value`: anything that its keys contain.
     Value,
     /// `unknown`: something else, such as the names of keys.
@@ -373,6 +375,7 @@ fn returns(word: &str) -> Option<Returns> {
     Some(match word {
         "elements" => Returns::Elements,
         "range" => Returns::Range,
+        "sample" => Returns::Sample,
         "value" | "with_get" => Returns::Value,
         "unknown" => Returns::Unknown,
         _ => return None,

@@ -314,7 +314,7 @@ fn database(path: &str) -> Result<u32, String> {
     let number = path.parse().ok().filter(|number| *number < DATABASES);
     number.ok_or_else(|| {
         format!(
-            "`{path}` is not the number of a database; write one, as in redis://host:port/0 or unix:///path?db=0"
+            "the path of the address is not the number of a database; write one, as in redis://host:port/0 or unix:///path?db=0"
         )
     })
 }
@@ -573,7 +573,7 @@ mod tests {
             ),
             (
                 "redis://host/one",
-                "`one` is not the number of a database; write one, as in redis://host:port/0 or unix:///path?db=0",
+                "the path of the address is not the number of a database; write one, as in redis://host:port/0 or unix:///path?db=0",
             ),
             (
                 "redis://[::1]x",

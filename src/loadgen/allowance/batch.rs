@@ -4,8 +4,8 @@ use std::time::{Duration, Instant};
 
 use super::Shortage;
 use super::bytes::{BLOCK_BYTES, ByteCosts, Cost, Question};
-use super::key_sizes::SMALL_BYTES;
-use super::request::Request;
+use super::key_sizes::{Key, SMALL_BYTES};
+use super::request::{Change, Request};
 use crate::workload::command_table::Flag;
 
 /// A server frees the block for the requests of a connection that has been idle for longer.
@@ -82,6 +82,7 @@ impl<'a> Batch<'a> {
         cost.requests = u64::from(!subscribes);
         self.spend(cost)
             .map_err(|least| match cost.stored > cost.buffers {
+                true if matches!(change, Change::Nothing) => (least, Shortage::Connection),
                 true => (least, Shortage::Write),
                 false if cost.buffers > SMALL_REPLIES_BYTES => (least, Shortage::Reply),
                 false => (least, Shortage::Connection),
@@ -142,7 +143,7 @@ impl<'a> Batch<'a> {
         if cost.requests == 0 || self.spend(cost).is_err() {
             return 0;
         }
-        self.costs.sizes.replace(b"", largest);
+        self.costs.sizes.replace(|| Key::of(b""), largest);
         requests.len() - rest.len()
     }
 }

@@ -11,7 +11,11 @@ use crate::workload::command_table::{Flag, Returns};
 
 /// A server takes a block of 16 KiB for the replies of a connection, one for its requests, and one whenever replies overflow the first.
 /// The allocator makes 20 KiB of that.
-pub(crate) const BLOCK_BYTES: u64 = 20 << 10;
+pub(super) const BLOCK_BYTES: u64 = 20 << 10;
+/// The first two of these blocks, and the state of the client.
+pub(crate) const CONNECTION_BYTES: u64 = 2 * BLOCK_BYTES + (2 << 10);
+/// The copies of a shorter request that stores nothing are part of the connection's cost.
+const SHORT_REQUEST_BYTES: u64 = 1 << 10;
 /// A byte of a write is in the query buffer, in an argument and in the value or the replication backlog, and the allocator adds up to a
 /// quarter to each.
 const COPIES: u64 = 4;
@@ -35,8 +39,10 @@ const REMEMBERED: usize = 1 << 14;
 pub(super) enum Question {
     /// The hash of a request, and what had been added to its keys when it was sent.
     Known { request: u64, added: u64 },
-    /// Nothing that the run has written bounds the reply.
-    Unknown,
+    /// Nothing that the run has written bounds the reply to this command, which asks for so many keys or elements.
+    Unknown { command: &'static str, items: u64 },
+    /// The reply is the size of this key.
+    Size(Key),
 }
 
 #[derive(Debug, Clone, Copy)]
@@ -103,7 +109,7 @@ fn allocated(bytes: u64) -> u64 {
 
 /// A size that only the server knows. As in TCP's slow start, the guess begins with all free memory, so that requests go one by one, and
 /// is halved with each observation, down to twice the largest one.
-#[derive(Debug, Default)]
+#[derive(Debug, Clone, Copy, Default)]
 struct Guess {
     largest: u64,
     bytes: u64,
@@ -125,7 +131,9 @@ pub(super) struct ByteCosts {
     /// The hash of a request, the length of its last reply, and what had been added to its keys at that time. The bound of a key that is
     /// overwritten or trimmed grows forever, but a reply grows only by what was added since the last one.
     replies: Vec<(u64, u64, u64)>,
-    unknown_reply: Guess,
+    /// For each command, the bytes of its reply for one key or element.
+    unknown_replies: Vec<(&'static str, Guess)>,
+    first_free_bytes: u64,
     unknown_growth: Guess,
     /// The number of renewals.
     period: u64,
@@ -146,7 +154,7 @@ impl ByteCosts {
     /// Begins a period with `free_bytes`, after so many `unbounded` requests were answered in the last one.
     pub(super) fn renew(&mut self, free_bytes: u64, own_bytes: u64, unbounded: u64) {
         if self.period == 0 {
-            self.unknown_reply.bytes = free_bytes;
+            self.first_free_bytes = free_bytes;
             self.unknown_growth.bytes = free_bytes;
         }
         if let Some(each) = own_bytes
@@ -163,7 +171,13 @@ impl ByteCosts {
 
     pub(super) fn observe(&mut self, observed: &Observed) {
         match observed.question {
-            Question::Unknown => self.unknown_reply.observe(observed.bytes),
+            Question::Size(key) => self.sizes.replace(|| key, observed.bytes),
+            Question::Unknown { command, items } => {
+                let mut guess = self.unknown_reply(command);
+                guess.observe(observed.bytes.div_ceil(items));
+                self.unknown_replies.retain(|(known, _)| *known != command);
+                self.unknown_replies.push((command, guess));
+            }
             Question::Known { request, added } => {
                 self.replies.resize(REMEMBERED, (0, 0, 0));
                 self.replies[request as usize % REMEMBERED] = (request, observed.bytes, added);
@@ -171,13 +185,24 @@ impl ByteCosts {
         }
     }
 
+    fn unknown_reply(&self, command: &str) -> Guess {
+        let known = self
+            .unknown_replies
+            .iter()
+            .find(|(known, _)| *known == command);
+        let (largest, bytes) = (0, self.first_free_bytes);
+        known.map_or(Guess { largest, bytes }, |(_, guess)| *guess)
+    }
+
     /// Returns what a request stores.
     pub(super) fn stored(&self, request: &Request<'_>, change: Change) -> Cost {
         let length = request.bytes.len() as u64;
         let mut cost = Cost::of_writes(length, request.words.len() as u64);
         match change {
-            Change::Nothing => return Cost::default(),
-            Change::Replaces | Change::Alters => {}
+            Change::Nothing if length <= SHORT_REQUEST_BYTES => return Cost::default(),
+            // A long argument becomes the value without a copy.
+            Change::Replaces if length > 2 * BLOCK_BYTES => cost.caution = allocated(length),
+            Change::Nothing | Change::Replaces | Change::Alters => {}
             Change::Publishes => {
                 let delivered = allocated(length.saturating_mul(self.subscribers));
                 cost.store(delivered, delivered + BLOCK_BYTES * self.subscribers);
@@ -194,8 +219,9 @@ impl ByteCosts {
                         true => real / 3,
                         false => real / 4 + real.min(DOUBLED_BYTES_MAX),
                     };
-                    let least = least + if end > known { allocated(end) } else { 0 };
+                    let least = least + allocated(end.saturating_sub(known));
                     let doubled = (bytes / 2 * 3).min(self.doubling_bytes);
+                    // The key may have been deleted since it had its known size.
                     cost.store(least, least.max(doubled) + allocated(end));
                 }
             }
@@ -217,19 +243,34 @@ impl ByteCosts {
         let words = request.words.len() as u64;
         let mut cost = Cost::of_replies(0, words);
         let Some(returns) = request.returns() else {
-            return (cost, None);
+            let size =
+                (request.name() == "memory|usage").then(|| Question::Size(request.last_key()));
+            return (cost, size);
         };
         let size = self.size_of_keys(request);
-        if returns == Returns::Unknown || !self.knows_values {
-            let Guess { largest, bytes } = self.unknown_reply;
-            cost.reply(largest, bytes.max(size.whole));
-            return (cost, Some(Question::Unknown));
-        }
         let elements = match returns {
-            Returns::Elements => Some(words),
+            Returns::Elements => Some(words - 1),
             Returns::Range => request.range(),
+            Returns::Sample => Some(request.sample()),
             Returns::Value | Returns::Unknown => None,
         };
+        if returns == Returns::Unknown || !self.knows_values {
+            let (command, items) = (
+                request.name(),
+                elements.unwrap_or_else(|| request.keys()).max(1),
+            );
+            let Guess { largest, bytes } = self.unknown_reply(command);
+            let whole = if elements.is_none() { size.whole } else { 0 };
+            cost.reply(largest, bytes.saturating_mul(items).max(whole));
+            return (cost, Some(Question::Unknown { command, items }));
+        }
+        if let (Returns::Elements | Returns::Sample, Some(elements)) = (returns, elements) {
+            // The same element can be in the reply many times.
+            let bytes =
+                elements.saturating_mul(size.bytes().min(self.largest_element + ELEMENT_BYTES));
+            cost.reply(bytes, bytes);
+            return (cost, None);
+        }
         let (mut most, mut question) = (size.bytes(), None);
         if let Some(elements) = elements {
             most = most.min(elements.saturating_mul(self.largest_element + ELEMENT_BYTES));
@@ -245,7 +286,10 @@ impl ByteCosts {
                 added: size.added,
             });
         }
-        cost.reply(most.min(self.own_bytes), most);
+        cost.reply(
+            most.min(self.own_bytes.saturating_mul(request.keys())),
+            most,
+        );
         (cost, question)
     }
 
@@ -266,7 +310,7 @@ impl ByteCosts {
             Change::Nothing | Change::Publishes | Change::Alters => return,
             Change::Replaces => {
                 let bytes = request.longest_argument();
-                return request.for_each_key(|name| self.sizes.replace(name, bytes));
+                return request.for_each_key(|name| self.sizes.replace(|| Key::of(name), bytes));
             }
             Change::Adds { key, bytes, end } => {
                 self.sizes.raise(key, end);

@@ -10,8 +10,9 @@ use std::task::{Context, Poll, Waker, ready};
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 
 use super::Allowance;
-use super::bytes::Observed;
+use super::bytes::{Observed, Question};
 use super::ledger::Debts;
+use crate::loadgen::lookups::integer;
 use crate::loadgen::resp::scan::{Scanner, Step};
 
 /// Spends an allowance for one connection, and settles its debts when it is dropped.
@@ -87,8 +88,11 @@ impl<S> fmt::Debug for GuardedConnection<S> {
 }
 
 impl<S: AsyncRead + AsyncWrite + Unpin> GuardedConnection<S> {
-    pub(in crate::loadgen) fn new(stream: S, mut payer: Payer) -> Self {
-        payer.settle(0, &[]);
+    /// `is_heard` tells whether the server has already replied on `stream`.
+    pub(in crate::loadgen) fn new(stream: S, mut payer: Payer, is_heard: bool) -> Self {
+        if is_heard {
+            payer.settle(1, &[]);
+        }
         Self {
             stream,
             payer,
@@ -181,13 +185,18 @@ impl<S: AsyncRead + AsyncWrite + Unpin> GuardedConnection<S> {
         while !rest.is_empty() {
             match self.scanner.next(rest) {
                 Ok(Step::Reply(used, _)) => {
-                    rest = rest.get(used..).unwrap_or_default();
+                    let (reply, behind) = rest.split_at_checked(used).unwrap_or_default();
+                    rest = behind;
                     self.replies += 1;
                     let bytes = std::mem::take(&mut self.reply_bytes) + used as u64;
                     if let Some(&(number, question)) = questions.front()
                         && number <= self.replies
                     {
                         questions.pop_front();
+                        let bytes = match question {
+                            Question::Size(_) => integer(reply).unwrap_or(0),
+                            Question::Known { .. } | Question::Unknown { .. } => bytes,
+                        };
                         self.observed.push(Observed { question, bytes });
                     }
                 }

@@ -65,12 +65,12 @@ impl KeySizes {
         size
     }
 
-    /// Notes that a whole value of `bytes` is written.
+    /// Notes that a key gets a whole value of `bytes`. `key` is only needed for a large one.
     #[inline]
-    pub(super) fn replace(&mut self, name: &[u8], bytes: u64) {
+    pub(super) fn replace(&mut self, key: impl FnOnce() -> Key, bytes: u64) {
         match bytes {
             ..=SMALL_BYTES => self.largest_small = self.largest_small.max(bytes),
-            _ => self.raise(Key::of(name), bytes),
+            _ => self.raise(key(), bytes),
         }
     }
 

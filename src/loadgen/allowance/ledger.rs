@@ -6,7 +6,7 @@ use std::task::Waker;
 use std::time::{Duration, Instant};
 
 use super::batch::{Batch, Client};
-use super::bytes::{BLOCK_BYTES, ByteCosts, Observed, Question};
+use super::bytes::{ByteCosts, CONNECTION_BYTES, Observed, Question};
 use super::request::Request;
 use super::slabs::{CLASSES_MAX, ChunkCosts};
 use super::{Free, Shortage, Usage};
@@ -16,6 +16,9 @@ use crate::loadgen::memcached::split;
 const PATIENCE: Duration = Duration::from_millis(250);
 /// The same if requests are still unanswered, whose buffers may be what fills the memory.
 const PATIENCE_IN_FLIGHT: Duration = Duration::from_secs(2);
+
+/// For how long a server may go on executing the requests of a connection that was closed before their replies.
+const AFTER_CLOSE: Duration = Duration::from_millis(200);
 
 /// Bytes that stay in use after the reply.
 const STORED: usize = 0;
@@ -40,7 +43,8 @@ pub(super) struct Debts {
     pub(super) questions: VecDeque<(u64, Question)>,
     /// The place of the connection among the waiting ones.
     ticket: Option<u64>,
-    is_connected: bool,
+    /// Its part of [`Usage::client_bytes`].
+    kept_bytes: u64,
     client: Client,
 }
 
@@ -74,6 +78,8 @@ pub(super) struct Ledger {
     spent: Accounts,
     /// The part of `spent` whose requests are answered.
     answered: Accounts,
+    /// What closed connections had spent without a reply: when that was, the account, and the amount.
+    abandoned: VecDeque<(Instant, usize, u64)>,
     has_answers: bool,
     is_renewal_asked_for: bool,
     bytes: ByteCosts,
@@ -98,6 +104,7 @@ impl Ledger {
             asked: Instant::now(),
             spent: NOTHING,
             answered: NOTHING,
+            abandoned: VecDeque::new(),
             has_answers: false,
             is_renewal_asked_for: false,
             bytes: ByteCosts::new(knows_values),
@@ -139,6 +146,12 @@ impl Ledger {
             }
             self.has_answers = self.answered != NOTHING;
             (self.free, self.asked) = (Some(free), asked);
+            while let Some(&(closed, account, amount)) = self.abandoned.front()
+                && closed + AFTER_CLOSE <= asked
+            {
+                self.abandoned.pop_front();
+                self.note_answered(account, amount);
+            }
         }
         self.wake_first();
     }
@@ -167,19 +180,20 @@ impl Ledger {
             None if self.is_silent => None,
             None => Some(Obstacle::Others),
             Some(Free::Slabs(_)) => None,
-            Some(Free::Bytes { bytes, .. }) if BLOCK_BYTES > *bytes => {
+            Some(Free::Bytes { bytes, .. }) if CONNECTION_BYTES > *bytes => {
                 Some(Obstacle::TooLarge(Shortage::Connection))
             }
-            Some(Free::Bytes { bytes, .. }) if BLOCK_BYTES > self.room(*bytes) => {
+            Some(Free::Bytes { bytes, .. }) if CONNECTION_BYTES > self.room(*bytes) => {
                 Some(Obstacle::Others)
             }
             Some(Free::Bytes { .. }) => {
-                self.charge(debts, STORED, BLOCK_BYTES);
+                // Only a reply shows that the server has accepted the connection.
+                self.spent[STORED] += CONNECTION_BYTES;
+                debts.open.push_back((1, STORED, CONNECTION_BYTES));
+                self.keep(debts, CONNECTION_BYTES);
                 None
             }
         };
-        debts.is_connected = obstacle.is_none();
-        self.usage.connections += u64::from(debts.is_connected);
         self.queue(debts, (obstacle.is_none(), obstacle), waker);
         obstacle.is_none()
     }
@@ -210,13 +224,14 @@ impl Ledger {
     ) -> (usize, Option<Obstacle>) {
         let room = self.room(all);
         let mut batch = Batch::new(&mut self.bytes, &mut debts.client, self.asked, room);
-        let (mut at, mut obstacle) = (batch.add_plain(requests), None);
+        let (mut at, mut longest, mut obstacle) = (batch.add_plain(requests), 0, None);
         while let Some(request) = Request::at(requests, at, &mut self.words) {
             match batch.add(&request) {
                 Ok(question) => {
                     let number = debts.sent + batch.total().requests;
                     debts.questions.extend(question.map(|one| (number, one)));
                     at += request.bytes.len();
+                    longest = longest.max(request.bytes.len() as u64);
                 }
                 Err((least, shortage)) => {
                     obstacle = Some(match at == 0 && least > all {
@@ -228,6 +243,8 @@ impl Ledger {
             }
         }
         let total = batch.total();
+        // A server keeps a query buffer for the next long request.
+        self.keep(debts, CONNECTION_BYTES + 2 * longest);
         debts.sent += total.requests;
         self.usage.requests += total.requests;
         self.charge(debts, STORED, total.stored);
@@ -260,6 +277,13 @@ impl Ledger {
         (at, None)
     }
 
+    #[inline]
+    fn keep(&mut self, debts: &mut Debts, bytes: u64) {
+        let more = bytes.saturating_sub(debts.kept_bytes);
+        debts.kept_bytes += more;
+        self.usage.client_bytes += more;
+    }
+
     /// Returns what is left of the `free` bytes.
     #[inline]
     fn room(&self, free: u64) -> u64 {
@@ -280,23 +304,28 @@ impl Ledger {
             && due <= replies
         {
             debts.open.pop_front();
-            if account == BUFFERS {
-                self.spent[account] -= amount;
-            } else {
-                self.answered[account] += amount;
-                self.has_answers = true;
-            }
+            self.note_answered(account, amount);
         }
         observed.iter().for_each(|one| self.bytes.observe(one));
         self.wake_first();
     }
 
-    /// Settles all that a closed connection has spent.
+    #[inline]
+    fn note_answered(&mut self, account: usize, amount: u64) {
+        if account == BUFFERS {
+            self.spent[account] -= amount;
+        } else {
+            self.answered[account] += amount;
+            self.has_answers = true;
+        }
+    }
+
     pub(super) fn close(&mut self, debts: &mut Debts) {
-        self.usage.connections -= u64::from(debts.is_connected);
+        self.usage.client_bytes -= debts.kept_bytes;
         self.bytes.subscribers -= u64::from(debts.client.has_subscribed);
         self.leave_queue(debts);
-        self.settle(debts, u64::MAX, &[]);
+        let abandon = |(_, account, amount)| (Instant::now(), account, amount);
+        self.abandoned.extend(debts.open.drain(..).map(abandon));
     }
 
     #[inline]

@@ -20,7 +20,7 @@ mod tests;
 use std::sync::{Condvar, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 
-pub(crate) use bytes::{BLOCK_BYTES, NEW_KEY_BYTES_MIN};
+pub(crate) use bytes::NEW_KEY_BYTES_MIN;
 pub(super) use connection::{GuardedConnection, Payer};
 pub(crate) use slabs::{SlabClass, Slabs};
 
@@ -63,8 +63,8 @@ pub(crate) struct Allowance {
 #[derive(Debug, Clone, Copy, Default)]
 pub(crate) struct Usage {
     pub(crate) requests: u64,
-    /// The number of open connections.
-    pub(crate) connections: u64,
+    /// What the open connections can keep between their requests.
+    pub(crate) client_bytes: u64,
     /// For how long requests have been waiting for the allowance.
     pub(crate) waited: Duration,
 }

@@ -95,6 +95,18 @@ impl<'a> Request<'a> {
         }
     }
 
+    pub(super) fn keys(&self) -> u64 {
+        let mut keys = 0;
+        self.for_each_key(|_| keys += 1);
+        keys
+    }
+
+    pub(super) fn last_key(&self) -> Key {
+        let mut key = Key::of(b"");
+        self.for_each_key(|name| key = Key::of(name));
+        key
+    }
+
     pub(super) fn longest_argument(&self) -> u64 {
         self.after_key().map(<[u8]>::len).max().unwrap_or(0) as u64
     }
@@ -115,6 +127,13 @@ impl<'a> Request<'a> {
             .after_key()
             .try_fold(0, |most, word| Some(number(word)?.max(most)));
         Some(most?.saturating_add(1))
+    }
+
+    /// Returns the number of elements in a random sample. An option adds a value or a score to each.
+    pub(super) fn sample(&self) -> u64 {
+        let count = self.word(2);
+        let count = number(count.strip_prefix(b"-").unwrap_or(count)).unwrap_or(1);
+        count.saturating_mul(if self.words.len() > 3 { 2 } else { 1 })
     }
 
     pub(super) fn change(&self) -> Change {
@@ -139,14 +158,12 @@ impl<'a> Request<'a> {
     }
 
     fn adds(&self) -> Change {
-        // A command that moves an element names its destination last.
-        let mut key = Key::of(b"");
-        self.for_each_key(|name| key = Key::of(name));
         let bytes = self
             .after_key()
             .map(|word| word.len() as u64 + ELEMENT_BYTES);
         Change::Adds {
-            key,
+            // A command that moves an element names its destination last.
+            key: self.last_key(),
             bytes: bytes.sum(),
             end: 0,
         }

@@ -59,15 +59,6 @@ impl Slabs {
         let classes = self.classes.iter().zip(chunks);
         classes.map(|(class, chunks)| class.pages_for(chunks)).sum()
     }
-
-    /// Returns for how many of `bytes` there is room, if they need these numbers of `chunks`.
-    pub(crate) fn share_that_fits(&self, chunks: &[u64], bytes: u64) -> u64 {
-        let fits = |per_mille: &u64| {
-            self.pages_for(chunks.iter().map(|all| (all * per_mille).div_ceil(1000)))
-                <= self.free_pages
-        };
-        bytes * (0..=1000).rev().find(fits).unwrap_or(0) / 1000
-    }
 }
 
 #[derive(Debug, Default)]
@@ -178,7 +169,7 @@ impl ChunkCosts {
 
     #[inline]
     fn store(&mut self, key: &[u8], value: &[u8], slabs: &Slabs) {
-        self.sizes.replace(key, value.len() as u64);
+        self.sizes.replace(|| Key::of(key), value.len() as u64);
         let bytes = stored_key_bytes(key) + value.len() as u64;
         self.item_between(bytes, bytes, slabs);
     }

@@ -28,7 +28,7 @@ impl Run<'_> {
         if matches!(result, Err(RunEnd::Failed(RunError::NotAllowed(_)))) {
             return result;
         }
-        match free_memory::shortage(self.plan, server, place) {
+        match free_memory::shortage(server, place) {
             Some(why) => Err(RunEnd::Failed(RunError::NotAllowed(why))),
             None => result,
         }
@@ -57,7 +57,7 @@ impl Run<'_> {
             }
             return ended;
         }
-        if watched.requests == 0 {
+        if watched.is_untouched {
             state.repetition.phases.clear();
             state.is_left_out = true;
         }

@@ -67,21 +67,61 @@ fn replies_that_do_not_fit_together_are_fetched_in_turn() {
 
 #[test]
 fn large_values_of_others_are_read_without_evicting_any() {
-    let Some(shared) = Shared::single(Kind::Redis, 0) else {
+    let Some(shared) = Shared::single(Kind::Redis, 2000) else {
         return;
     };
     let server = &shared.nodes[0];
-    (0..4).for_each(|key| server.ask::<()>(&format!("SETRANGE large:{key} 500000 x")));
+    (0..100).for_each(|key| server.ask::<()>(&format!("SETRANGE large:{key} 150000 x")));
     shared.leave_free(|_| 8 * MIB);
+    // The names are read in their order, so all large values come at once, after small ones.
+    let by_scan = "keys: { existing: { match: '*' }, count: 5000 }\nphases: [ read: { clients: 20, pipeline: 16 } ]";
+    let by_template = "keys: { existing: true, name: '{i}', count: 100 }\nphases:\n  \
+        - mix: { name: small, operations: { 'GET app:{key}': 100% }, count: 100 }\n  \
+        - mix: { name: large, operations: { 'MGET large:{key} large:1 large:2': 100% }, count: 200, clients: 20, pipeline: 8 }";
+    for (workload, requests) in [(by_scan, 2100), (by_template, 200)] {
+        let place = Place::with(workload);
+        place.must_end(0, &run(&shared));
+        let recording = place.recording();
+        let last = recording.variants[0].repetitions[0].phases.last().unwrap();
+        assert_eq!(
+            (last.operations, last.misses, server.info("evicted_keys")),
+            (requests, 0, 0)
+        );
+    }
+}
+
+#[test]
+fn replies_can_be_larger_than_all_data() {
+    for command in [
+        "SRANDMEMBER s{key} -10",
+        "HMGET h{key} f f f f f f",
+        "ECHO {value}",
+    ] {
+        let Some(shared) = redis(16 * MIB) else {
+            return;
+        };
+        let place = Place::with(&format!(
+            "keys: {{ count: 1 }}\nvalues: {{ fixed: 200kb }}\nphases:\n  \
+             - mix: {{ name: write, operations: {{ write: {{ share: 100%, send: ['SADD s{{key}} {{value}}', 'HSET h{{key}} f {{value}}'] }} }}, count: 1 }}\n  \
+             - mix: {{ operations: {{ '{command}': 100% }}, count: 160, clients: 10, pipeline: 16 }}"
+        ));
+        place.must_end(0, &run(&shared));
+        shared.assert_untouched(command);
+    }
+}
+
+#[test]
+fn one_large_value_may_take_a_quarter_of_the_free_memory() {
+    let Some(shared) = redis(8 * MIB) else { return };
     let place = Place::with(
-        "keys: { name: 'large:{i}', count: 4, existing: true }\nphases: [ read: { keys: uniform, count: 400, clients: 10, pipeline: 20 } ]",
+        "keys: { count: 1 }\nphases: [ mix: { operations: { 'SETBIT {key} {number:1..16000000} 1': 100% }, count: 200 } ]",
     );
     place.must_end(0, &run(&shared));
-    assert_eq!(
-        place.recording().variants[0].repetitions[0].phases[0].hits,
-        400
+    place.must_end(
+        0,
+        &format!("bench {} -t set -d 1500000 -n 3 -c 1 -q", shared.url()),
     );
-    assert_eq!(server.info("evicted_keys"), 0);
+    shared.assert_untouched("after the large values");
 }
 
 #[test]
@@ -99,9 +139,22 @@ fn a_reply_that_is_larger_than_the_free_memory_is_not_asked_for() {
 }
 
 #[test]
+fn long_requests_take_memory_although_they_store_nothing() {
+    let Some(shared) = redis(8 * MIB) else { return };
+    let line = format!(
+        "bench {} -q -n 500 -P 8 -d 300000 ping __data__",
+        shared.url()
+    );
+    Place::with("")
+        .must_end(1, &line)
+        .must_be(1, &["the run was stopped", "fewer clients"]);
+    shared.assert_untouched("after the stop");
+}
+
+#[test]
 fn too_many_clients_are_refused() {
-    let Some(shared) = redis(3 * MIB) else { return };
-    let place = Place::with("keys: { count: 10 }\nphases: [ read: { count: 1000, clients: 400 } ]");
+    let Some(shared) = redis(2 * MIB) else { return };
+    let place = Place::with("keys: { count: 10 }\nphases: [ read: { count: 1000, clients: 100 } ]");
     place
         .must_end(2, &run(&shared))
         .must_be(2, &["fewer clients"]);
