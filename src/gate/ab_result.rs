@@ -25,9 +25,12 @@ pub struct AbResult {
     pub is_out_of_time: bool,
     /// Whether baseline and candidate are one server, so that only their speed can be compared.
     pub is_one_server: bool,
-    /// What has happened beside the keys of others on an external server: evictions, and requests that were held back.
+    /// A warning for each server with keys of others that has evicted keys.
     #[serde(skip_serializing_if = "Vec::is_empty")]
-    pub(crate) warnings: Vec<String>,
+    pub(crate) evictions: Vec<String>,
+    /// A warning for each server whose requests were held back to protect the keys of others.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub(crate) held_back: Vec<String>,
 }
 
 impl From<&Contested> for AbResult {
@@ -39,7 +42,8 @@ impl From<&Contested> for AbResult {
             samples: contested.pairs.iter().map(Samples::from).collect(),
             is_out_of_time: false,
             is_one_server: false,
-            warnings: Vec::new(),
+            evictions: Vec::new(),
+            held_back: Vec::new(),
         }
     }
 }

@@ -203,8 +203,9 @@ struct AbRun<'a> {
     pairs: Vec<Samples>,
     /// The hit ratio, memory and evictions of the caches in each replay of a trace.
     replays: Vec<Replayed>,
-    /// One warning of each kind for each side, the worst kind first.
-    warnings: BTreeMap<(u8, &'static str), String>,
+    /// The latest warnings about each side, by its name.
+    evictions: BTreeMap<&'static str, String>,
+    held_back: BTreeMap<&'static str, String>,
     /// The leases that keep other runs away from the keys of this test on external servers.
     _reservation: Reservation,
 }
@@ -281,7 +282,8 @@ impl<'a> AbRun<'a> {
             servers: None,
             pairs: Vec::new(),
             replays: Vec::new(),
-            warnings: BTreeMap::new(),
+            evictions: BTreeMap::new(),
+            held_back: BTreeMap::new(),
             _reservation: reservation,
         };
         arena.maxmemory_bytes = arena.limit()?;
@@ -360,13 +362,12 @@ impl<'a> AbRun<'a> {
                 .waited;
             // Each server has the load for about half of the time.
             let slowed = free_memory::slowed_down(waited.as_secs_f64(), took.as_secs_f64() / 2.0);
-            if let Some(evicted) = free_memory::evictions(server).pop() {
-                self.warnings.entry((0, name)).or_insert(evicted);
-            }
-            self.warnings.extend(slowed.map(|text| ((1, name), text)));
+            let of_side = |text| (name, format!("{name}: {text}"));
+            (self.evictions).extend(free_memory::evictions(server).pop().map(of_side));
+            self.held_back.extend(slowed.map(of_side));
             stopped = stopped.or(shortage);
         }
-        stopped.map_or(Ok(()), |why| Err(RunError::NotAllowed(why)))
+        stopped.map_or(Ok(()), Err)
     }
 
     /// Measures a number of pairs on new servers. Stops early when the whole test has `wanted` pairs.
@@ -622,9 +623,8 @@ impl<'a> AbRun<'a> {
             samples: self.pairs,
             is_out_of_time,
             is_one_server: self.gauges.is_one_server,
-            warnings: (self.warnings.iter())
-                .map(|((_, side), text)| format!("{side}: {text}"))
-                .collect(),
+            evictions: self.evictions.into_values().collect(),
+            held_back: self.held_back.into_values().collect(),
         })
     }
 

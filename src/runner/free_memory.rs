@@ -5,8 +5,8 @@
 
 use std::ops::{ControlFlow, Range};
 
-use super::key_memory;
 use super::key_names::for_each_replayed_write;
+use super::{RunError, key_memory};
 use crate::loadgen::StopFlag;
 use crate::loadgen::allowance::Shortage;
 use crate::loadgen::memcached::stored_key_bytes;
@@ -226,7 +226,7 @@ fn certain_keys(plan: &Plan) -> Vec<Range<u64>> {
 
 /// Says why the run was stopped `place`, as in "in phase `save`", if an allowance on `server` has run out. A run that has sent nothing
 /// counts as refused.
-pub(super) fn shortage(server: &mut RunningTarget, place: &str) -> Option<String> {
+pub(super) fn shortage(server: &mut RunningTarget, place: &str) -> Option<RunError> {
     let watched = server.watched()?;
     let (peer, what, free) = watched.shortage?;
     if watched.is_untouched {
@@ -235,20 +235,28 @@ pub(super) fn shortage(server: &mut RunningTarget, place: &str) -> Option<String
     let (what, cure) = match what {
         Shortage::Connection => ("the buffers of another client", "fewer clients"),
         Shortage::Write => ("the next write", "fewer or smaller keys, fewer clients"),
+        Shortage::Item => (
+            "the next item, whose slab class needs a page or room in the file of extstore",
+            "fewer keys or fewer different sizes",
+        ),
         Shortage::Reply => ("the next reply", "smaller values or ranges"),
     };
     // A run without results has no warnings.
     let evicted = evictions(server)
         .into_iter()
         .filter(|_| watched.is_untouched);
-    Some(format!(
+    let why = format!(
         "the run was stopped {place}, after {} requests, to protect the keys of others: {peer} has no free memory for {what}. It had {} \
-         at the start for keys, the buffers of clients and the replication backlog, and a tenth of that is left to other clients. \
+         at the start for keys and buffers, and a tenth of that is left to other clients. \
          Use {cure}, or an empty server. {OR_EVICT}{}",
         format::count(watched.requests),
         format::bytes(free as f64),
         evicted.map(|text| format!("; {text}")).collect::<String>()
-    ))
+    );
+    Some(match watched.is_untouched {
+        true => RunError::NotAllowed(why),
+        false => RunError::Target(why),
+    })
 }
 
 /// Returns a warning for each guarded node that has evicted keys nevertheless.
@@ -278,6 +286,10 @@ pub(super) fn slowed_down(waited_s: f64, elapsed_s: f64) -> Option<String> {
         )
     })
 }
+
+/// The warning for a phase that was stopped.
+pub(super) const NEVER_SENT: &str = "its last requests were held back until the run was stopped, and never sent. They count as failed and \
+    slow, which is no fault of the server";
 
 fn at_stake(node: &Shared) -> String {
     let consequence = match node.evicts {

@@ -136,9 +136,12 @@ impl Run<'_> {
             true => self.run_with_sampling(&mut state),
             false => self.run_as_part(&mut state),
         };
-        let stop = self
-            .unless_out_of_memory(&mut state.server, "after its phases", result)
-            .err();
+        let stop = match result {
+            Err(failed @ RunEnd::Failed(_)) => Some(failed),
+            result => {
+                guarded::unless_out_of_memory(&mut state.server, "after its phases", result).err()
+            }
+        };
         self.look_at_evicted_others(&state);
         self.observer.on_step("cleaning up");
         let was_full = room(self.plan, &state.repetition).is_some();
@@ -235,8 +238,11 @@ impl Run<'_> {
             ..Repetition::default()
         };
         let application = self.start_application(variant, server.access());
-        let application =
-            self.unless_out_of_memory(&mut server, "at the start of the application", application)?;
+        let application = guarded::unless_out_of_memory(
+            &mut server,
+            "at the start of the application",
+            application,
+        )?;
         let origin = self.meet(0)?.unwrap_or_else(Instant::now);
         Ok(RepetitionState {
             application,

@@ -110,7 +110,7 @@ pub(super) fn rewrite_leases(access: &Access, control: &mut Control) {
 }
 
 /// Records in the lease for CONFIG SET that a directive was changed.
-pub(super) fn note_change(access: &Access, change: Change) {
+pub(super) fn note_change(access: &Access, change: &Change) {
     // Everybody who may read keys can read the lease, so it gets no password.
     if [&change.before, &change.now]
         .iter()

@@ -65,11 +65,11 @@ pub(super) fn change(
         now: now.to_owned(),
         server: server.clone(),
     };
-    lease::note_change(access, change(""));
+    lease::note_change(access, &change(""));
     control.configure(name, value)?;
     let now = control.configuration(name)?.remove(name);
     let now = now.unwrap_or_default();
-    lease::note_change(access, change(&now));
+    lease::note_change(access, &change(&now));
     with(access, name, |one| one.now = now);
     Ok(())
 }

@@ -313,9 +313,7 @@ fn database(path: &str) -> Result<u32, String> {
     }
     let number = path.parse().ok().filter(|number| *number < DATABASES);
     number.ok_or_else(|| {
-        format!(
-            "the path of the address is not the number of a database; write one, as in redis://host:port/0 or unix:///path?db=0"
-        )
+        "the path of the address is not the number of a database; write one, as in redis://host:port/0 or unix:///path?db=0".to_owned()
     })
 }
 

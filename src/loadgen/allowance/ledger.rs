@@ -7,7 +7,7 @@ use std::time::{Duration, Instant};
 
 use super::batch::{Batch, Client};
 use super::bytes::{ByteCosts, CONNECTION_BYTES, Observed, Question};
-use super::request::Request;
+use super::request::{Places, Request};
 use super::slabs::{CLASSES_MAX, ChunkCosts};
 use super::{Free, Shortage, Usage};
 use crate::loadgen::memcached::split;
@@ -91,7 +91,7 @@ pub(super) struct Ledger {
     /// Since when the first waiting request has been too large.
     short_since: Option<Instant>,
     usage: Usage,
-    words: Vec<Range<usize>>,
+    places: Places,
     pub(super) shortage: Option<Shortage>,
     pub(super) is_closed: bool,
 }
@@ -114,7 +114,7 @@ impl Ledger {
             waiting_since: None,
             short_since: None,
             usage: Usage::default(),
-            words: Vec::new(),
+            places: Places::default(),
             shortage: None,
             is_closed: false,
         }
@@ -153,7 +153,10 @@ impl Ledger {
                 self.note_answered(account, amount);
             }
         }
-        self.wake_first();
+        match self.is_silent {
+            true => self.waiting.values().for_each(Waker::wake_by_ref),
+            false => self.wake_first(),
+        }
     }
 
     /// Whether fresh figures would help a waiting request, or should arrive before one has to wait.
@@ -175,9 +178,9 @@ impl Ledger {
     /// Spends the cost of a new connection. Returns false if it must wait until `waker` is woken.
     pub(super) fn connect(&mut self, debts: &mut Debts, waker: &Waker) -> bool {
         let obstacle = match &self.free {
+            // The attempt must fail as it does without an allowance, because that makes a client look for the new master.
+            _ if self.is_silent && self.shortage.is_none() => None,
             _ if !self.is_turn_of(debts) => Some(Obstacle::Others),
-            // The attempt to connect shows what is wrong with the node.
-            None if self.is_silent => None,
             None => Some(Obstacle::Others),
             Some(Free::Slabs(_)) => None,
             Some(Free::Bytes { bytes, .. }) if CONNECTION_BYTES > *bytes => {
@@ -225,7 +228,7 @@ impl Ledger {
         let room = self.room(all);
         let mut batch = Batch::new(&mut self.bytes, &mut debts.client, self.asked, room);
         let (mut at, mut longest, mut obstacle) = (batch.add_plain(requests), 0, None);
-        while let Some(request) = Request::at(requests, at, &mut self.words) {
+        while let Some(request) = Request::at(requests, at, &mut self.places) {
             match batch.add(&request) {
                 Ok(question) => {
                     let number = debts.sent + batch.total().requests;
@@ -258,13 +261,13 @@ impl Ledger {
             return (0, None);
         };
         let mut at = 0;
-        while let Some(end) = split(requests, at, &mut self.words) {
+        while let Some(end) = split(requests, at, &mut self.places.words) {
             let word = |place: &Range<usize>| requests.get(place.clone()).unwrap_or_default();
-            let words = self.words.iter().map(word);
+            let words = self.places.words.iter().map(word);
             let Some(cost) = self.chunks.add(words, slabs, &mut self.spent) else {
                 let obstacle = match self.chunks.fits_alone(slabs) {
                     true => Obstacle::Others,
-                    false => Obstacle::TooLarge(Shortage::Write),
+                    false => Obstacle::TooLarge(Shortage::Item),
                 };
                 return (at, Some(obstacle));
             };

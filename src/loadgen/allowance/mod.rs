@@ -48,6 +48,8 @@ pub(crate) enum Free {
 pub(crate) enum Shortage {
     Connection,
     Write,
+    /// A write to memcached.
+    Item,
     Reply,
 }
 

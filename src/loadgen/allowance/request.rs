@@ -11,9 +11,17 @@ pub(super) const ELEMENT_BYTES: u64 = 16;
 /// Servers refuse to make a string larger.
 const STRING_BYTES_MAX: u64 = 512 << 20;
 
+/// The positions of the words and the indices of the keys in a request. They are kept, so that the next request allocates nothing.
+#[derive(Debug, Default)]
+pub(super) struct Places {
+    pub(super) words: Vec<Range<usize>>,
+    keys: Vec<usize>,
+}
+
 pub(super) struct Request<'a> {
     pub(super) bytes: &'a [u8],
     pub(super) words: &'a [Range<usize>],
+    keys: &'a [usize],
     /// None for the command of a module.
     pub(super) command: Option<&'static Command>,
 }
@@ -41,23 +49,28 @@ pub(super) enum Change {
 impl<'a> Request<'a> {
     /// Returns the request at the position `at`, unless it is incomplete.
     #[inline]
-    pub(super) fn at(
-        requests: &'a [u8],
-        at: usize,
-        words: &'a mut Vec<Range<usize>>,
-    ) -> Option<Self> {
+    pub(super) fn at(requests: &'a [u8], at: usize, places: &'a mut Places) -> Option<Self> {
+        let Places { words, keys } = places;
         let rest = requests.get(at..).filter(|rest| !rest.is_empty())?;
         let bytes = rest.get(..split(rest, 0, words)?)?;
         let mut request = Self {
             bytes,
             words,
+            keys: &[],
             command: None,
         };
-        request.command =
-            Command::named(request.word(0)).map(|command| match command.has_subcommands {
-                true => command.subcommand(request.word(1)).unwrap_or(command),
-                false => command,
-            });
+        let word = |place| request.word(place);
+        let command = Command::named(word(0)).map(|command| match command.has_subcommands {
+            true => command.subcommand(word(1)).unwrap_or(command),
+            false => command,
+        });
+        keys.clear();
+        match command {
+            Some(command) => command.for_each_key(request.words.len(), word, |key| keys.push(key)),
+            // Most commands of modules begin with their key.
+            None => keys.push(1),
+        }
+        (request.command, request.keys) = (command, keys);
         Some(request)
     }
 
@@ -85,26 +98,19 @@ impl<'a> Request<'a> {
         self.command.is_some_and(|command| command.has(flag))
     }
 
-    pub(super) fn for_each_key(&self, mut found: impl FnMut(&[u8])) {
-        let word = |place| self.word(place);
-        match self.command {
-            Some(command) => {
-                command.for_each_key(self.words.len(), word, |place| found(word(place)))
-            }
-            None => found(word(1)),
-        }
+    pub(super) fn for_each_key(&self, found: impl FnMut(&[u8])) {
+        self.keys
+            .iter()
+            .map(|place| self.word(*place))
+            .for_each(found);
     }
 
     pub(super) fn keys(&self) -> u64 {
-        let mut keys = 0;
-        self.for_each_key(|_| keys += 1);
-        keys
+        self.keys.len() as u64
     }
 
     pub(super) fn last_key(&self) -> Key {
-        let mut key = Key::of(b"");
-        self.for_each_key(|name| key = Key::of(name));
-        key
+        Key::of(self.keys.last().map_or(b"", |place| self.word(*place)))
     }
 
     pub(super) fn longest_argument(&self) -> u64 {

@@ -6,7 +6,7 @@ use std::time::{Duration, Instant};
 use super::batch::{Batch, Client};
 use super::bytes::ByteCosts;
 use super::ledger::{Debts, Ledger};
-use super::request::Request;
+use super::request::{Places, Request};
 use super::{Free, Shortage, SlabClass, Slabs};
 use crate::loadgen::resp::encode::append_command;
 
@@ -68,12 +68,26 @@ fn small_requests_wait_behind_a_large_one_that_then_ends_the_run() {
 }
 
 #[test]
+fn a_closed_connection_counts_for_a_moment_and_a_silent_node_may_be_tried() {
+    let (mut ledger, [mut lost, mut next]) = (Ledger::new(true), <[Debts; 2]>::default());
+    renew(&mut ledger, bytes(60_000), Duration::ZERO);
+    assert!(ledger.connect(&mut lost, Waker::noop()));
+    ledger.close(&mut lost);
+    renew(&mut ledger, bytes(60_000), Duration::ZERO);
+    assert!(!ledger.connect(&mut next, Waker::noop()));
+    renew(&mut ledger, None, Duration::ZERO);
+    assert!(ledger.connect(&mut next, Waker::noop()));
+    (0..2).for_each(|_| renew(&mut ledger, bytes(60_000), Duration::from_secs(1)));
+    assert!(ledger.connect(&mut Debts::default(), Waker::noop()));
+}
+
+#[test]
 fn the_fast_path_costs_the_same() {
     let requests =
         encoded(&["SET a 12345678", "GET a", "SET key-10 1234", "GET key-10"]).repeat(50);
     let total = |is_fast: bool| {
         let (mut costs, mut client, mut words) =
-            (ByteCosts::new(true), Client::default(), Vec::new());
+            (ByteCosts::new(true), Client::default(), Places::default());
         costs.renew(1 << 30, 1 << 20, 0);
         let mut batch = Batch::new(&mut costs, &mut client, Instant::now(), 1 << 30);
         let mut at = if is_fast {

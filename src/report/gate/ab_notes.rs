@@ -7,11 +7,8 @@ use crate::stats::{Summary, format};
 
 pub(super) fn notes(result: &AbResult) -> Vec<String> {
     let contest = &result.contested;
-    let warnings = result
-        .warnings
-        .iter()
-        .map(|text| format!("Warning for the {text}."));
-    let mut notes: Vec<String> = warnings.chain(replays(contest)).collect();
+    let mut notes = result.evictions.clone();
+    notes.extend(replays(contest));
     let clocks = (&contest.baseline.clock, &contest.candidate.clock);
     if clocks.0 != clocks.1 {
         notes.push(format!(

@@ -57,6 +57,9 @@ pub(crate) struct Context {
     pub(super) ab_test: Option<AbResult>,
     /// The comparison of two traces by key pattern; absent in other gates.
     pub(crate) traces: Option<ByPattern>,
+    /// Whether a server with keys of others has evicted keys during the gate.
+    #[serde(skip)]
+    pub(super) has_evicted_others: bool,
     #[serde(skip)]
     pub(super) rows: Vec<Row>,
 }
@@ -65,6 +68,8 @@ impl Explained {
     pub(crate) fn of(parts: &Parts<'_>, basis: &Basis<'_>) -> Self {
         let many = parts.recording.is_some_and(|one| one.variants.len() > 1);
         let mut context = Context::of(parts, basis);
+        context.has_evicted_others = parts.recording.is_some_and(Recording::has_evicted_others)
+            || basis.ab_test.is_some_and(|one| !one.evictions.is_empty());
         let (inherited, unexpected) = unexpected(parts, basis);
         let unexpected = unexpected.iter().map(|one| failures::unexpected(one, many));
         let unexpected: Vec<Check> = unexpected.collect();
@@ -86,6 +91,7 @@ impl Explained {
         }
         if let Some(contest) = parts.contest {
             checks.extend(context.ab_test.iter().flat_map(ab::checks));
+            checks.extend(context.ab_test.iter().flat_map(unchecked::held_back));
             let plan = parts.recording.map(|one| &one.plan);
             let failed = crate::gate::failures::unexpected_in_contest(contest, plan);
             checks.extend(failed.iter().map(failures::of_contest));

@@ -7,6 +7,7 @@ use crate::recording::provenance::Provenance;
 use crate::report::document::{
     self, Block, Column, Document, Mark, Notice, Section, TableOf, Text, Tone, detail, literal,
 };
+use crate::report::headline::EVICTED_OTHERS;
 
 /// Maximum number of passed checks of one kind that are listed. More are folded on pages, and only counted in the terminal.
 pub(super) const PASSED_SHOWN: usize = 12;
@@ -60,7 +61,10 @@ impl GateFigures {
             title: title.into(),
             verdict: Some((mark(self.verdict), self.workload.clone())),
             subject: subject + &self.candidate + against + detail("."),
-            answer: self.sentence().into(),
+            answer: match context.has_evicted_others {
+                true => format!("{EVICTED_OTHERS} {}", self.sentence()).into(),
+                false => self.sentence().into(),
+            },
             caveat: context
                 .other_release
                 .as_ref()

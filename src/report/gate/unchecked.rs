@@ -1,6 +1,7 @@
 //! Inconclusive checks for what a workload asks to verify, but its run could not. A count of 0 must not pass for a check that never ran.
 
 use super::{Check, Kind, Passage};
+use crate::gate::AbResult;
 use crate::recording::model::Recording;
 use crate::workload::plan::Plan;
 
@@ -25,6 +26,11 @@ pub(super) fn of_ab_test(plan: &Plan) -> Option<Check> {
     let detail = "an A/B test does not check for lost writes; run `cachebench gate` with each server as --target";
     plan.read_back
         .then(|| inconclusive("read_back.lost", detail.to_owned()))
+}
+
+/// Requests that wait for an allowance measure the free memory of a server, and not its speed.
+pub(super) fn held_back(result: &AbResult) -> impl Iterator<Item = Check> {
+    (result.held_back.iter()).map(|why| inconclusive("speed", why.clone()))
 }
 
 fn lost_writes(recording: &Recording) -> Option<Check> {

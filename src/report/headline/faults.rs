@@ -12,6 +12,10 @@ use crate::stats::format;
 use crate::workload::plan::Unit;
 use crate::workload::plan::metric::PhaseMeasure;
 
+/// It comes before everything else, also in the verdict of a gate.
+pub(crate) const EVICTED_OTHERS: &str =
+    "The server evicted keys during the run, and keys of others may be among them; see below.";
+
 /// With more failed requests than this share, they are the result of a run.
 const MOSTLY_FAILED: f64 = 0.5;
 
@@ -28,8 +32,7 @@ pub(super) fn tell(run: &Run<'_>, draft: &mut Draft) {
         draft.say("The measured phases have no result.".to_owned());
     }
     if run.recording.has_evicted_others() {
-        let evicted = "The server evicted keys during the run, and keys of others may be among them; see the warning.";
-        draft.begin_with(evicted.to_owned());
+        draft.begin_with(EVICTED_OTHERS.to_owned());
     }
     if let Some((variant, pause_s)) = draft.pause.take().filter(|_| draft.starved.is_none()) {
         let pause = Unit::Seconds.format(pause_s);

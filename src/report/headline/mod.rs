@@ -25,6 +25,7 @@ mod survival;
 mod topic;
 mod words;
 
+pub(crate) use self::faults::EVICTED_OTHERS;
 pub(crate) use self::model::{Headline, Rating, Topic};
 
 use self::draft::Draft;

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use super::RepetitionState;
 use crate::recording::model::FigureKind;
-use crate::runner::{Run, RunEnd, RunError, free_memory, warnings};
+use crate::runner::{Run, RunEnd, free_memory, warnings};
 use crate::targets::{RunningTarget, TargetError};
 
 /// Returns for how long requests have waited for the allowance so far.
@@ -12,26 +12,19 @@ pub(super) fn waited(server: &RunningTarget) -> Duration {
     server.watched().unwrap_or_default().waited
 }
 
+/// Returns `result`, or the real reason if the allowance has run out `place`, which stops a run as an interrupt does.
+pub(super) fn unless_out_of_memory<T>(
+    server: &mut RunningTarget,
+    place: &str,
+    result: Result<T, RunEnd>,
+) -> Result<T, RunEnd> {
+    free_memory::shortage(server, place).map_or(result, |error| Err(RunEnd::Failed(error)))
+}
+
 impl Run<'_> {
     pub(super) fn guard(&self, server: &mut RunningTarget) -> Result<(), TargetError> {
         let parts = self.parts.as_ref().map_or(1, |parts| parts.size());
         free_memory::guard(self.plan, server, parts.into(), self.interrupt)
-    }
-
-    /// Returns `result`, or the real reason if the allowance has run out `place`, which stops a run as an interrupt does.
-    pub(super) fn unless_out_of_memory<T>(
-        &self,
-        server: &mut RunningTarget,
-        place: &str,
-        result: Result<T, RunEnd>,
-    ) -> Result<T, RunEnd> {
-        if matches!(result, Err(RunEnd::Failed(RunError::NotAllowed(_)))) {
-            return result;
-        }
-        match free_memory::shortage(server, place) {
-            Some(why) => Err(RunEnd::Failed(RunError::NotAllowed(why))),
-            None => result,
-        }
     }
 
     /// Says what the allowance has done to the phases from `index` on, which have `ended`. Requests had waited for it for `before`.
@@ -46,24 +39,31 @@ impl Run<'_> {
             return ended;
         };
         let label = self.label(state.variant);
-        if watched.shortage.is_none() {
-            let waited_s = watched.waited.saturating_sub(before).as_secs_f64();
-            for record in state.repetition.phases.iter().skip(index) {
-                let told = free_memory::slowed_down(waited_s, record.elapsed_s);
-                let told = told.map(|text| format!("{}: {text}", warnings::place(&label, record)));
-                self.warn(
-                    told.map(|text| warnings::about(&label, record, &[FigureKind::Speed], text)),
-                );
-            }
-            return ended;
+        let waited_s = watched.waited.saturating_sub(before).as_secs_f64();
+        for record in state.repetition.phases.iter().skip(index) {
+            let (told, figures) = match watched.shortage {
+                None => (
+                    free_memory::slowed_down(waited_s, record.elapsed_s),
+                    &[FigureKind::Speed][..],
+                ),
+                Some(_) => (
+                    Some(free_memory::NEVER_SENT.to_owned()),
+                    &[FigureKind::Speed, FigureKind::Errors][..],
+                ),
+            };
+            let told = told.map(|text| format!("{}: {text}", warnings::place(&label, record)));
+            self.warn(
+                told.filter(|_| !watched.is_untouched)
+                    .map(|text| warnings::about(&label, record, figures, text)),
+            );
         }
-        if watched.is_untouched {
+        if watched.is_untouched && watched.shortage.is_some() {
             state.repetition.phases.clear();
             state.is_left_out = true;
         }
         let name = self.plan.phases.get(index).map_or("", |phase| &phase.name);
         let place = format!("in phase `{name}` of `{label}`");
-        self.unless_out_of_memory(&mut state.server, &place, ended)
+        unless_out_of_memory(&mut state.server, &place, ended)
     }
 
     pub(super) fn look_at_evicted_others(&mut self, state: &RepetitionState) {

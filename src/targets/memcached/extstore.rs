@@ -1,4 +1,4 @@
-//! Makes a memcached forget the keys whose values it has lost.
+//! The room in the file of extstore, and the keys whose values it has lost.
 //!
 //! When the file of extstore is full, memcached drops values and leaves their headers in memory, so that the keys seem to exist. A
 //! read shows the truth, but it needs memory, for which the server may drop further values. Its crawler needs none.
@@ -7,10 +7,22 @@ use std::time::{Duration, Instant};
 
 use crate::loadgen::memcached::STATS;
 use crate::loadgen::{Access, StopFlag};
-use crate::targets::admin_connection::Control;
+use crate::targets::admin_connection::{Control, Info};
 
 const PATIENCE: Duration = Duration::from_secs(60);
 const RETRY: Duration = Duration::from_millis(20);
+
+/// The server drops a page of its file when none is free, and needs another one for compaction.
+const SPARE_PAGES: u64 = 2;
+
+/// Returns how much of the file is free if all items in memory go there too. None without extstore.
+pub(in crate::targets) fn free_bytes(info: &Info) -> Option<u64> {
+    let told = |name: &str| info.count(&format!("{STATS}extstore_{name}"));
+    let pages = told("pages_free").saturating_add(told("pages_used"));
+    let page_bytes = told("limit_maxbytes").checked_div(pages)?;
+    let free = told("pages_free").saturating_sub(SPARE_PAGES) * page_bytes;
+    Some(free.saturating_sub(info.count("used_memory")))
+}
 
 /// Returns whether every key that `node` has from now on has its value. A proxy does not tell whether its servers use extstore.
 pub(in crate::targets) fn remove_dead_keys(node: &Access, interrupt: &StopFlag) -> bool {

@@ -5,7 +5,9 @@ use std::process::Stdio;
 use cachebench::recording::model::Outcome;
 
 use super::servers::{self, MIB, Shared};
-use crate::common::{Kind, wait_while_running};
+use crate::common::memcached::Memcached;
+use crate::common::wait::wait_until;
+use crate::common::{Kind, Server, wait_while_running};
 use crate::tool::{Ending, Place};
 
 /// Returns a Redis with 2,000 keys of others and so many bytes free.
@@ -271,10 +273,9 @@ fn a_full_memcached_is_read_without_a_lease() {
     let Some(server) = servers::memcached(3) else {
         return;
     };
-    let (value, full) = (
-        "x".repeat(100),
-        |server: &crate::common::memcached::Memcached| server.stat("evictions") > 0,
-    );
+    let (value, full) = ("x".repeat(100), |server: &Memcached| {
+        server.stat("evictions") > 0
+    });
     let mut written = 0;
     while !full(&server) {
         let writes: String = (written..written + 500)
@@ -297,4 +298,67 @@ fn a_full_memcached_is_read_without_a_lease() {
         ["evictions", "curr_items"].map(|name| server.stat(name)),
         before
     );
+}
+
+#[test]
+fn the_file_of_extstore_is_not_filled() {
+    let place = Place::with(
+        "keys: { count: 1M }\nvalues: { fixed: 8000b }\nphases: [ mix: { operations: { set: 1 }, rate: 1k/s, for: 1h } ]",
+    );
+    let file = place.folder().join("values");
+    let options = format!(
+        "-m 32 -o ext_page_size=4,ext_wbuf_size=2,ext_item_age=1,ext_path={}:32m",
+        file.display()
+    );
+    let Some(server) = Memcached::start(&options) else {
+        return;
+    };
+    let value = "x".repeat(8000);
+    let writes: String = (0..200)
+        .map(|key| format!("ms app:{key} 8000 q\r\n{value}\r\n"))
+        .collect();
+    server.ask(&format!("{writes}mn\r\n"), "MN");
+    let line = format!(
+        "run workload.yaml --quiet --out out --target {}",
+        server.url()
+    );
+    place
+        .must_end(1, &line)
+        .must_be(1, &["the run was stopped", "extstore"]);
+    let lost = ["evictions", "extstore_page_evictions"].map(|name| server.stat(name));
+    assert_eq!(lost, [0, 0]);
+}
+
+#[test]
+fn a_replica_with_less_room_limits_the_run() {
+    let Some(shared) = Shared::single(Kind::Redis, 2000) else {
+        return;
+    };
+    let master = &shared.nodes[0];
+    master.ask::<()>("CONFIG SET repl-diskless-sync-delay 0");
+    let replica = Server::start(
+        Kind::Redis,
+        &["--replicaof", "127.0.0.1", &master.port.to_string()],
+    )
+    .unwrap();
+    wait_until("the replica has the keys", || {
+        master
+            .ask::<String>("INFO replication")
+            .contains("state=online")
+    });
+    wait_until("the replica has loaded them", || {
+        replica
+            .ask::<String>("INFO replication")
+            .contains("master_link_status:up")
+    });
+    shared.leave_free(|_| 32 * MIB);
+    let limit = replica.info("used_memory") + 4 * MIB;
+    replica.ask::<()>(&format!("CONFIG SET maxmemory {limit}"));
+    let place = Place::with(
+        "keys: { count: 2000 }\nvalues: { fixed: 4000b }\nphases: [ save: { pipeline: 16 }, read: { read_from: replicas } ]",
+    );
+    place
+        .must_end(1, &run(&shared))
+        .must_be(1, &["stopped in phase `save`"]);
+    assert!(replica.info("used_memory_peak") < limit);
 }
