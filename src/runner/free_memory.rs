@@ -17,7 +17,7 @@ use crate::targets::{Demand, RunningTarget, Shared, Sharing, TargetError};
 use crate::traffic::{KeyNames, ValueGenerator};
 use crate::workload::plan::clean_up::CleanUp;
 use crate::workload::plan::{
-    Choice, Endpoint, KeyDistribution, Load, Operation, PhaseEnd, Plan, ValueOptions,
+    Capacity, Choice, Endpoint, KeyDistribution, Load, Operation, PhaseEnd, Plan, ValueOptions,
 };
 
 /// A run that stores no more than this may use a server that tells neither its memory nor its keys. The connections with which
@@ -193,7 +193,9 @@ fn certain_shortage<'a>(plan: &Plan, sharing: &'a Sharing) -> Option<(&'a Shared
 /// or move them.
 fn certain_keys(plan: &Plan) -> Vec<Range<u64>> {
     let is_plain = plan.value_options() == ValueOptions::default() && plan.events.is_empty();
-    if !is_plain || plan.application.is_some() || plan.reads_existing_keys() {
+    // A run that sets its own limit is refused for that.
+    let sets_limit = plan.capacity != Capacity::AsConfigured;
+    if !is_plain || sets_limit || plan.application.is_some() || plan.reads_existing_keys() {
         return Vec::new();
     }
     let saves = |load: &Load| {

@@ -154,11 +154,18 @@ fn settle(
         )));
     }
     if must_be_evictions && is_external {
-        // Without samples, the results have no number of evicted keys instead of 0.
-        repetition.samples.clear();
+        // Without samples, the results have no number of evicted keys instead of 0. They have no memory either, which is too high a
+        // price unless the workload asks what became of its keys.
+        let so = match repetition.survival {
+            Some(_) => {
+                repetition.samples.clear();
+                "its memory and evictions are missing in the results"
+            }
+            None => "the 0 evictions in the results may be wrong",
+        };
         return Some(remark(&format!(
-            "{all} written keys are gone, but the server reports no evictions in INFO, so its memory and evictions are missing in the \
-             results. Look for them in the monitoring of the service, unless another client has deleted the keys"
+            "{all} written keys are gone, but the server reports no evictions in INFO, so {so}. Look for them in the monitoring of the \
+             service, unless another client has deleted the keys"
         )));
     }
     doubt(format!(
@@ -206,5 +213,18 @@ mod tests {
         let (evicted, warning) = settled(account, 5000);
         assert_eq!(evicted, Some(1000));
         assert!(warning.contains("3,500 of the 5,000"), "{warning}");
+    }
+
+    #[test]
+    fn a_lost_key_leaves_the_memory_of_a_run_without_survival() {
+        let mut variant = fixture::lru_flood().variants.remove(0);
+        let repetition = &mut variant.repetitions[0];
+        (repetition.phases.iter_mut()).for_each(|phase| phase.errors.clear());
+        repetition.survival = None;
+        let samples = repetition.samples.len();
+        let warning = settle(&Account::default(), 1, repetition, ("a", true)).unwrap();
+        assert_eq!(repetition.samples.len(), samples);
+        assert!(warning.text.contains("0 evictions in the results may be"));
+        assert_eq!(settled(Account::default(), 1).0, None);
     }
 }

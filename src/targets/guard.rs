@@ -32,7 +32,11 @@ pub(crate) struct Watched {
 }
 
 /// The allowances are enforced until this value is dropped.
-pub(super) struct Guard(Arc<Nodes>);
+pub(super) struct Guard {
+    nodes: Arc<Nodes>,
+    /// The number of requests that only asked for the sizes of keys.
+    questions: u64,
+}
 
 struct Nodes {
     access: Access,
@@ -72,11 +76,14 @@ impl RunningTarget {
             watched: Mutex::default(),
         });
         enforce(Arc::downgrade(&nodes) as Weak<dyn Allowances>);
-        self.guard = Some(Guard(nodes));
+        self.guard = Some(Guard {
+            nodes,
+            questions: 0,
+        });
     }
 
     /// Asks for the sizes of keys that the run may read without having written them, so that the allowances know them.
-    pub(crate) fn measure_keys(&self, names: impl Iterator<Item = Vec<u8>>, stop: &StopFlag) {
+    pub(crate) fn measure_keys(&mut self, names: impl Iterator<Item = Vec<u8>>, stop: &StopFlag) {
         // The replies to other keys are guessed, and so are all on a server that does not tell.
         let _ = ask_for_sizes(
             &self.access,
@@ -84,6 +91,10 @@ impl RunningTarget {
             self.limits.reply,
             stop,
         );
+        let questions = self.watched().unwrap_or_default().requests;
+        self.guard
+            .iter_mut()
+            .for_each(|guard| guard.questions += questions);
     }
 
     /// Returns none if the server is not guarded.
@@ -96,7 +107,8 @@ impl RunningTarget {
             let located = |what| (node.peer.clone(), what, *lock(&node.free_at_start));
             all.shortage = all.shortage.or(node.allowance.shortage().map(located));
         }
-        all.is_untouched = all.requests == 0 && guard.0.demand.sharers == 1;
+        all.requests -= guard.questions;
+        all.is_untouched = all.requests == 0 && guard.nodes.demand.sharers == 1;
         Some(all)
     }
 
@@ -115,7 +127,7 @@ impl RunningTarget {
 
 impl Guard {
     fn nodes(&self) -> Vec<Arc<Node>> {
-        lock(&self.0.watched).clone()
+        lock(&self.nodes.watched).clone()
     }
 }
 

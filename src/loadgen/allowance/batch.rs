@@ -82,7 +82,9 @@ impl<'a> Batch<'a> {
         cost.requests = u64::from(!subscribes);
         self.spend(cost)
             .map_err(|least| match cost.stored > cost.buffers {
-                true if matches!(change, Change::Nothing) => (least, Shortage::Connection),
+                true if matches!(change, Change::Nothing) && self.client.queued.is_none() => {
+                    (least, Shortage::Connection)
+                }
                 true => (least, Shortage::Write),
                 false if cost.buffers > SMALL_REPLIES_BYTES => (least, Shortage::Reply),
                 false => (least, Shortage::Connection),

@@ -215,6 +215,8 @@ impl ByteCosts {
                     cost.stored += NEW_VALUE_BYTES + (8 * bytes).min(CONVERSION_BYTES);
                     let real = bytes.min(self.own_bytes);
                     let least = match request.has(Flag::Elements) {
+                        // Lists and streams grow by small nodes.
+                        true if request.appends() => 0,
                         // A hash table is the smaller part of its collection.
                         true => real / 3,
                         false => real / 4 + real.min(DOUBLED_BYTES_MAX),

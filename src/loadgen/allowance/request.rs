@@ -98,6 +98,10 @@ impl<'a> Request<'a> {
         self.command.is_some_and(|command| command.has(flag))
     }
 
+    pub(super) fn appends(&self) -> bool {
+        self.command.and_then(|command| command.growth(|_| false)) == Some(Growth::Appends)
+    }
+
     pub(super) fn for_each_key(&self, found: impl FnMut(&[u8])) {
         self.keys
             .iter()

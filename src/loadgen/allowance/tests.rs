@@ -51,7 +51,7 @@ fn a_write_counts_until_figures_from_after_its_reply_have_come() {
     ledger.renew(bytes(1_000_000), &before_replies, Instant::now());
     assert_eq!(admit(&mut ledger, &mut debts, &write, 3), 0);
     assert!(ledger.wants_renewal());
-    renew(&mut ledger, bytes(700_000), Duration::ZERO);
+    renew(&mut ledger, bytes(650_000), Duration::ZERO);
     assert_eq!(admit(&mut ledger, &mut debts, &write, 3), 1);
 }
 

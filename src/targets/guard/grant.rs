@@ -8,8 +8,6 @@ use crate::workload::plan::memcached_options::PAGE_BYTES;
 
 /// The part of the free memory that is left to other clients, as a divisor.
 const LEFT_TO_OTHERS: u64 = 10;
-/// The part of it that several allowances for one node can spend without knowing of each other, as a divisor.
-const OVERLAP: u64 = 4;
 /// For the connections that watch and clean up, and for the latency histogram of 24 KiB that each command gets at its first use.
 const ADMINISTRATION_BYTES: u64 = 320 << 10;
 /// A full cache evicts for every new client, also for one that only asks whether it is full. There, a run that stores nothing may take
@@ -122,12 +120,7 @@ pub(super) fn granted(
 
 /// Returns what one of `sharers` may spend of `free` before its next renewal.
 fn share(free: u64, free_at_start: u64, sharers: u64) -> u64 {
-    let usable = free.saturating_sub(free_at_start / LEFT_TO_OTHERS);
-    let overlap = free_at_start / OVERLAP;
-    match sharers {
-        0 | 1 => usable,
-        _ => (usable.saturating_sub(overlap)).min(overlap.div_ceil(sharers - 1)),
-    }
+    free.saturating_sub(free_at_start / LEFT_TO_OTHERS) / sharers.max(1)
 }
 
 /// A hash table of a database, which takes memory in one step when it is full.
@@ -179,7 +172,7 @@ fn granted_slabs(slabs: &Slabs, file_bytes: Option<u64>, first: First, sharers: 
             ..*class
         }
     };
-    let free_pages = share(slabs.free_pages, first.free_pages.max(OVERLAP), sharers);
+    let free_pages = share(slabs.free_pages, first.free_pages, sharers);
     Slabs {
         free_pages: free_pages.min(file_bytes / PAGE_BYTES),
         classes: slabs.classes.iter().map(granted).collect(),
@@ -213,7 +206,7 @@ mod tests {
     }
 
     #[test]
-    fn a_tenth_is_left_to_others_and_a_quarter_between_parts() {
+    fn a_tenth_is_left_to_others_and_parts_divide_the_rest() {
         let info = format!(
             "maxmemory:{} used_memory:{} db0:keys=9000,",
             100 * MIB,
@@ -224,7 +217,10 @@ mod tests {
             bytes(&info, true, 1),
             36 * MIB - ADMINISTRATION_BYTES - tables
         );
-        assert_eq!(bytes(&info, false, 3), 5 * MIB);
+        assert_eq!(
+            bytes(&info, false, 3),
+            (36 * MIB - ADMINISTRATION_BYTES) / 3
+        );
     }
 
     #[test]

@@ -233,6 +233,11 @@ fn evictions_by_the_owner_are_told_first() {
         text.contains(&format!("evicted {evicted} keys during the run")),
         "{text}"
     );
+    let gate = Ending::of(&mut place.command("gate out --objective errors==0")).stdout;
+    assert!(
+        gate.find("The server evicted keys").expect(&gate) < gate.find("interrupted").expect(&gate),
+        "{gate}"
+    );
 }
 
 #[test]

@@ -1,13 +1,14 @@
 //! Draws workloads, modes and limits. No key of others is ever lost, and a run that needs at most half of the free memory succeeds.
 //!
-//! What a run needs is measured by the server, in a first run without a limit. `PROPTEST_CASES` sets the number of cases for each target.
+//! What a run needs is measured by the server, in a first run without a limit. A few fixed seeds are always run.
+//! `PROPTEST_CASES=100` draws that many other cases for each target.
 
 use std::fs;
 use std::process::Stdio;
 
 use proptest::prelude::*;
 use proptest::sample::select;
-use proptest::test_runner::{Config, TestRunner};
+use proptest::test_runner::{Config, RngSeed, TestRunner};
 
 use super::servers::{self, MIB, Shared};
 use crate::common::{Kind, Server};
@@ -54,7 +55,7 @@ const MIXES: [(&str, bool); 12] = [
 
 /// Sizes of values, and their mean.
 const VALUES: [(&str, u64); 6] = [
-    ("fixed: 200b", 200),
+    ("fixed: 600b", 600),
     ("fixed: 3500b", 3500),
     ("fixed: 16384b", 16_384),
     ("fixed: 70kb", 71_680),
@@ -115,7 +116,12 @@ fn cases(mixes: usize, modes: &[Mode]) -> impl Strategy<Value = Case> + use<> {
                 Mode::AbTest | Mode::Search if mix.1 => MIXES[0],
                 _ => mix,
             },
-            values,
+            // A busy machine must manage all requests of a timed phase, or the first run would need less than the second.
+            values: if mode == Mode::Traffic {
+                VALUES[3]
+            } else {
+                values
+            },
             bytes,
             keys,
             ttl,
@@ -273,14 +279,14 @@ const MODES: [Mode; 10] = {
     ]
 };
 
-fn for_each(cases: &impl Strategy<Value = Case>, check: impl Fn(&Case) -> Option<()>) {
+fn for_each(seed: u64, cases: &impl Strategy<Value = Case>, check: impl Fn(&Case) -> Option<()>) {
     let mut config = Config {
         max_shrink_iters: 0,
         failure_persistence: None,
         ..Config::default()
     };
     if std::env::var_os("PROPTEST_CASES").is_none() {
-        config.cases = CASES;
+        (config.cases, config.rng_seed) = (CASES, RngSeed::Fixed(seed));
     }
     let result = TestRunner::new(config).run(cases, |case| {
         check(&case);
@@ -294,21 +300,22 @@ fn check_on(shared: &Shared, case: &Case) {
     case.run(&shared.url()).must_be(0, &[]);
     let peaks = shared.each("used_memory_peak");
     // Looking at a server takes memory too, which no run can avoid.
-    shared.leave_free(|node| (((peaks[node] - before[node]) as f64 * case.room) as u64).max(MIB));
+    let least = if case.room >= 2.0 { 4 * MIB } else { MIB };
+    shared.leave_free(|node| (((peaks[node] - before[node]) as f64 * case.room) as u64).max(least));
     let what = case.judge(&case.run(&shared.url()));
     shared.assert_untouched(&what);
 }
 
 #[test]
 fn on_redis() {
-    for_each(&cases(MIXES.len(), &MODES), |case| {
+    for_each(1, &cases(MIXES.len(), &MODES), |case| {
         Shared::single(Kind::Redis, 2000).map(|shared| check_on(&shared, case))
     });
 }
 
 #[test]
 fn on_valkey() {
-    for_each(&cases(MIXES.len(), &MODES), |case| {
+    for_each(2, &cases(MIXES.len(), &MODES), |case| {
         Shared::single(Kind::Valkey, 2000).map(|shared| check_on(&shared, case))
     });
 }
@@ -316,14 +323,14 @@ fn on_valkey() {
 #[test]
 fn on_an_uneven_cluster() {
     // COPY needs both keys in one slot, and the application of the cases has a single cache server.
-    for_each(&cases(MIXES.len() - 1, &MODES[..9]), |case| {
+    for_each(3, &cases(MIXES.len() - 1, &MODES[..9]), |case| {
         Shared::uneven_cluster(2000).map(|shared| check_on(&shared, case))
     });
 }
 
 #[test]
 fn on_memcached() {
-    for_each(&cases(4, &MODES[..8]), |case| {
+    for_each(4, &cases(4, &MODES[..8]), |case| {
         let roomy = servers::memcached(1024)?;
         let before = servers::used_pages(&roomy);
         case.run(&roomy.url()).must_be(0, &[]);

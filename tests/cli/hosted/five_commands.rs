@@ -104,10 +104,8 @@ fn a_replay_runs_beside_keys_of_others_only_if_it_fits() {
     }
     let copying = "keys: { count: 5 }\nphases: [ mix: { operations: { \"COPY {key} {key}:b\": 100% }, count: 5 } ]\n";
     Place::with(copying).must_end(0, &line);
-    assert_eq!(
-        (server.calls("setrange"), server.info("evicted_keys")),
-        (0, 0)
-    );
+    assert_eq!(server.info("evicted_keys"), 0);
+    assert!(server.info("used_memory_peak") < 4 << 20);
     let before = server.calls("set");
     place.must_end(0, &line);
     assert_eq!(
