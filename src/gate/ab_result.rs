@@ -25,7 +25,7 @@ pub struct AbResult {
     pub is_out_of_time: bool,
     /// Whether baseline and candidate are one server, so that only their speed can be compared.
     pub is_one_server: bool,
-    /// A warning for each server with keys of others that has evicted keys.
+    /// A warning for each shared server that evicted keys during the test.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub(crate) evictions: Vec<String>,
     /// A warning for each server whose requests were held back to protect the keys of others.

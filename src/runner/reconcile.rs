@@ -114,7 +114,7 @@ impl Run<'_> {
     }
 }
 
-/// Corrects the samples of `repetition` or warns, if `account` does not explain why written keys are `gone`.
+/// If more written keys are `gone` than were deleted, evicted or expired, corrects `evicted_keys` in the INFO samples, or returns a warning.
 fn settle(
     account: &Account,
     gone: u64,

@@ -206,7 +206,7 @@ pub(super) fn check_one_server(
         if !is_other && !is_memcached {
             return false;
         }
-        // A single server may evict the lease between two lookups, so the first connection looks twice.
+        // The first connection reads the lease key again, so that its eviction between two reads is not taken for a second server.
         let (first, second, again) = (
             lacks_lease(control),
             lacks_lease(other),

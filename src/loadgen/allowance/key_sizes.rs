@@ -11,7 +11,7 @@ pub(super) const SMALL_BYTES: u64 = 4096;
 #[derive(Debug, Default)]
 pub(super) struct KeySizes {
     largest_small: u64,
-    /// Empty until a key is large, or has been added to.
+    /// Allocated only when a value exceeds [`SMALL_BYTES`] or grows, as by APPEND or LPUSH.
     entries: Vec<Entry>,
 }
 

@@ -20,13 +20,13 @@ const PATIENCE_IN_FLIGHT: Duration = Duration::from_secs(2);
 /// For how long a server may go on executing the requests of a connection that was closed before their replies.
 const AFTER_CLOSE: Duration = Duration::from_millis(200);
 
-/// Bytes that stay in use after the reply.
+/// Index in [`Accounts`] of the bytes that stay in use after the reply, such as keys and values.
 const STORED: usize = 0;
-/// Bytes that are free again when the reply has arrived.
+/// Index of the bytes in client buffers, which are free again when the reply has arrived.
 const BUFFERS: usize = 1;
-/// The number of requests whose cost cannot be told from their arguments.
+/// Index of the number of requests whose cost cannot be told from their arguments, such as scripts.
 const UNBOUNDED: usize = 2;
-/// The first of the accounts that count chunks: one for each slab class, and one for those of an unknown class.
+/// Index of the first counter of memcached chunks. Each slab class has one, and one more is for items whose class is unknown.
 pub(super) const CHUNKS: usize = 3;
 
 pub(super) type Accounts = [u64; CHUNKS + CLASSES_MAX + 1];
@@ -74,9 +74,9 @@ pub(super) struct Ledger {
     is_silent: bool,
     /// When the node was asked for `free`.
     asked: Instant,
-    /// What `free` may not show yet.
+    /// The costs of sent requests that the server's last INFO or `stats` may not include yet.
     spent: Accounts,
-    /// The part of `spent` whose requests are answered.
+    /// The part of `spent` for requests that have got their reply. The next INFO or `stats` includes it.
     answered: Accounts,
     /// What closed connections had spent without a reply: when that was, the account, and the amount.
     abandoned: VecDeque<(Instant, usize, u64)>,

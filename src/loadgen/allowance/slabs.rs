@@ -19,7 +19,7 @@ const COUNTER_BYTES: u64 = 20;
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct Slabs {
     pub(crate) free_pages: u64,
-    /// In ascending order of size.
+    /// Sorted by chunk size, smallest first.
     pub(crate) classes: Vec<SlabClass>,
     /// What an item has besides its key and its value.
     pub(crate) overhead_bytes: u64,

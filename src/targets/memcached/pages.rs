@@ -87,7 +87,6 @@ impl Pages {
         Self::of(&control.info().ok()?)
     }
 
-    /// Reads the pages of one server.
     pub(crate) fn at(
         endpoint: &Endpoint,
         timeouts: &Timeouts,
@@ -101,7 +100,7 @@ impl Pages {
         self.classes.get(&id).copied().unwrap_or_default()
     }
 
-    /// Returns the chunk size and the number of pages of each class that has got pages since `before` and does not need them.
+    /// Returns, for each slab class, its chunk size and the number of pages that were assigned to it since `before` and are unused.
     pub(crate) fn left_since(&self, before: &Self) -> Vec<(u64, u64)> {
         let left = self.classes.iter().map(|(id, now)| {
             let taken = now.pages.saturating_sub(before.class(*id).pages);

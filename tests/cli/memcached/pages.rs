@@ -65,7 +65,7 @@ fn pages_are_returned_from_among_the_keys_of_others() {
     assert_eq!(server.stat("curr_items"), 600);
 }
 
-/// memcached would delete the key after about a second, to get the page free.
+/// During `slabs reassign`, memcached deletes an item that a client is still reading after about a second, to free its page.
 #[test]
 fn no_page_is_moved_while_a_slow_client_reads_a_key_of_others() {
     let Some(server) = Memcached::start("-m 16 -o slab_automove=0") else {
