@@ -117,7 +117,7 @@ keys: { count: 1k }
 read_back: true
 phases:
   - save: {}
-  - mix: { operations: { get: 50%, set: 50% }, rate: 500/s, for: 12s }
+  - mix: { operations: { get: 50%, set: 50% }, rate: 500/s, count: 6k }
 expect: ["mix.operations > 3k", "read_back.lost == 0"]
 YAML
 docker run --name load --network redis --volume "$work/load.yaml:/load.yaml:ro" "$IMAGE" cachebench run /load.yaml >"$work/load.log" 2>&1 &
