@@ -77,6 +77,10 @@ if [ -s target/build.log ]; then
     exit 1
 fi
 
+step "public interface"
+export CACHEBENCH_INTERFACE=$PWD/target/interface
+RUSTDOC=$PWD/scripts/rustdoc-json.sh "${cargo_test[@]}" --quiet --doc
+
 step "tests (complete output: $log)"
 # Each commit has its own random test cases, so that a failure in CI can be repeated on other machines.
 if commit=$(git rev-parse --short=12 HEAD 2>/dev/null); then

@@ -1,10 +1,10 @@
-//! Subcommands, options, directives, workload keys and JSON fields of commit 22f2b95.
+//! Subcommands, options, directives, workload keys and JSON fields of the releases.
 
 use std::collections::BTreeSet;
 
 use serde_json::{Value, json};
 
-use super::{fixture_json, fixture_text, output_of, schema};
+use super::{fixture_json, fixture_text, output_of, schema, text_of_release};
 use crate::common::{Kind, Server};
 use crate::tool::{Ending, cachebench};
 
@@ -39,6 +39,84 @@ fn every_workload_key_and_json_field_is_still_in_its_schema() {
         let gone: Vec<_> = old.difference(&new).collect();
         assert!(gone.is_empty(), "`schema {name}` has lost {gone:#?}");
     }
+}
+
+fn help(subcommand: &str) -> String {
+    let ending = Ending::of(cachebench().arg("help").args(subcommand.split_whitespace()));
+    ending.must_be(0, &[]);
+    ending.stdout
+}
+
+fn must_be_listed(present: &BTreeSet<String>, listed: &BTreeSet<String>, list: &str) {
+    let gone: Vec<_> = listed.difference(present).collect();
+    let new: Vec<_> = present.difference(listed).collect();
+    assert!(
+        gone.is_empty() && new.is_empty(),
+        "gone: {gone:#?}\nto be listed in tests/fixtures/unreleased/{list}: {new:#?}"
+    );
+}
+
+#[test]
+fn the_options_are_those_that_are_listed() {
+    let mut present = BTreeSet::new();
+    let all = help("");
+    let lines = all.lines().skip_while(|line| *line != "Commands:").skip(1);
+    let lines = lines
+        .take_while(|line| !line.is_empty())
+        .filter(|line| !line.starts_with("   "));
+    for subcommand in lines.filter_map(|line| line.split_whitespace().next()) {
+        present.insert(subcommand.to_owned());
+        // The lines of a description are indented further.
+        for line in help(subcommand)
+            .lines()
+            .filter(|line| line.starts_with("  ") && !line.starts_with("       "))
+        {
+            for word in line
+                .split_whitespace()
+                .take_while(|word| word.starts_with('-'))
+            {
+                let option = word
+                    .split(|letter: char| !letter.is_alphanumeric() && !"-_".contains(letter))
+                    .next();
+                present.insert(format!("{subcommand} {}", option.unwrap()));
+            }
+        }
+    }
+    let listed = ["5480c5a", "unreleased"].map(|release| text_of_release(release, "options.txt"));
+    must_be_listed(
+        &present,
+        &listed.concat().lines().map(str::to_owned).collect(),
+        "options.txt",
+    );
+}
+
+#[test]
+fn the_workload_keys_and_json_fields_are_those_that_are_listed() {
+    let fields = |name: &str, schema: &Value| -> Vec<String> {
+        names_in(schema)
+            .iter()
+            .map(|path| format!("{name} {path}"))
+            .collect()
+    };
+    let released: Value =
+        serde_json::from_str(&text_of_release("5480c5a", "schemas.json")).unwrap();
+    let released = released.as_object().unwrap().iter();
+    let mut listed: BTreeSet<_> = released
+        .flat_map(|(name, schema)| fields(name, schema))
+        .collect();
+    listed.extend(
+        text_of_release("unreleased", "fields.txt")
+            .lines()
+            .map(str::to_owned),
+    );
+    let help = help("schema");
+    let documents = help.lines().take_while(|line| *line != "Options:");
+    let documents =
+        documents.filter_map(|line| Some(line.trim().strip_prefix("- ")?.split_once(':')?.0));
+    let present = documents
+        .flat_map(|name| fields(name, &schema(name)))
+        .collect();
+    must_be_listed(&present, &listed, "fields.txt");
 }
 
 #[test]

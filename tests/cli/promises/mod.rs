@@ -1,7 +1,8 @@
-//! The two promises: the interface of commit 22f2b95 keeps working, and the files that it wrote keep opening whole.
+//! The two promises: the interface of each release keeps working, and the files that it wrote keep opening whole.
 
 mod interface;
 mod rust_items;
+mod settings_and_results;
 mod stored_files;
 
 use std::fs;
@@ -11,13 +12,21 @@ use serde_json::Value;
 
 use crate::tool::{Ending, cachebench};
 
+fn of_release(release: &str, name: &str) -> PathBuf {
+    let fixtures = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/fixtures");
+    fixtures.join(release).join(name)
+}
+
+fn text_of_release(release: &str, name: &str) -> String {
+    fs::read_to_string(of_release(release, name)).expect("a fixture")
+}
+
 fn fixture(name: &str) -> PathBuf {
-    let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/fixtures/22f2b95");
-    folder.join(name)
+    of_release("22f2b95", name)
 }
 
 fn fixture_text(name: &str) -> String {
-    fs::read_to_string(fixture(name)).expect("a fixture")
+    text_of_release("22f2b95", name)
 }
 
 fn fixture_json(name: &str) -> Value {

@@ -25,7 +25,7 @@ fn leaves(value: &Value, pointer: &str) -> BTreeMap<String, Value> {
     }
 }
 
-fn must_have_the_values_of(old: &Value, new: &Value) {
+pub(super) fn must_have_the_values_of(old: &Value, new: &Value) {
     let new = leaves(new, "");
     for (pointer, value) in leaves(old, "") {
         assert_eq!(new.get(&pointer), Some(&value), "{pointer}");
