@@ -161,7 +161,7 @@ conda_server() {
     done
 }
 
-# The versions of redis-py and ioredis are those of the emulated clients in src/workload/client_libraries.rs.
+# The versions of redis-py and ioredis are those of the emulated clients in src/requests/workload/client_libraries.rs.
 redis_py() {
     local version=8.2.1 python=$peers/python/bin/python
     if ! "$python" -c "import redis; assert redis.__version__ == '$version'" 2>/dev/null; then
@@ -255,7 +255,7 @@ system_packages
 docker_engine
 postgresql
 conda_server valkey valkey-server=9.1 valkey-server valkey-server valkey-benchmark valkey-benchmark
-# The version is that of src/workload/command_table.txt.
+# The version is that of src/model/command_table.txt.
 conda_server redis8 redis-server=8.8 redis8-server redis-server
 redis_py
 python_tools

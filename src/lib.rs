@@ -43,53 +43,14 @@
 //! `runner` is the only module that knows both sides of the load; `cli` is the only one that knows the
 //! terminal, the environment and exit codes. `ARCHITECTURE.md` has the map.
 
-#[doc(hidden)]
-pub mod application;
-#[doc(hidden)]
-pub mod capture;
-#[doc(hidden)]
-pub mod cli;
-mod execution;
-#[doc(hidden)]
-pub mod gate;
-mod input;
-#[doc(hidden)]
-pub mod loadgen;
-mod mask;
-#[doc(hidden)]
-pub mod origin;
-#[doc(hidden)]
-pub mod parts;
-#[doc(hidden)]
-pub mod plot;
-#[doc(hidden)]
-pub mod record;
-pub mod recording;
-pub mod report;
-pub mod runner;
-#[doc(hidden)]
-pub mod simulate;
-#[doc(hidden)]
-pub mod sizing;
-#[doc(hidden)]
-pub mod stats;
-#[doc(hidden)]
-pub mod survival;
-mod system;
-#[doc(hidden)]
-pub mod targets;
-#[cfg(test)]
-mod test_runtime;
-#[doc(hidden)]
-pub mod trace;
-#[doc(hidden)]
-pub mod traffic;
-mod url;
-mod usage;
-pub mod workload;
-mod workload_writer;
+mod command_line;
+mod load;
+mod model;
+mod output;
+mod prediction;
+mod released;
+mod requests;
+mod support;
+mod verdicts;
 
-mod old_paths;
-
-#[doc(hidden)]
-pub use crate::old_paths::in_root::*;
+pub use released::*;

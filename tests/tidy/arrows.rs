@@ -10,282 +10,42 @@ use crate::tree::{Module, is_within, modules_of, read, root};
 /// A module and the modules that it may use.
 type Arrows = (&'static str, &'static [&'static str]);
 
-/// All modules of the root crate, each with the modules that it may use. For a module without an entry of its own, such
-/// as `loadgen::worker`, the entry of its parent applies.
+/// All modules of the root crate, each with the modules that it may use. For a module without an entry of its own, such as
+/// `load::loadgen::worker`, the entry of its parent applies. A folder uses only folders before it.
+#[rustfmt::skip]
 const ROOT: &[Arrows] = &[
-    ("main", &["cli"]),
-    ("input", &[]),
-    ("url", &[]),
-    ("system", &[]),
-    ("test_runtime", &[]),
-    ("mask", &["url"]),
-    ("workload", &["input", "url"]),
-    ("traffic", &["workload"]),
-    (
-        "trace",
-        &[
-            "input",
-            "workload::bytes",
-            "workload::command_table",
-            "workload::duration",
-            "workload::plan",
-        ],
-    ),
-    (
-        "execution",
-        &[
-            "sizing::server_memory",
-            "trace",
-            "traffic",
-            "workload::plan",
-        ],
-    ),
-    ("stats", &["recording::model", "workload::plan"]),
-    (
-        "recording",
-        &["input", "stats", "traffic", "workload::plan"],
-    ),
-    (
-        "recording::metric",
-        &[
-            "recording::application",
-            "recording::model",
-            "stats",
-            "workload::plan",
-        ],
-    ),
-    (
-        "recording::model",
-        &[
-            "recording::application",
-            "recording::later_fields",
-            "workload::plan",
-        ],
-    ),
-    (
-        "loadgen",
-        &[
-            "input",
-            "workload::limits",
-            "recording::application",
-            "recording::latency",
-            "recording::model",
-            "stats",
-            "system",
-            "trace",
-            "traffic",
-            "workload::command_table",
-            "workload::permission",
-            "workload::plan",
-        ],
-    ),
-    (
-        "targets",
-        &[
-            "loadgen",
-            "recording::model",
-            "system",
-            "traffic",
-            "workload::permission",
-            "workload::plan",
-        ],
-    ),
-    (
-        "origin",
-        &[
-            "loadgen::StopFlag",
-            "loadgen::tls",
-            "targets::child_process",
-            "traffic",
-            "url",
-            "workload::plan",
-        ],
-    ),
-    (
-        "application",
-        &[
-            "loadgen",
-            "origin",
-            "recording::application",
-            "recording::model",
-            "traffic",
-            "workload::plan",
-        ],
-    ),
-    (
-        "survival",
-        &[
-            "loadgen",
-            "recording::packed_columns",
-            "recording::model",
-            "targets",
-            "traffic",
-            "workload::plan",
-        ],
-    ),
-    (
-        "gate",
-        &[
-            "recording::metric",
-            "recording::model",
-            "recording::provenance",
-            "stats",
-            "usage::histogram",
-            "usage::model",
-            "workload",
-        ],
-    ),
-    (
-        "parts",
-        &[
-            "loadgen",
-            "recording::model",
-            "system",
-            "targets",
-            "traffic",
-            "workload::plan",
-        ],
-    ),
-    (
-        "runner",
-        &[
-            "application",
-            "loadgen",
-            "gate",
-            "input",
-            "origin",
-            "parts",
-            "recording",
-            "stats",
-            "survival",
-            "system",
-            "targets",
-            "trace",
-            "traffic",
-            "workload",
-        ],
-    ),
-    (
-        "simulate",
-        &[
-            "execution",
-            "gate",
-            "loadgen",
-            "recording",
-            "runner",
-            "sizing::server_memory",
-            "sizing::touches",
-            "survival",
-            "trace",
-            "traffic",
-            "workload",
-        ],
-    ),
-    (
-        "sizing",
-        &[
-            "input",
-            "stats",
-            "trace",
-            "traffic",
-            "workload::bytes",
-            "workload::duration",
-            "workload::number",
-        ],
-    ),
-    (
-        "capture",
-        &[
-            "loadgen",
-            "sizing::capture",
-            "sizing::key_sample",
-            "sizing::server_memory",
-            "stats::format",
-            "targets",
-            "traffic::slot",
-            "workload::plan",
-        ],
-    ),
-    (
-        "record",
-        &[
-            "capture::key_pattern",
-            "loadgen",
-            "targets",
-            "trace",
-            "workload::argument_roles",
-            "workload::command_table",
-            "workload::plan",
-        ],
-    ),
-    (
-        "usage",
-        &[
-            "capture::key_pattern",
-            "execution",
-            "sizing::server_memory",
-            "trace",
-            "workload::command_table",
-        ],
-    ),
-    (
-        "plot",
-        &[
-            "gate",
-            "recording",
-            "sizing::answer",
-            "sizing::details",
-            "stats",
-            "workload::plan",
-        ],
-    ),
-    (
-        "report",
-        &[
-            "gate",
-            "plot",
-            "recording",
-            "sizing::answer",
-            "sizing::details",
-            "sizing::server_memory",
-            "stats",
-            "usage::model",
-            "usage::table",
-            "workload::plan",
-            "workload::tolerance::Allowance",
-        ],
-    ),
-    (
-        "workload_writer",
-        &["execution", "sizing", "stats", "trace", "workload"],
-    ),
-    (
-        "cli",
-        &[
-            "capture",
-            "gate",
-            "input",
-            "loadgen::cluster",
-            "loadgen::renewed_password",
-            "origin",
-            "parts",
-            "plot",
-            "record",
-            "recording",
-            "report",
-            "runner",
-            "simulate",
-            "sizing",
-            "stats",
-            "system",
-            "targets",
-            "trace",
-            "url",
-            "usage",
-            "workload",
-            "workload_writer",
-        ],
-    ),
+    ("support", &[]),
+    ("model", &["support"]),
+    ("model::stats", &["model::plan", "model::recording::records", "support"]),
+    ("model::plan", &["model::command_table", "support"]),
+    ("requests", &["model", "support"]),
+    ("requests::workload", &["model::command_table", "model::limits", "model::plan", "model::stats", "support"]),
+    ("requests::traffic", &["model::plan", "support"]),
+    ("requests::trace", &["model::command_table", "model::plan", "requests::workload::bytes", "requests::workload::duration", "support"]),
+    ("requests::phase", &["model", "requests::traffic", "support"]),
+    ("verdicts", &["model", "requests::traffic", "requests::workload", "support"]),
+    ("load", &["model", "requests", "support", "verdicts"]),
+    ("load::loadgen", &["model", "requests::key_uses", "requests::phase", "requests::trace", "requests::traffic", "support", "verdicts::survival"]),
+    ("load::targets", &["load::loadgen", "model", "requests::phase", "requests::traffic", "requests::workload::permission", "support"]),
+    ("load::origin", &["load::loadgen::StopFlag", "load::loadgen::tls", "load::targets::child_process", "model::plan", "requests::traffic", "support"]),
+    ("load::application", &["load::loadgen", "load::origin", "model", "requests::phase", "requests::traffic", "support"]),
+    ("load::read_back", &["load::loadgen", "model", "support"]),
+    ("load::parts", &["load::loadgen", "load::targets", "model", "requests::traffic", "support"]),
+    ("prediction", &["model", "requests", "support"]),
+    ("prediction::execution", &["model", "requests::trace", "requests::traffic", "support"]),
+    ("prediction::sizing", &["model", "requests::workload::bytes", "requests::workload::duration", "requests::workload::number", "support"]),
+    ("prediction::simulate", &["model", "prediction::execution", "prediction::sizing::touches", "requests", "support", "verdicts"]),
+    ("prediction::usage", &["model", "prediction::execution", "requests::key_pattern", "requests::trace", "support"]),
+    ("prediction::capture", &["load::loadgen", "load::targets", "model", "prediction::sizing::capture", "prediction::sizing::key_sample", "requests", "support"]),
+    ("prediction::record", &["load::loadgen", "load::targets", "model", "requests", "support"]),
+    ("prediction::workload_writer", &["model", "prediction::execution", "prediction::sizing", "requests", "support"]),
+    ("output", &["model", "prediction::sizing::answer", "prediction::sizing::details", "prediction::usage::table", "requests::traffic",
+        "requests::workload::tolerance::Allowance", "support", "verdicts::gate"]),
+    ("output::plot", &["model", "prediction::sizing::answer", "prediction::sizing::details", "support", "verdicts::gate"]),
+    ("command_line", &["load", "model", "output", "prediction", "requests", "support", "verdicts"]),
+    // Its old paths lead to released ones, which are at the root of the crate.
+    ("released", &["command_line", "load", "model", "output", "prediction", "requests", "support", "verdicts"]),
+    ("main", &[]),
 ];
 
 /// Every module of the server crate, with the modules that it may use. A module may only use modules that come earlier
@@ -435,10 +195,14 @@ type Privilege = (
 
 /// Features that only some modules of the root crate may use.
 const PRIVILEGES: &[Privilege] = &[
-    (&["std::env"], &["cli", "main"], "read the environment"),
+    (
+        &["std::env"],
+        &["command_line", "main"],
+        "read the environment",
+    ),
     (
         &["std::process::exit", "process::exit"],
-        &["cli"],
+        &["command_line"],
         "end the process",
     ),
     (
@@ -449,24 +213,29 @@ const PRIVILEGES: &[Privilege] = &[
             "io::stderr",
             "anstream",
         ],
-        &["cli"],
+        &["command_line"],
         "print",
     ),
     (
         &["embedded_server"],
         &[
-            "targets",
-            "cli",
-            "capture::rdb",
-            "record",
-            "execution",
-            "sizing::server_memory",
+            "load::targets",
+            "command_line",
+            "prediction::capture::rdb",
+            "prediction::record",
+            "prediction::execution",
+            "prediction::planning::patterns",
+            "model::server_memory",
         ],
         "name the server crate, which is known through a socket",
     ),
-    (&["sysinfo"], &["system"], "describe the machine"),
-    (&["maud"], &["report"], "write HTML"),
-    (&["anyhow"], &["cli"], "forget the type of an error"),
+    (&["sysinfo"], &["support::system"], "describe the machine"),
+    (&["maud"], &["output::report"], "write HTML"),
+    (
+        &["anyhow"],
+        &["command_line"],
+        "forget the type of an error",
+    ),
     (
         &["rand::rng", "rand::random", "rand::thread_rng"],
         &[],
@@ -476,15 +245,20 @@ const PRIVILEGES: &[Privilege] = &[
 
 /// The modules whose results depend only on their inputs.
 const PURE: &[&str] = &[
-    "workload",
-    "traffic",
-    "trace",
-    "stats",
-    "gate",
-    "recording::metric",
-    "recording::model",
-    "recording::provenance",
-    "sizing",
+    "requests::workload",
+    "requests::traffic",
+    "requests::trace",
+    "model::stats",
+    "model::plan",
+    "model::command_table",
+    "model::server_memory",
+    "model::stored",
+    "model::usage",
+    "verdicts",
+    "model::recording::metric",
+    "model::recording::records",
+    "model::recording::provenance",
+    "prediction::sizing",
 ];
 
 /// The paths that the modules in [`PURE`] must not use, since they provide files, sockets or clocks.
@@ -544,54 +318,110 @@ fn a_forbidden_dependency_is_found_in_any_notation() {
     assert_eq!(in_server("command::string", "use crate::net::Socket;"), 1);
     assert_eq!(in_server("command::string", "use crate::keyspace::Db;"), 0);
     let count = |path: &str, text: &str| forbidden_uses(&sample(path, text), ROOT).len();
-    assert_eq!(count("loadgen::worker", "use crate::report;"), 1);
+    assert_eq!(
+        count("load::loadgen::worker", "use crate::output::report;"),
+        1
+    );
     assert_eq!(
         count(
-            "loadgen::worker",
-            "use crate::{stats::mean, report::{html, text as t}, plot::*};"
+            "load::loadgen::worker",
+            "use crate::{model::stats::mean, output::report::{html, text as t}, output::plot::*};"
         ),
         3
     );
     assert_eq!(
-        count("loadgen", "fn f() { select! { crate::cli::x() } }"),
+        count(
+            "load::loadgen",
+            "fn f() { select! { crate::command_line::x() } }"
+        ),
         1,
         "in a macro's braces"
     );
-    assert_eq!(count("loadgen::worker", "use super::super::cli::Exit;"), 1);
     assert_eq!(
-        count("recording::model", "use crate::stats;"),
+        count(
+            "load::loadgen::worker",
+            "use super::super::super::command_line::Exit;"
+        ),
+        1
+    );
+    assert_eq!(
+        count("load::loadgen", "use crate::requests::workload;"),
         1,
         "the nearest line counts"
     );
     assert_eq!(
-        count("recording::model", "use crate::recording::write;"),
+        count("model::stats", "use crate::model::recording::write;"),
         1,
         "its own folder is not itself"
     );
     assert_eq!(
         count(
-            "traffic",
-            "use crate::workload::plan;\n// crate::cli\nconst S: &str = \"crate::cli\";"
+            "requests::traffic",
+            "use crate::model::plan;\n// crate::command_line\nconst S: &str = \"crate::command_line\";"
         ),
         0
     );
     assert_eq!(
-        count("loadgen", "#[cfg(test)] mod tests { use crate::cli; }"),
+        count(
+            "load::loadgen",
+            "#[cfg(test)] mod tests { use crate::command_line; }"
+        ),
         0,
         "tests may use anything"
     );
     assert_eq!(
-        count("loadgen", "#[cfg(test)] use crate::cli; use crate::plot;"),
+        count(
+            "load::loadgen",
+            "#[cfg(test)] use crate::command_line; use crate::output::plot;"
+        ),
         1,
         "and end where they end"
     );
     assert_eq!(
         count(
-            "loadgen::worker",
+            "load::loadgen::worker",
             "use super::schedule; pub(crate) fn f() {}"
         ),
         0
     );
+}
+
+#[test]
+fn a_folder_uses_only_folders_before_it() {
+    let folder = |module: &'static str| module.split("::").next().unwrap_or(module);
+    let place = |module| ROOT.iter().position(|(one, _)| *one == folder(module));
+    for (module, used) in ROOT {
+        assert!(
+            used.iter().all(|used| place(used) <= place(module)),
+            "`{module}` uses {used:?}"
+        );
+    }
+}
+
+/// Outside `released/`, the promise must not constrain any code.
+#[test]
+fn no_code_uses_a_released_path() {
+    let folders: Vec<_> = ROOT
+        .iter()
+        .map(|(folder, _)| *folder)
+        .filter(|folder| *folder != "released")
+        .collect();
+    let modules = modules_of("src").into_iter();
+    let inside =
+        modules.filter(|module| !module.path.is_empty() && !is_within(&module.path, "released"));
+    report(inside.flat_map(|module| {
+        let outside = uses_of_own_crate(&module)
+            .into_iter()
+            .filter(|(_, used)| !folders.iter().any(|folder| is_within(used, folder)));
+        outside
+            .map(|(line, used)| {
+                format!(
+                    "{}:{line}: uses the released `{used}`",
+                    module.file.display()
+                )
+            })
+            .collect::<Vec<_>>()
+    }));
 }
 
 fn forbidden_uses(module: &Module, arrows: &[Arrows]) -> Vec<String> {
@@ -599,11 +429,7 @@ fn forbidden_uses(module: &Module, arrows: &[Arrows]) -> Vec<String> {
         return Vec::new();
     };
     let is_allowed = |used: &str| {
-        // Any module may have to quote a server or a file.
-        let is_for_all = is_within(used, "mask") && room != "url";
-        is_for_all
-            || is_within(used, room)
-            || allowed.iter().any(|allowed| is_within(used, allowed))
+        is_within(used, room) || allowed.iter().any(|allowed| is_within(used, allowed))
     };
     // Macros and re-exports at the root of the crate belong to no module in the table, so every module may use them.
     let is_room = |used: &str| arrows.iter().any(|(room, _)| is_within(used, room));
@@ -666,18 +492,24 @@ fn a_forbidden_feature_is_found() {
         1
     );
     assert_eq!(count("loadgen", "use embedded_server::Server;"), 1);
-    assert_eq!(count("traffic", "fn f() { let mut r = rand::rng(); }"), 1);
-    assert_eq!(count("traffic", "fn f() { std::time::Instant::now(); }"), 1);
+    assert_eq!(
+        count("requests::traffic", "fn f() { let mut r = rand::rng(); }"),
+        1
+    );
+    assert_eq!(
+        count("requests::traffic", "fn f() { std::time::Instant::now(); }"),
+        1
+    );
     assert_eq!(
         count(
-            "workload::check",
+            "requests::workload::check",
             "use std::{collections::BTreeMap, fs::File};"
         ),
         1
     );
     assert_eq!(
         count(
-            "cli::run",
+            "command_line::run",
             "fn f() { std::env::var(\"CI\"); anstream::stdout(); }"
         ),
         0

@@ -5,73 +5,73 @@ use crate::tree::{read, root};
 
 /// One line for each checked row of `docs/limits.md`: the constant, its file below `src/`, and the beginning of the row.
 const ROWS: &str = "\
-FILE_BYTES workload/limits.rs workload | size of the file, and of each CSV file that it names
-NODES workload/limits.rs workload | keys, values, lists and maps, counting each use of an alias
-ALIASED_BYTES workload/limits.rs workload | text that anchors and aliases repeat
-DEPTH workload/limits.rs workload | levels of lists and maps
-NAME_CHARACTERS workload/limits.rs workload | characters of a name
-KEYS workload/limits.rs workload | keys in all key spaces
-PROBED_KEYS workload/limits.rs workload | keys with `survival` or `read_back`
-SPACES workload/limits.rs workload | key spaces
-CLASSES workload/limits.rs workload | classes of keys in a key space
-GROUPS workload/limits.rs workload | survival groups
-TEMPLATE_BYTES workload/limits.rs workload | length of a key name
-VALUE_FILE_BYTES workload/limits.rs workload | size of a file with values
-FOUND_KEYS workload/limits.rs workload | existing keys that SCAN finds
-VALUE_BYTES workload/limits.rs workload | size of a value
-MESSAGE_BYTES workload/limits.rs workload | size of a published message
-ROWS workload/limits.rs workload | rows of a CSV file with sizes or popularity
-CAPACITY_BYTES workload/limits.rs workload | `capacity` in bytes
-PHASES workload/limits.rs workload | phases
-VARIANTS workload/limits.rs workload | variants of `compare`
-REPEAT workload/limits.rs workload | repetitions
-EXPECTATIONS workload/limits.rs workload | expectations
-EVENTS workload/limits.rs workload | events
-DIRECTIVES workload/limits.rs workload | directives
-THREADS workload/limits.rs workload | threads
-MASTERS workload/limits.rs workload | masters of a cluster that cachebench starts
-REPLICAS workload/limits.rs workload | replicas of each master
-SENTINELS workload/limits.rs workload | Sentinels that cachebench starts
-ADDRESSES_MAX workload/plan/deployment_url.rs workload | servers or Sentinels in an address
-ATTEMPTS workload/limits.rs workload | attempts of a client
-REQUESTS workload/limits.rs phase | requests
-CLIENTS workload/limits.rs phase | clients, channels or subscribers
-PIPELINE workload/limits.rs phase | `pipeline`
-BYTES_IN_FLIGHT workload/limits.rs phase | values in flight: clients × pipeline × largest request
-OPERATIONS workload/limits.rs phase | operations
-KEYS_PER_REQUEST workload/limits.rs phase | keys or fields in a request
-RATE workload/limits.rs phase | requests per second in `rate`
-TRIALS_MAX runner/highest_rate/mod.rs phase | trials of a search for the highest rate
-STEPS workload/limits.rs phase | steps of a rate
-EXPONENT workload/limits.rs phase | exponent of a Zipf distribution
-SPEED workload/limits.rs phase | `speed` of a replay, faster or slower
-COUNTED_MAX runner/key_statistics.rs phase | requests for which the popularity of keys is counted
-APPLICATION_SERVERS workload/limits.rs application | application servers
-DATABASE_CONNECTIONS workload/limits.rs application | database connections of each server
-PAGE_BYTES_MAX origin/page.rs application | size of a page
-WAITING_MAX origin/pool.rs application | requests that wait for the database
-LONGEST_LINE trace/decompress.rs trace | length of a line
-XZ_DICTIONARY_MAX trace/decompress.rs trace | dictionary of an xz file
-NODES_MAX loadgen/cluster/slot_map.rs cluster | nodes that the load generator knows
-REDIRECTIONS_MAX loadgen/cluster/redirect.rs cluster | redirections of a request
-SIZE_MAX_BYTES recording/read.rs recording | size of `recording.json`
-SIZE_MAX parts/place.rs `run --part` | parts
-KEYS_MAX simulate/mod.rs `simulate` | keys of a workload
-RECORDINGS_MAX cli/compare.rs `compare` | recordings
-RECORDINGS_MAX cli/merge.rs `merge` | recordings
-RECORDINGS_MAX cli/trend.rs `trend` | recordings
-TRAFFIC_FACTOR_MAX sizing/error.rs `plan` | `--traffic`
-WORDS_MAX trace/recorded/mod.rs `record` | words of a command
-COMMAND_BYTES_MAX trace/recorded/mod.rs `record` | size of a command
-STORED_BYTES_MAX record/redact.rs `record` | size of a command without its values
-KEPT_BYTES_MAX record/commands.rs `record` | a command that arrives in pieces, without its words of more than 1 KiB
-WORD_BYTES_MAX record/commands.rs `record` | length of a name that is stored
-UNANSWERED_BYTES_MAX record/conversation.rs `record` | commands of a connection that wait for replies
-WAITING_BYTES_MAX record/scripts.rs `record` | commands and replies inside of scripts, for each connection
-BACKLOG_BYTES_MAX record/output.rs `record` | commands that wait for the disk
-KEYS_MAX capture/server.rs `capture` | sampled keys
-FILE_BYTES_MAX capture/monitor.rs `capture` | size of the recorded traffic
-INPUT_BYTES_MAX cli/redis_cli.rs `redis-cli` | value from stdin
+FILE_BYTES model/limits.rs workload | size of the file, and of each CSV file that it names
+NODES model/limits.rs workload | keys, values, lists and maps, counting each use of an alias
+ALIASED_BYTES model/limits.rs workload | text that anchors and aliases repeat
+DEPTH model/limits.rs workload | levels of lists and maps
+NAME_CHARACTERS model/limits.rs workload | characters of a name
+KEYS model/limits.rs workload | keys in all key spaces
+PROBED_KEYS model/limits.rs workload | keys with `survival` or `read_back`
+SPACES model/limits.rs workload | key spaces
+CLASSES model/limits.rs workload | classes of keys in a key space
+GROUPS model/limits.rs workload | survival groups
+TEMPLATE_BYTES model/limits.rs workload | length of a key name
+VALUE_FILE_BYTES model/limits.rs workload | size of a file with values
+FOUND_KEYS model/limits.rs workload | existing keys that SCAN finds
+VALUE_BYTES model/limits.rs workload | size of a value
+MESSAGE_BYTES model/limits.rs workload | size of a published message
+ROWS model/limits.rs workload | rows of a CSV file with sizes or popularity
+CAPACITY_BYTES model/limits.rs workload | `capacity` in bytes
+PHASES model/limits.rs workload | phases
+VARIANTS model/limits.rs workload | variants of `compare`
+REPEAT model/limits.rs workload | repetitions
+EXPECTATIONS model/limits.rs workload | expectations
+EVENTS model/limits.rs workload | events
+DIRECTIVES model/limits.rs workload | directives
+THREADS model/limits.rs workload | threads
+MASTERS model/limits.rs workload | masters of a cluster that cachebench starts
+REPLICAS model/limits.rs workload | replicas of each master
+SENTINELS model/limits.rs workload | Sentinels that cachebench starts
+ADDRESSES_MAX model/plan/deployment_url.rs workload | servers or Sentinels in an address
+ATTEMPTS model/limits.rs workload | attempts of a client
+REQUESTS model/limits.rs phase | requests
+CLIENTS model/limits.rs phase | clients, channels or subscribers
+PIPELINE model/limits.rs phase | `pipeline`
+BYTES_IN_FLIGHT model/limits.rs phase | values in flight: clients × pipeline × largest request
+OPERATIONS model/limits.rs phase | operations
+KEYS_PER_REQUEST model/limits.rs phase | keys or fields in a request
+RATE model/limits.rs phase | requests per second in `rate`
+TRIALS_MAX load/runner/highest_rate/mod.rs phase | trials of a search for the highest rate
+STEPS model/limits.rs phase | steps of a rate
+EXPONENT model/limits.rs phase | exponent of a Zipf distribution
+SPEED model/limits.rs phase | `speed` of a replay, faster or slower
+COUNTED_MAX load/runner/key_statistics.rs phase | requests for which the popularity of keys is counted
+APPLICATION_SERVERS model/limits.rs application | application servers
+DATABASE_CONNECTIONS model/limits.rs application | database connections of each server
+PAGE_BYTES_MAX load/origin/page.rs application | size of a page
+WAITING_MAX load/origin/pool.rs application | requests that wait for the database
+LONGEST_LINE requests/trace/decompress.rs trace | length of a line
+XZ_DICTIONARY_MAX requests/trace/decompress.rs trace | dictionary of an xz file
+NODES_MAX load/loadgen/cluster/slot_map.rs cluster | nodes that the load generator knows
+REDIRECTIONS_MAX load/loadgen/cluster/redirect.rs cluster | redirections of a request
+SIZE_MAX_BYTES model/recording/read.rs recording | size of `recording.json`
+SIZE_MAX load/parts/place.rs `run --part` | parts
+KEYS_MAX prediction/simulate/mod.rs `simulate` | keys of a workload
+RECORDINGS_MAX command_line/compare.rs `compare` | recordings
+RECORDINGS_MAX command_line/merge.rs `merge` | recordings
+RECORDINGS_MAX command_line/trend.rs `trend` | recordings
+TRAFFIC_FACTOR_MAX prediction/sizing/error.rs `plan` | `--traffic`
+WORDS_MAX requests/trace/recorded/mod.rs `record` | words of a command
+COMMAND_BYTES_MAX requests/trace/recorded/mod.rs `record` | size of a command
+STORED_BYTES_MAX prediction/record/redact.rs `record` | size of a command without its values
+KEPT_BYTES_MAX prediction/record/commands.rs `record` | a command that arrives in pieces, without its words of more than 1 KiB
+WORD_BYTES_MAX prediction/record/commands.rs `record` | length of a name that is stored
+UNANSWERED_BYTES_MAX prediction/record/conversation.rs `record` | commands of a connection that wait for replies
+WAITING_BYTES_MAX prediction/record/scripts.rs `record` | commands and replies inside of scripts, for each connection
+BACKLOG_BYTES_MAX prediction/record/output.rs `record` | commands that wait for the disk
+KEYS_MAX prediction/capture/server.rs `capture` | sampled keys
+FILE_BYTES_MAX prediction/capture/monitor.rs `capture` | size of the recorded traffic
+INPUT_BYTES_MAX command_line/redis_cli.rs `redis-cli` | value from stdin
 DIRECTIVES_MAX ../embedded-server/src/config/file.rs `serve` | directives, with those of included files
 INCLUDES_MAX ../embedded-server/src/config/file.rs `serve` | levels of `include`";
 

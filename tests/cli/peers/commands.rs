@@ -7,7 +7,7 @@ use redis::Value;
 
 use crate::common::{Kind, Server};
 
-const TABLE: &str = include_str!("../../../src/workload/command_table.txt");
+const TABLE: &str = include_str!("../../../src/model/command_table.txt");
 
 /// If this test fails, it prints the lines that must be added to the table of commands.
 #[test]

@@ -12,7 +12,7 @@ use crate::common::{Kind, Server, program_or_skip};
 use crate::tool::Ending;
 
 const COMMANDS: &str = include_str!("commands.txt");
-const TABLE: &str = include_str!("../../../../src/workload/command_table.txt");
+const TABLE: &str = include_str!("../../../../src/model/command_table.txt");
 /// Number of lines of `commands.txt` that are drawn for a log.
 const DRAWN: usize = 700;
 

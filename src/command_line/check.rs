@@ -1,0 +1,141 @@
+//! `cachebench check`: validates workloads, and the traces that they replay, and prints their plans.
+
+use std::path::{Path, PathBuf};
+
+use schemars::JsonSchema;
+use serde::Serialize;
+
+use super::output_format::Format;
+use super::workload_args::WorkloadArgs;
+use super::{Exit, exit_code, resources, run, terminal};
+use crate::load::runner::needs::Needs;
+use crate::load::runner::trace_summary::{TraceSummary, summaries};
+use crate::model::plan::Plan;
+use crate::requests::check_traces::look;
+use crate::requests::workload::{Problems, describe, warnings};
+use crate::support::input::BadInput;
+
+/// The name and version of the JSON format that `cachebench check` prints.
+const SCHEMA: &str = "cachebench.check/1";
+
+#[derive(Debug, clap::Args)]
+pub(super) struct Arguments {
+    /// The workload files, examples or traces to check
+    #[arg(value_name = "WORKLOAD.yaml", required = true)]
+    files: Vec<PathBuf>,
+    #[command(flatten)]
+    changes: WorkloadArgs,
+    #[command(flatten)]
+    format: Format,
+}
+
+/// The result of `cachebench check` for all workload files.
+#[derive(Debug, Serialize, JsonSchema)]
+pub(super) struct Findings {
+    /// The name and version of this format: `cachebench.check/1`.
+    schema: String,
+    /// One result per file, in the order of the command line.
+    files: Vec<Finding>,
+}
+
+/// The result of `cachebench check` for one workload file.
+#[derive(Debug, Serialize, JsonSchema)]
+struct Finding {
+    /// The path of the workload file.
+    file: String,
+    /// The plan, if the file is valid.
+    plan: Option<Plan>,
+    /// The memory and the disk space that a run needs, if the file is valid.
+    needs: Option<Needs>,
+    /// All errors in the file; empty if it is valid.
+    problems: Vec<String>,
+    /// Suggestions for improving the workload.
+    advice: Vec<String>,
+    /// How each trace that the workload replays is read.
+    traces: Vec<TraceSummary>,
+}
+
+/// Checks every workload file, even if one before it is invalid.
+pub(super) fn run(arguments: &Arguments) -> anyhow::Result<Exit> {
+    let (mut worst, mut findings) = (Exit::Done, Vec::new());
+    for (index, file) in arguments.files.iter().enumerate() {
+        let plan = arguments.changes.load_any(file);
+        let is_trace = matches!(plan, Ok((_, true)));
+        let loaded = plan.and_then(|(plan, _)| with_traces(plan));
+        if !arguments.format.is_json() {
+            print_result(index, &loaded, is_trace)?;
+        }
+        if let Err(error) = &loaded {
+            worst = exit_code::of(error);
+        }
+        findings.push(finding(file, loaded));
+    }
+    if arguments.format.is_json() {
+        arguments.format.print(&Findings {
+            schema: SCHEMA.to_owned(),
+            files: findings,
+        })?;
+    }
+    Ok(worst)
+}
+
+/// The plan of a valid workload, suggestions for improving the workload, and how its traces are read.
+type Checked = (Plan, Vec<String>, Vec<TraceSummary>);
+
+fn with_traces(mut plan: Plan) -> anyhow::Result<Checked> {
+    plan.try_change_all(crate::load::runner::own_data::describe_value_files)
+        .map_err(BadInput)?;
+    let look = look(&plan).map_err(BadInput)?;
+    let too_large = resources::warnings(&plan, &Needs::of(&plan), Path::new(run::REPORTS_FOLDER));
+    let advice = warnings(&plan)
+        .into_iter()
+        .chain(look.remarks)
+        .chain(too_large)
+        .collect();
+    let traces = summaries(&plan).map_err(BadInput)?;
+    Ok((plan, advice, traces))
+}
+
+fn print_result(
+    index: usize,
+    loaded: &anyhow::Result<Checked>,
+    is_trace: bool,
+) -> anyhow::Result<()> {
+    match loaded {
+        Ok((plan, advice, traces)) => {
+            let gap = if index == 0 { "" } else { "\n" };
+            let plan = (!is_trace)
+                .then(|| [describe(plan), resources::describe(plan, &Needs::of(plan))].join("\n"));
+            let parts = plan
+                .into_iter()
+                .chain(traces.iter().map(ToString::to_string));
+            terminal::result(&format!("{gap}{}", parts.collect::<Vec<_>>().join("\n\n")))?;
+            advice.iter().for_each(|advice| terminal::warning(advice));
+        }
+        Err(error) => terminal::error(error),
+    }
+    Ok(())
+}
+
+fn finding(file: &Path, loaded: anyhow::Result<Checked>) -> Finding {
+    let (plan, advice, traces, problems) = match loaded {
+        Ok((plan, advice, traces)) => (Some(plan.masked()), advice, traces, Vec::new()),
+        Err(error) => (
+            None,
+            Vec::new(),
+            Vec::new(),
+            match error.downcast_ref::<Problems>() {
+                Some(problems) => problems.texts().collect(),
+                None => vec![format!("{error:#}")],
+            },
+        ),
+    };
+    Finding {
+        file: file.display().to_string(),
+        advice,
+        needs: plan.as_ref().map(Needs::of),
+        traces,
+        plan,
+        problems,
+    }
+}

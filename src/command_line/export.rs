@@ -1,0 +1,103 @@
+//! `cachebench export`: prints the metrics of a recording for a service that keeps their history.
+
+use std::path::PathBuf;
+
+use super::exit_code::Exit;
+use super::output_format::Format;
+use super::terminal;
+use crate::model::plan::Better;
+use crate::model::plan::metric::AnyMetric;
+use crate::model::recording::read;
+use crate::model::recording::records::{Outcome, Recording};
+use crate::output::report::export;
+use crate::requests::workload::objectives;
+use crate::support::input::BadInput;
+
+#[derive(Debug, clap::Args)]
+pub(super) struct Arguments {
+    /// A recording.json, or the folder that contains it
+    #[arg(value_name = "RECORDING")]
+    recording: PathBuf,
+    /// The format of the service
+    #[arg(long, value_name = "FORMAT", ignore_case = true)]
+    to: Service,
+    /// Export only this metric, named as under `expect` in a workload, for example mix.hit_ratio; may be repeated
+    #[arg(long, value_name = "METRIC")]
+    metric: Vec<String>,
+    /// Accepted as by other commands, but without effect, because all formats are JSON
+    #[command(flatten)]
+    format: Format,
+}
+
+#[derive(Debug, Clone, Copy, clap::ValueEnum)]
+enum Service {
+    /// Bencher Metric Format, for the adapter `json` of Bencher
+    #[value(alias = "bmf")]
+    Bencher,
+    /// Latencies, memory and errors, for this `tool` of github-action-benchmark
+    #[value(name = "customSmallerIsBetter")]
+    SmallerIsBetter,
+    /// Hit ratios and throughput, for this `tool` of github-action-benchmark
+    #[value(name = "customBiggerIsBetter")]
+    BiggerIsBetter,
+}
+
+pub(super) fn run(arguments: &Arguments) -> anyhow::Result<Exit> {
+    let recording =
+        read::read(&arguments.recording).map_err(|error| BadInput(error.to_string()))?;
+    if recording.outcome != Outcome::Complete {
+        let message = format!(
+            "{} is the recording of an incomplete run, whose figures would look like a change; run the workload again",
+            arguments.recording.display()
+        );
+        return Err(BadInput(message).into());
+    }
+    let better = match arguments.to {
+        Service::Bencher => None,
+        Service::SmallerIsBetter => Some(Better::Lower),
+        Service::BiggerIsBetter => Some(Better::Higher),
+    };
+    let mut metrics = Vec::new();
+    for text in &arguments.metric {
+        let metric = asked(text, &recording, better)?;
+        if !metrics.contains(&metric) {
+            metrics.push(metric);
+        }
+    }
+    if metrics.is_empty() {
+        metrics = export::usual(&recording.plan);
+    }
+    let all = export::values(&recording, &metrics).into_iter();
+    let (values, never): (Vec<_>, Vec<_>) = all.partition(export::Exported::is_finite);
+    for one in never {
+        terminal::warning(&format!(
+            "`{}` is left out, because the recovery or delivery never happened; an objective of `cachebench gate` fails on that",
+            one.name()
+        ));
+    }
+    match better {
+        None => arguments.format.print(&export::for_bencher(&values))?,
+        Some(better) => arguments
+            .format
+            .print(&export::for_github(&recording, &values, better))?,
+    }
+    Ok(Exit::Done)
+}
+
+/// Parses a metric that the recording must have. The service would take a change of a metric with another direction than `better`
+/// the wrong way.
+fn asked(text: &str, recording: &Recording, better: Option<Better>) -> anyhow::Result<AnyMetric> {
+    let metric = objectives::any_metric("--metric", text, &recording.plan)?;
+    let message = match metric.definition().better {
+        _ if export::values(recording, &[metric]).is_empty() => {
+            format!("the recording has no value for `{text}`; leave it out")
+        }
+        own if better.is_none_or(|better| better == own) => return Ok(metric),
+        Better::Higher => format!("a bigger `{text}` is better; use --to customBiggerIsBetter"),
+        Better::Lower => format!("a smaller `{text}` is better; use --to customSmallerIsBetter"),
+        Better::Neither => {
+            format!("neither a bigger nor a smaller `{text}` is better; use --to bencher")
+        }
+    };
+    Err(BadInput(format!("--metric: {message}")).into())
+}

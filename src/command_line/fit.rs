@@ -1,0 +1,100 @@
+//! `cachebench fit`: writes today's traffic as a workload.
+
+use std::fs::{self, File};
+use std::io::Write as _;
+use std::path::{Path, PathBuf};
+
+use anyhow::Context as _;
+use schemars::JsonSchema;
+use serde::Serialize;
+
+use super::exit_code::Exit;
+use super::long_step::LongStep;
+use super::output_format::Format;
+use super::plan_sources::SourceArgs;
+use super::terminal;
+use crate::prediction::planning::patterns::PatternRules;
+use crate::prediction::sizing::details::KeySpaceName;
+use crate::prediction::workload_writer::{Traffic, names};
+use crate::requests::workload::{self, Overrides, describe};
+use crate::support::input::BadInput;
+
+/// The name and version of the JSON format that `cachebench fit` prints.
+const SCHEMA: &str = "cachebench.fit/1";
+
+#[derive(Debug, clap::Args)]
+pub(super) struct Arguments {
+    #[command(flatten)]
+    sources: SourceArgs,
+    /// File for the workload, which must not exist yet
+    #[arg(long, value_name = "FILE.yaml", default_value = "traffic.yaml")]
+    out: PathBuf,
+    #[command(flatten)]
+    format: Format,
+}
+
+/// The JSON output of `cachebench fit`.
+#[derive(Debug, Serialize, JsonSchema)]
+pub(super) struct Written {
+    /// The name and version of this format: `cachebench.fit/1`.
+    schema: &'static str,
+    /// The path of the workload.
+    file: String,
+    /// Its key spaces with the patterns for which they stand.
+    key_spaces: Vec<KeySpaceName>,
+    /// What the user should know about the sources, as sentences.
+    notes: Vec<String>,
+}
+
+pub(super) fn run(arguments: &Arguments) -> anyhow::Result<Exit> {
+    let (path, file) = (&arguments.out, arguments.out.display().to_string());
+    if fs::symlink_metadata(path).is_ok() {
+        let message = format!(
+            "{file} exists already, so nothing was written; remove it, or name another file with --out"
+        );
+        return Err(BadInput(message).into());
+    }
+    let step = LongStep::begin("analysing the traffic", false);
+    let fitted = arguments
+        .sources
+        .read(PatternRules::default())?
+        .fit(1.0, |_, fitted| fitted)?;
+    if let Some(disagreement) = &fitted.disagreement {
+        return Err(BadInput(disagreement.to_string()).into());
+    }
+    let model = fitted.model();
+    let key_spaces = names::of(&model, arguments.sources.pattern_names);
+    let text = Traffic::today(&fitted, &model, &key_spaces)
+        .workload()
+        .map_err(|error| BadInput(error.to_string()))?;
+    drop(step);
+    create(path, &text)
+        .with_context(|| format!("cannot write {file}; name another file with --out"))?;
+    if arguments.format.is_json() {
+        arguments.format.print(&Written {
+            schema: SCHEMA,
+            file,
+            key_spaces,
+            notes: fitted.notes,
+        })?;
+        return Ok(Exit::Done);
+    }
+    let description = describe(&workload::load(&file, &text, &Overrides::default())?);
+    terminal::result(&format!(
+        "{description}\n\n{}.\nWritten to {file}. To run it: cachebench run {file}",
+        KeySpaceName::list(&key_spaces)
+    ))?;
+    fitted.notes.iter().for_each(|note| terminal::warning(note));
+    Ok(Exit::Done)
+}
+
+/// Writes a new file completely, or not at all.
+pub(super) fn create(path: &Path, text: &str) -> std::io::Result<()> {
+    path.parent().map_or(Ok(()), fs::create_dir_all)?;
+    File::create_new(path)?
+        .write_all(text.as_bytes())
+        .inspect_err(|_| {
+            // The first error is the one that the user must know.
+            let _ = fs::remove_file(path);
+        })
+}

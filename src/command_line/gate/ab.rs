@@ -1,0 +1,261 @@
+//! The interleaved A/B test of a gate: its options, the plans of both targets, and its progress.
+
+use std::path::Path;
+use std::time::Duration;
+
+use super::length;
+use crate::command_line::workload_args::WorkloadArgs;
+use crate::command_line::{password, terminal};
+use crate::load::runner::ab_test::{AbProgress, AbTest, Timing, measure};
+use crate::load::runner::{RunError, StopFlag};
+use crate::model::plan::{Action, Plan};
+use crate::model::stats::format;
+use crate::output::report::gate::ab::word;
+use crate::requests::workload::tolerance;
+use crate::support::input::BadInput;
+use crate::support::words;
+use crate::verdicts::gate::AbResult;
+use crate::verdicts::gate::ab::{AbMetric, Judgement, Rules};
+use crate::verdicts::gate::comparable;
+
+/// The options of the A/B test.
+#[derive(Debug, clap::Args)]
+pub(super) struct AbArguments {
+    /// The phase to compare; the phases before it run once on each target [default: the last phase that sends
+    /// requests]
+    #[arg(long, value_name = "PHASE", requires = "candidate")]
+    phase: Option<String>,
+    /// The variant of the workload's `compare` matrix to use, for example allkeys-lru [default: the first]
+    #[arg(long = "cell", value_name = "LABEL", requires = "candidate")]
+    variant: Option<String>,
+    /// Change a setting of the workload file for the baseline only, written as for --set; may be repeated
+    #[arg(long, value_name = "PATH=VALUE", requires = "candidate")]
+    baseline_set: Vec<String>,
+    /// Change a setting of the workload file for the candidate only, written as for --set; may be repeated
+    #[arg(long, value_name = "PATH=VALUE", requires = "candidate")]
+    candidate_set: Vec<String>,
+    /// Judge only this metric of the A/B test: hit_ratio, throughput, mean, p50, p99, stall, cpu_per_request or memory; may be
+    /// repeated [default: all]
+    #[arg(long, value_name = "METRIC", value_parser = metric, requires = "candidate")]
+    metric: Vec<AbMetric>,
+    /// End the A/B test after this time, and decide on what was measured; it ends earlier once the verdict is clear
+    #[arg(long, value_name = "TIME", value_parser = length, requires = "candidate")]
+    time_limit: Option<Duration>,
+    /// Length of a time slice, in which only one of the targets gets the load; it is extended to about ten times the latency if that
+    /// is longer [default: 5ms]
+    #[arg(long, value_name = "TIME", value_parser = length, requires = "candidate")]
+    slice: Option<Duration>,
+    /// Measuring time for a pair of measurements, of which there are 30 to 120 [default: 250ms, or 1/240 of --time-limit]
+    #[arg(long, value_name = "TIME", value_parser = length, requires = "candidate")]
+    pair: Option<Duration>,
+    /// Warm-up time after every start of the servers; it is not measured [default: 500ms, or 1/120 of --time-limit]
+    #[arg(long, value_name = "TIME", value_parser = length, requires = "candidate")]
+    warm_up: Option<Duration>,
+}
+
+/// The plans of the baseline and the candidate. They differ only in the server.
+pub(super) struct Pair {
+    pub(super) baseline: Plan,
+    pub(super) candidate: Plan,
+    variant: usize,
+    phase: usize,
+    timing: Timing,
+    time_limit: Option<Duration>,
+    rules: Rules,
+}
+
+impl Pair {
+    /// Reads the values of `--tolerance`.
+    pub(super) fn tolerate(&mut self, texts: &[String]) -> anyhow::Result<()> {
+        let names = AbMetric::ALL.map(|one| [one.short_name(), one.name()].map(|name| (name, one)));
+        let known = names.iter().flatten();
+        let known: Vec<_> = known
+            .map(|(name, one)| (name.as_str(), one.definition().unit))
+            .collect();
+        for text in texts {
+            let allowance = tolerance::parse("--tolerance", text, &known)?;
+            let metric = metric(&allowance.name).map_err(BadInput)?;
+            self.rules.tolerances.push((metric, allowance.amount));
+        }
+        Ok(())
+    }
+}
+
+fn metric(text: &str) -> Result<AbMetric, String> {
+    AbMetric::named(text).ok_or_else(|| {
+        let known = AbMetric::ALL.map(AbMetric::short_name);
+        words::unknown("metric", text, &known)
+    })
+}
+
+impl AbArguments {
+    /// Reads the workload once for the baseline and once for the candidate.
+    ///
+    /// # Errors
+    ///
+    /// When the workload, a target or a name is wrong, or when the two plans differ in more than the server.
+    pub(super) fn pair(
+        &self,
+        changes: &WorkloadArgs,
+        file: &Path,
+        targets: (&str, &str),
+    ) -> anyhow::Result<Pair> {
+        let mut baseline = changes.load_side(file, targets.0, &self.baseline_set)?;
+        let mut candidate = changes.load_side(file, targets.1, &self.candidate_set)?;
+        password::fill(&mut baseline)?;
+        password::fill(&mut candidate)?;
+        let differing = comparable::plan_differences(&baseline, &candidate);
+        if let Some(one) = differing.iter().find(|one| one.aspect.makes_incomparable()) {
+            let message = format!(
+                "baseline and candidate would get different loads: `{}` is {} for the baseline and {} for the candidate; change \
+                 settings of the load with --set, and only those of the server with --baseline-set and --candidate-set",
+                one.what, one.first, one.other
+            );
+            return Err(BadInput(message).into());
+        }
+        if comparable::is_same_endpoint(&baseline, &candidate) {
+            let message = "--baseline and --candidate name the same database of the same server, so the test of one would delete \
+                           the keys of the other; start a second server and give its URL, as in --candidate \
+                           redis://127.0.0.1:7001";
+            return Err(BadInput(message.to_owned()).into());
+        }
+        let (variant, phase) = (self.variant_of(&baseline)?, self.phase_of(&baseline)?);
+        if let Some(search) = baseline.of_variant(variant).searches().next() {
+            let message = format!(
+                "`{}` searches for the highest rate, but an A/B test needs the same load for both servers; give the phase a fixed `rate`, or \
+                 record a baseline with `cachebench run` and gate with --baseline FOLDER --tolerance highest_rate=10%",
+                search.phase
+            );
+            return Err(BadInput(message).into());
+        }
+        let usual = self.time_limit.map_or_else(Timing::default, Timing::within);
+        let timing = Timing {
+            slice: self.slice.unwrap_or(usual.slice),
+            pair: self.pair.unwrap_or(usual.pair),
+            warm_up: self.warm_up.unwrap_or(usual.warm_up),
+        };
+        Ok(Pair {
+            baseline: baseline.of_variant(variant).into_owned(),
+            candidate: candidate.of_variant(variant).into_owned(),
+            variant,
+            phase,
+            timing,
+            time_limit: self.time_limit,
+            rules: Rules {
+                metrics: self.metric.clone(),
+                ..Rules::default()
+            },
+        })
+    }
+
+    fn variant_of(&self, plan: &Plan) -> anyhow::Result<usize> {
+        let labels: Vec<&str> = plan
+            .variants
+            .iter()
+            .map(|variant| variant.label.as_str())
+            .collect();
+        index_of("--cell", "variant", self.variant.as_deref(), &labels)
+            .map(|found| found.unwrap_or(0))
+    }
+
+    fn phase_of(&self, plan: &Plan) -> anyhow::Result<usize> {
+        let loads = |index: &usize| {
+            plan.phases
+                .get(*index)
+                .is_some_and(|phase| matches!(phase.action, Action::Load(_)))
+        };
+        let names: Vec<&str> = plan
+            .phases
+            .iter()
+            .map(|phase| phase.name.as_str())
+            .collect();
+        let last = (0..names.len()).rev().find(loads).unwrap_or(0);
+        index_of("--phase", "phase", self.phase.as_deref(), &names)
+            .map(|found| found.unwrap_or(last))
+    }
+}
+
+/// Returns the index of the phase or variant that the user has named on the command line, or `None` if the option is
+/// not given.
+fn index_of(
+    option: &str,
+    kind: &str,
+    asked: Option<&str>,
+    names: &[&str],
+) -> anyhow::Result<Option<usize>> {
+    let Some(asked) = asked else {
+        return Ok(None);
+    };
+    match names.iter().position(|name| *name == asked) {
+        Some(place) => Ok(Some(place)),
+        None => Err(BadInput(format!("{option}: {}", words::unknown(kind, asked, names))).into()),
+    }
+}
+
+/// Runs the A/B test until each metric has a verdict or the maximum number of pairs is reached.
+pub(super) fn drive(
+    pair: &Pair,
+    is_quiet: bool,
+    interrupt: &StopFlag,
+) -> Result<AbResult, RunError> {
+    let subject = AbTest {
+        baseline: &pair.baseline,
+        candidate: &pair.candidate,
+        variant: pair.variant,
+        phase: pair.phase,
+        timing: pair.timing,
+    };
+    let result = measure(
+        &subject,
+        &pair.rules,
+        pair.time_limit,
+        &mut |progress, judgement| show_progress(progress, judgement, is_quiet),
+        interrupt,
+    );
+    if !is_quiet && terminal::is_interactive() {
+        terminal::show(&[]);
+    }
+    result
+}
+
+fn show_progress(progress: AbProgress<'_>, judgement: Option<&Judgement>, is_quiet: bool) {
+    match progress {
+        _ if is_quiet => {}
+        AbProgress::Looked(_) => {
+            terminal::note(&judgement.map(format_interim_result).unwrap_or_default())
+        }
+        _ if !terminal::is_interactive() => {}
+        AbProgress::Launching { launch } => {
+            terminal::show(&[format!("preparing the servers (round {})", launch + 1)]);
+        }
+        AbProgress::Replaying { requests } => {
+            let requests = format::count(requests);
+            terminal::show(&[format!(
+                "replaying the trace: {requests} requests sent to each server"
+            )]);
+        }
+        AbProgress::Measured { pairs, wanted } => {
+            terminal::show(&[format!(
+                "measured {pairs} of {wanted} pairs (baseline and candidate)"
+            )]);
+        }
+    }
+}
+
+/// Formats an interim result of the A/B test: `after 30 pairs of measurements, candidate compared with
+/// baseline: throughput −4.2% (worse), …`.
+fn format_interim_result(judgement: &Judgement) -> String {
+    let metrics = judgement.candidate.iter().map(|one| {
+        let word = word(judgement, one);
+        format!(
+            "{} {} ({word})",
+            one.metric.title(),
+            format::change(one.change)
+        )
+    });
+    format!(
+        "after {} pairs of measurements, candidate compared with baseline: {}",
+        judgement.pairs,
+        metrics.collect::<Vec<_>>().join(", ")
+    )
+}

@@ -1,0 +1,538 @@
+//! `cachebench gate`: decides whether a change of the server may be merged.
+//!
+//! All options are parsed before anything is started. A gate can make three kinds of checks: it compares deterministic
+//! metrics with a stored baseline, it checks objectives, and it compares the speed of two targets in an interleaved A/B
+//! test. A gate of two traces of an application compares them by key pattern instead.
+
+mod ab;
+mod inputs;
+mod link;
+mod output;
+mod traces;
+
+use std::ffi::OsString;
+use std::path::{Path, PathBuf};
+use std::time::Duration;
+
+use super::long_step::LongStep;
+use super::open_files_limit::raise_open_files_limit;
+use super::progress::Progress;
+use super::workload_args::WorkloadArgs;
+use super::{Exit, password, provenance, run, signals, terminal};
+use crate::load::runner::{RunError, StopFlag};
+use crate::model::plan::{Expectation, Plan};
+use crate::model::recording::provenance::Provenance;
+use crate::model::recording::read;
+use crate::model::recording::records::{Outcome, Recording};
+use crate::output::report::gate::{Basis, Explained, GateFigures, Parts, Passage};
+use crate::requests::workload::objectives;
+use crate::requests::workload::tolerance::Allowance;
+use crate::support::input::BadInput;
+use crate::verdicts::gate;
+use crate::verdicts::gate::comparable;
+use crate::verdicts::gate::comparable::Aspect;
+use crate::verdicts::gate::traces::leeway::Leeway;
+use crate::verdicts::gate::{AbResult, exact, figures};
+
+#[derive(Debug, clap::Args)]
+pub(super) struct Arguments {
+    /// A workload or example to run, an existing recording, or a trace of your application
+    #[arg(value_name = "WORKLOAD.yaml|RECORDING|TRACE")]
+    subject: PathBuf,
+    #[command(flatten)]
+    changes: WorkloadArgs,
+    /// The recording or trace to compare with; with --candidate, the target to compare with
+    #[arg(long, value_name = "RECORDING|TRACE|TARGET")]
+    baseline: Option<String>,
+    /// A target to compare with the baseline in an interleaved A/B test, written as for --target
+    ///
+    /// Both targets get the load of one phase as fast as they can answer it; the phase's `rate` is ignored. If the
+    /// workload has a `compare` matrix, the first variant is used unless --cell names another.
+    #[arg(
+        long,
+        value_name = "TARGET",
+        requires = "baseline",
+        conflicts_with = "target"
+    )]
+    candidate: Option<String>,
+    /// A condition such as "p99 < 2ms" (in every phase) or "mix.hit_ratio >= 92%" (in one phase); may be repeated
+    #[arg(long, value_name = "EXPRESSION")]
+    objective: Vec<String>,
+    /// How much worse a metric may be than in the baseline: hit_ratio=0.5% (percentage points), mix.sessions.hit_ratio=2%rel (of the
+    /// baseline's value), evicted_keys=100, bytes_per_key=1%; in an A/B test also throughput=10%, p99=200us, stall=100ms; for two traces
+    /// round_trips=20%, "product:*.bytes=1kb"; may be repeated
+    #[arg(long, value_name = "METRIC=AMOUNT")]
+    tolerance: Vec<String>,
+    /// Accept an intended change between two traces: of a key pattern ("session:*"), of one of its metrics ("session:*.ttl"), or of a
+    /// command (KEYS); may be repeated
+    #[arg(long, value_name = "NAME")]
+    accept: Vec<String>,
+    #[command(flatten)]
+    turns: ab::AbArguments,
+    /// Exit with 4 instead of 0 if a check is inconclusive
+    #[arg(long)]
+    strict: bool,
+    /// Folder for the results [default: reports/NAME-TIME; for an existing recording or two traces, no files are written]
+    #[arg(long, value_name = "DIR")]
+    out: Option<PathBuf>,
+    #[command(flatten)]
+    output: output::Output,
+    /// Do not print the progress and warnings; the result still contains the warnings
+    #[arg(long)]
+    quiet: bool,
+}
+
+/// What the gate checks.
+enum Subject {
+    /// The gate checks an existing recording.
+    Stored(Box<Recording>, Provenance),
+    /// The gate runs a workload and checks its recording.
+    Run(Box<Plan>),
+    /// The gate compares two targets in an interleaved A/B test.
+    Pair(Box<ab::Pair>),
+}
+
+/// The results of all steps of the gate.
+#[derive(Default)]
+struct GateResult {
+    recording: Option<Recording>,
+    contested: Option<AbResult>,
+    /// Why the A/B test ended early or did not run.
+    stopped: Option<Outcome>,
+    folder: Option<PathBuf>,
+}
+
+pub(super) fn run(mut arguments: Arguments) -> anyhow::Result<Exit> {
+    let baseline = arguments
+        .baseline
+        .as_deref()
+        .filter(|_| arguments.candidate.is_none());
+    let inputs = inputs::Inputs {
+        subject: &arguments.subject,
+        baseline: baseline.map(Path::new),
+    };
+    let guarded = arguments.output.begin(&inputs).and_then(|()| {
+        let folder = arguments.out.as_deref();
+        folder.map_or(Ok(()), |folder| inputs.refuse_folder(folder))
+    });
+    let mut figures = None;
+    let ending = guarded
+        .map_err(anyhow::Error::from)
+        .and_then(|()| judge(&arguments, &mut figures));
+    let is_complete = figures.as_ref().map(|one| one.outcome == Outcome::Complete);
+    let error = match (&ending, is_complete) {
+        (Err(error), _) => Some(terminal::with_causes(error)),
+        (Ok(_), None) => Some(RunError::Interrupted.to_string()),
+        (Ok(Exit::CouldNot), Some(true)) => {
+            Some("the results could not be written to their folder".to_owned())
+        }
+        _ => None,
+    };
+    let (output, error) = (&arguments.output, error.as_deref());
+    let written = output.end(
+        &arguments.subject,
+        figures.as_ref(),
+        arguments.strict,
+        error,
+    );
+    ending.and_then(|exit| written.map(|()| exit))
+}
+
+/// Marks the JUnit file of a command line that cannot be parsed. Only a file that ends with `.xml` is written, because a missing value
+/// can put any other argument behind the option.
+pub(super) fn after_wrong_usage(args: &[OsString]) {
+    let words: Vec<&str> = args.iter().filter_map(|word| word.to_str()).collect();
+    let file = words.windows(2).find_map(|pair| match pair {
+        ["--junit", file] => Some(*file),
+        [_, word] => word.strip_prefix("--junit="),
+        _ => None,
+    });
+    let is_xml = |file: &&Path| file.extension().is_some_and(|ending| ending == "xml");
+    if let (Some(&"gate"), Some(file)) = (words.get(1), file.map(Path::new).filter(is_xml)) {
+        let why = "the arguments of the gate are invalid; see the log";
+        // The user has been told of the error that matters.
+        let _ = output::write_junit(file, None, false, Some(why));
+    }
+}
+
+/// Runs the gate. `figures` gets its result, if there is one, also if an error follows.
+fn judge(arguments: &Arguments, figures: &mut Option<GateFigures>) -> anyhow::Result<Exit> {
+    if let (Some(baseline), None) = (&arguments.baseline, &arguments.candidate)
+        && traces::are_meant(&arguments.subject, Path::new(baseline))
+    {
+        return judge_traces(arguments, Path::new(baseline), figures);
+    }
+    if !arguments.accept.is_empty() {
+        let message = "--accept is for two traces, as in `cachebench gate new.trace --baseline main.trace`; use --tolerance instead";
+        return Err(BadInput(message.to_owned()).into());
+    }
+    let subject = subject(arguments)?;
+    let (baseline, of_baseline) = stored_baseline(arguments)?.unzip();
+    let plan = match &subject {
+        Subject::Stored(recording, _) => &recording.plan,
+        Subject::Run(plan) => plan,
+        Subject::Pair(pair) => &pair.candidate,
+    };
+    let tolerances = tolerances(arguments, plan)?;
+    if let Some(baseline) = &baseline {
+        require_same_workload(baseline, plan)?;
+    }
+    require_a_check(&subject, baseline.as_ref(), &tolerances)?;
+    if !matches!(subject, Subject::Stored(..)) {
+        raise_open_files_limit(plan)?;
+    }
+    let plans = match &subject {
+        Subject::Pair(pair) => {
+            Some([&pair.baseline, &pair.candidate].map(|one| one.clone().masked()))
+        }
+        _ => None,
+    };
+    let basis = Basis {
+        candidate: match &subject {
+            Subject::Stored(_, provenance) => provenance.clone(),
+            _ => provenance::here(),
+        },
+        baseline: of_baseline.unwrap_or_default(),
+        allowances: &tolerances,
+        plans: plans.as_ref(),
+        ab_test: None,
+    };
+    let result = match run_checks(arguments, subject) {
+        Ok(result) => result,
+        Err(RunError::NotAllowed(why)) => return Err(BadInput(why).into()),
+        Err(error @ RunError::Interrupted) => {
+            terminal::note(&error.to_string());
+            return Ok(Exit::Interrupted);
+        }
+        Err(error) => return Err(error.into()),
+    };
+    write_verdict(arguments, &result, baseline.as_ref(), &basis, figures)
+}
+
+fn judge_traces(
+    arguments: &Arguments,
+    baseline: &Path,
+    figures: &mut Option<GateFigures>,
+) -> anyhow::Result<Exit> {
+    if arguments.changes.is_any() || !arguments.objective.is_empty() {
+        let message = "two traces are compared as they were recorded, so --objective, --target, --clients, --seed, --set and --allow have \
+                       no effect; leave them out, or check objectives in a second gate without --baseline";
+        return Err(BadInput(message.to_owned()).into());
+    }
+    let leeway = Leeway::parse(&arguments.tolerance, &arguments.accept)?;
+    let verdict = traces::verdict(&arguments.subject, baseline, &leeway, arguments.quiet)?;
+    publish(arguments, verdict, None, arguments.out.as_deref(), figures)
+}
+
+/// Parses the tolerances for the comparison with a recording. An A/B test has its own, and without a baseline they are an error.
+fn tolerances(arguments: &Arguments, plan: &Plan) -> anyhow::Result<Vec<Allowance>> {
+    let texts = &arguments.tolerance;
+    let read = |text: &String| figures::allowance("--tolerance", text, plan);
+    let message = match (&arguments.baseline, &arguments.candidate) {
+        _ if texts.is_empty() => return Ok(Vec::new()),
+        (Some(_), None) => return Ok(texts.iter().map(read).collect::<Result<_, _>>()?),
+        (_, Some(_)) => return Ok(Vec::new()),
+        (None, None) => {
+            "--tolerance needs a recording to compare with; add --baseline RECORDING, or leave out --tolerance"
+        }
+    };
+    Err(BadInput(message.to_owned()).into())
+}
+
+fn objectives(texts: &[String], plan: &Plan) -> anyhow::Result<Vec<Expectation>> {
+    let mut all = Vec::new();
+    for text in texts {
+        all.extend(objectives::objective("--objective", text, plan)?);
+    }
+    Ok(all)
+}
+
+fn subject(arguments: &Arguments) -> anyhow::Result<Subject> {
+    let file = &arguments.subject;
+    let is_recording = file.is_dir() || file.extension().is_some_and(|ending| ending == "json");
+    if is_recording {
+        if arguments.candidate.is_some() || arguments.changes.is_any() {
+            let message = format!(
+                "--target, --candidate, --password-env, --clients, --seed, --set and --allow need a workload to run, but {} is a recording; name \
+                 a workload file instead, or leave these options out",
+                file.display()
+            );
+            return Err(BadInput(message).into());
+        }
+        let (mut recording, provenance) = stored(file)?;
+        let objectives = objectives(&arguments.objective, &recording.plan)?;
+        gate::demand(&mut recording, &objectives);
+        return Ok(Subject::Stored(Box::new(recording), provenance));
+    }
+    let (Some(baseline), Some(candidate)) = (&arguments.baseline, &arguments.candidate) else {
+        let mut plan = arguments.changes.load(file)?;
+        password::fill(&mut plan)?;
+        let objectives = objectives(&arguments.objective, &plan)?;
+        objectives::add_objectives(&mut plan, objectives).map_err(BadInput)?;
+        return Ok(Subject::Run(Box::new(plan)));
+    };
+    let mut pair = arguments
+        .turns
+        .pair(&arguments.changes, file, (baseline, candidate))?;
+    pair.tolerate(&arguments.tolerance)?;
+    let objectives = objectives(&arguments.objective, &pair.candidate)?;
+    objectives::add_objectives(&mut pair.candidate, objectives).map_err(BadInput)?;
+    Ok(Subject::Pair(Box::new(pair)))
+}
+
+fn stored(file: &Path) -> anyhow::Result<(Recording, Provenance)> {
+    Ok(read::with_provenance(file).map_err(|error| BadInput(error.to_string()))?)
+}
+
+/// Reads the recording given as `--baseline`. With `--candidate` the baseline is a target, so there is none.
+fn stored_baseline(arguments: &Arguments) -> anyhow::Result<Option<(Recording, Provenance)>> {
+    match (&arguments.baseline, &arguments.candidate) {
+        (Some(file), None) if !Path::new(file).exists() => {
+            let message = format!(
+                "the recording {file} does not exist; give the path of a recording.json as --baseline, or, to compare two \
+                 servers, add --candidate TARGET"
+            );
+            Err(BadInput(message).into())
+        }
+        (Some(file), None) => {
+            let baseline = stored(Path::new(file))?;
+            if baseline.0.outcome != Outcome::Complete {
+                // An incomplete recording lacks metrics, and a metric that the baseline lacks would not be checked.
+                let message = format!(
+                    "{file} is the recording of an incomplete run; give the recording of a complete run as --baseline"
+                );
+                return Err(BadInput(message).into());
+            }
+            Ok(Some(baseline))
+        }
+        _ => Ok(None),
+    }
+}
+
+/// What to do if the baseline was recorded with another workload.
+const SAME_WORKLOAD: &str = "use the same workload file, --clients, --seed and --set as for the baseline, or record a new baseline \
+                             with `cachebench run`";
+
+/// Returns an error if the baseline was recorded with another workload, because its metrics are not comparable.
+fn require_same_workload(baseline: &Recording, plan: &Plan) -> anyhow::Result<()> {
+    let plan = &plan.clone().masked();
+    let differing: Vec<String> = gate::changes::others(&baseline.plan, plan)
+        .into_iter()
+        .filter(|one| one.aspect.makes_incomparable())
+        .map(|one| {
+            let what = if one.aspect == Aspect::Seed {
+                String::new()
+            } else {
+                format!(": {}", one.what)
+            };
+            format!(
+                "different {}{what} ({} in the baseline, {} now)",
+                one.aspect.name(),
+                one.first,
+                one.other
+            )
+        })
+        .collect();
+    let missing = comparable::missing_variants(&baseline.plan, plan);
+    if !missing.is_empty() {
+        let message = format!(
+            "the baseline has variants that this workload does not have: {}; {SAME_WORKLOAD}",
+            missing.join(", ")
+        );
+        return Err(BadInput(message).into());
+    }
+    if differing.is_empty() {
+        return Ok(());
+    }
+    let message = format!(
+        "the baseline is not comparable with this run: {}; {SAME_WORKLOAD}",
+        differing.join("; ")
+    );
+    Err(BadInput(message).into())
+}
+
+/// Returns an error if the gate has nothing to check, because it would always pass.
+fn require_a_check(
+    subject: &Subject,
+    baseline: Option<&Recording>,
+    tolerances: &[Allowance],
+) -> anyhow::Result<()> {
+    let demands = match subject {
+        Subject::Stored(recording, _) => &recording.plan.expect,
+        Subject::Run(plan) => &plan.expect,
+        Subject::Pair(_) => return Ok(()),
+    };
+    let why = match baseline {
+        _ if !demands.is_empty() => return Ok(()),
+        None => "add an objective, as in --objective \"p99 < 2ms\", or a recording to compare with, as in --baseline RECORDING"
+            .to_owned(),
+        Some(_) if !tolerances.is_empty() => return Ok(()),
+        Some(stored) => {
+            let chance = match subject {
+                Subject::Stored(recording, _) => {
+                    exact::nondeterminism_reason_of_pair(stored, recording)
+                }
+                Subject::Run(plan) => exact::nondeterminism_reason(stored)
+                    .or_else(|| exact::nondeterminism_reason_of_plan(plan)),
+                Subject::Pair(_) => None,
+            };
+            let Some(chance) = chance else {
+                return Ok(());
+            };
+            format!(
+                "without --tolerance, only metrics that repeat exactly are compared with the baseline, and here none does, \
+                 because {chance}; allow a difference, as in --tolerance hit_ratio=1%, add an objective, as in --objective \
+                 \"p99 < 2ms\", or compare two servers directly with --baseline TARGET --candidate TARGET"
+            )
+        }
+    };
+    Err(BadInput(format!("there is nothing to check: {why}")).into())
+}
+
+fn run_checks(arguments: &Arguments, subject: Subject) -> Result<GateResult, RunError> {
+    let interrupt = match subject {
+        Subject::Stored(..) => StopFlag::new(),
+        Subject::Run(_) | Subject::Pair(_) => signals::on_signals(),
+    };
+    let run = |plan: &Plan| {
+        let mut progress = Progress::new(plan, arguments.quiet);
+        run::drive(plan, &mut progress, &interrupt)
+    };
+    match subject {
+        Subject::Stored(recording, _) => Ok(GateResult {
+            recording: Some(*recording),
+            folder: arguments.out.clone(),
+            ..GateResult::default()
+        }),
+        Subject::Run(plan) => Ok(GateResult {
+            recording: Some(run(&plan)?),
+            folder: Some(run::folder(arguments.out.as_deref(), &plan.name)),
+            ..GateResult::default()
+        }),
+        Subject::Pair(pair) => {
+            let mut result = GateResult {
+                // The whole workload needs to be run only if it has objectives or expectations.
+                recording: match pair.candidate.expect.as_slice() {
+                    [] => None,
+                    _ => Some(run(&pair.candidate)?),
+                },
+                ..GateResult::default()
+            };
+            let is_complete = |recording: &Recording| recording.outcome == Outcome::Complete;
+            if result.recording.as_ref().is_none_or(is_complete) {
+                result.add(ab::drive(&pair, arguments.quiet, &interrupt))?;
+            }
+            result.folder = Some(run::folder(arguments.out.as_deref(), &pair.candidate.name));
+            Ok(result)
+        }
+    }
+}
+
+impl GateResult {
+    /// Adds the result of the A/B test. If the test failed before its first measurement, the recording of the run
+    /// before the test is still kept.
+    fn add(&mut self, contested: Result<AbResult, RunError>) -> Result<(), RunError> {
+        match contested {
+            Ok(contested) => self.contested = Some(contested),
+            Err(error) if self.recording.is_none() => return Err(error),
+            Err(RunError::Interrupted) => self.stopped = Some(Outcome::Interrupted),
+            Err(error) => {
+                let why =
+                    crate::support::mask::lines(&crate::support::mask::message(&error.to_string()));
+                self.stopped = Some(Outcome::Failed(why));
+            }
+        }
+        Ok(())
+    }
+}
+
+fn write_verdict(
+    arguments: &Arguments,
+    result: &GateResult,
+    baseline: Option<&Recording>,
+    basis: &Basis<'_>,
+    figures: &mut Option<GateFigures>,
+) -> anyhow::Result<Exit> {
+    let exact = match (baseline, &result.recording) {
+        (Some(baseline), Some(recording)) => exact::compare(baseline, recording, basis.allowances),
+        _ => Vec::new(),
+    };
+    let parts = Parts {
+        recording: result.recording.as_ref(),
+        baseline,
+        exact: &exact,
+        has_tolerance: !basis.allowances.is_empty(),
+        contest: result.contested.as_ref().map(|one| &one.contested),
+        stopped: result.stopped.as_ref(),
+    };
+    let mut verdict = Explained::of(
+        &parts,
+        &Basis {
+            ab_test: result.contested.as_ref(),
+            ..basis.clone()
+        },
+    );
+    if verdict.figures.workload.is_empty() {
+        verdict.figures.workload = arguments
+            .subject
+            .file_stem()
+            .unwrap_or_default()
+            .to_string_lossy()
+            .into_owned();
+    }
+    let recording = result.recording.as_ref().zip(Some(&basis.candidate));
+    publish(
+        arguments,
+        verdict,
+        recording,
+        result.folder.as_deref(),
+        figures,
+    )
+}
+
+/// Writes and prints the verdict, and returns the exit code.
+fn publish(
+    arguments: &Arguments,
+    mut verdict: Explained,
+    recording: Option<(&Recording, &Provenance)>,
+    folder: Option<&Path>,
+    figures: &mut Option<GateFigures>,
+) -> anyhow::Result<Exit> {
+    let step = LongStep::begin("writing the results", arguments.quiet);
+    let subject = arguments.subject.as_path();
+    let kept = arguments.output.keep(
+        &mut verdict,
+        recording,
+        folder,
+        Some(subject)
+            .filter(|path| path.is_dir())
+            .or(subject.parent()),
+    );
+    drop(step);
+    let printed = arguments.output.print(&verdict, kept.folder.as_deref());
+    let figures = figures.insert(verdict.figures);
+    printed?;
+    if let Some(failure) = kept.failure {
+        return Err(failure);
+    }
+    Ok(match kept.is_elsewhere {
+        true => Exit::CouldNot,
+        false => exit(figures, arguments.strict),
+    })
+}
+
+/// Returns the exit code for the verdict. An incomplete run never gives the exit code for success.
+fn exit(figures: &GateFigures, is_strict: bool) -> Exit {
+    match (&figures.outcome, figures.verdict) {
+        (Outcome::Interrupted, _) => Exit::Interrupted,
+        (Outcome::Failed(_), _) => Exit::CouldNot,
+        (_, Passage::Failed) => Exit::ExpectationFailed,
+        (_, Passage::CannotTell) if is_strict => Exit::CannotTell,
+        _ => Exit::Done,
+    }
+}
+
+/// Parses a duration such as `5ms` on the command line.
+fn length(text: &str) -> Result<Duration, String> {
+    objectives::length(text)
+}

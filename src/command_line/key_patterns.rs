@@ -1,0 +1,187 @@
+//! Reads traces and logs of MONITOR by key pattern, for their reports and for gates.
+
+use std::io::Write as _;
+use std::path::Path;
+
+use serde::{Deserialize, Serialize};
+
+use super::long_step::LongStep;
+use super::terminal;
+use crate::model::plan::{RecordedTrace, Speed, TraceFormat};
+use crate::model::recording::records::Recording;
+use crate::model::recording::write::write_file;
+use crate::model::usage::Usage;
+use crate::prediction::usage::table::KeyTable;
+use crate::prediction::usage::{self, Log};
+use crate::requests::trace::recognize;
+use crate::requests::traces;
+use crate::support::input;
+use crate::support::input::BadInput;
+
+/// The file beside a recording with the tables of its traces, so that the report can be made again without them.
+const TABLES_FILE: &str = "key_patterns.json";
+/// A run or a simulation reads so many commands of a trace for its table, which takes less than a second.
+const COMMANDS_IN_RUN_MAX: u64 = 200_000;
+
+#[derive(Serialize, Deserialize)]
+struct Tables {
+    /// That of the recording. A later run in the same folder may have left the file there.
+    started_at: String,
+    tables: Vec<KeyTable>,
+    /// Earlier releases have stored whole names.
+    #[serde(default)]
+    has_short_names: bool,
+}
+
+/// The option of all subcommands whose results name keys of a trace.
+#[derive(Debug, Clone, Copy, Default, clap::Args)]
+pub(super) struct NameArgs {
+    /// Show and store the whole names of the hottest and largest keys of a trace, which can contain ids of sessions [default: shortened ids]
+    #[arg(long)]
+    show_names: bool,
+}
+
+impl NameArgs {
+    /// Shortens the whole names of `table`, unless the user has asked for them.
+    pub(super) fn apply(self, table: &mut KeyTable) {
+        if !self.show_names {
+            table.shorten_names();
+        }
+    }
+}
+
+/// Whether `file` is a trace of `cachebench record` or a log of MONITOR, going by its content.
+pub(super) fn is_log(file: &Path) -> bool {
+    let format = || recognize(&file.display().to_string(), input::open(file).ok()?).ok()?;
+    (file.is_file() || input::is_stdin(file)) && format() == Some(TraceFormat::Monitor)
+}
+
+/// The name of a trace in titles and names of folders.
+pub(super) fn name(file: &Path) -> String {
+    let name = file.file_name().unwrap_or_default().to_string_lossy();
+    name.split('.')
+        .find(|part| !part.is_empty())
+        .unwrap_or("trace")
+        .to_owned()
+}
+
+/// Reads whole logs. A log without a command for a key is an error.
+pub(super) fn read<const N: usize>(
+    files: [&Path; N],
+    is_quiet: bool,
+) -> Result<[Usage; N], BadInput> {
+    let open = files.map(|file| {
+        let recorded = RecordedTrace {
+            file: file.to_owned(),
+            format: TraceFormat::Monitor,
+            speed: Speed::Unpaced,
+            prefix: String::new(),
+            content: None,
+        };
+        move || traces::open(&recorded)
+    });
+    let logs = std::array::from_fn(|index| Log {
+        file: files[index].display().to_string(),
+        open: &open[index],
+    });
+    let step = LongStep::begin("reading the commands", is_quiet);
+    let all = usage::read(&logs, u64::MAX).map_err(BadInput)?;
+    drop(step);
+    match all
+        .iter()
+        .find(|one| one.patterns.iter().all(|pattern| pattern.sent.keys == 0))
+    {
+        Some(empty) => Err(without_keys(&empty.file)),
+        None => Ok(all),
+    }
+}
+
+pub(super) fn without_keys(file: &str) -> BadInput {
+    BadInput(format!(
+        "{file} has no command that uses a key; check that the tests have run, and that the application connects to the address in \
+         REDIS_URL, which `cachebench record` sets"
+    ))
+}
+
+/// Reads the logs that a run or a simulation has replayed. The results of the run do not depend on that, so a failure is only a warning.
+fn tables_of(recording: &Recording) -> Vec<KeyTable> {
+    let mut logs: Vec<(&RecordedTrace, u64)> = Vec::new();
+    for load in recording.plan.loads() {
+        if let Some(log) = load
+            .recorded
+            .as_deref()
+            .filter(|one| one.format == TraceFormat::Monitor)
+            && logs.iter().all(|(known, _)| known.file != log.file)
+        {
+            logs.push((
+                log,
+                load.until
+                    .count()
+                    .unwrap_or(u64::MAX)
+                    .min(COMMANDS_IN_RUN_MAX),
+            ));
+        }
+    }
+    let table = |(recorded, limit): (&RecordedTrace, u64)| {
+        let (file, open) = (recorded.file.display().to_string(), || {
+            traces::open(recorded)
+        });
+        usage::read(&[Log { file, open: &open }], limit).map(|[usage]| KeyTable::of(&usage))
+    };
+    // `cachebench merge` may run on a machine without the traces.
+    logs.retain(|(log, _)| traces::open(log).is_ok());
+    let tables = logs
+        .into_iter()
+        .filter_map(|log| table(log).inspect_err(|error| warn(error)).ok());
+    tables.collect()
+}
+
+fn warn(error: &str) {
+    terminal::warning(&format!("the table by key pattern is not kept: {error}"));
+}
+
+/// Stores the tables of the logs that a run or a simulation has replayed in `folder`.
+pub(super) fn save(recording: &Recording, folder: &Path, names: NameArgs) -> Vec<KeyTable> {
+    let mut all = Tables {
+        started_at: recording.started_at.clone(),
+        tables: tables_of(recording),
+        has_short_names: !names.show_names,
+    };
+    all.tables.iter_mut().for_each(|table| names.apply(table));
+    if !all.tables.is_empty() {
+        let written = write_file(&folder.join(TABLES_FILE), |out| {
+            out.write_all(crate::support::mask::in_json(&serde_json::to_string(&all)?).as_bytes())
+        });
+        if let Err(error) = written {
+            warn(&error.to_string());
+        }
+    }
+    all.tables
+}
+
+/// The tables that [`save`] has stored for `recording` in `folder`.
+pub(super) fn stored(recording: &Recording, folder: &Path, names: NameArgs) -> Vec<KeyTable> {
+    const BYTES_MAX: u64 = 16 << 20;
+    let file = folder.join(TABLES_FILE);
+    let fits = file
+        .metadata()
+        .is_ok_and(|file| file.is_file() && file.len() <= BYTES_MAX);
+    let json = fits.then(|| std::fs::read(file).ok()).flatten();
+    let stored = json.and_then(|json| serde_json::from_slice::<Tables>(&json).ok());
+    let Some(mut stored) = stored.filter(|one| one.started_at == recording.started_at) else {
+        return Vec::new();
+    };
+    if !stored.has_short_names {
+        (stored.tables.iter_mut()).for_each(|table| names.apply(table));
+    } else if names.show_names {
+        let whole = tables_of(recording);
+        if whole.len() == stored.tables.len() {
+            return whole;
+        }
+        terminal::warning(
+            "the names of keys stay shortened, because only the trace has them; run this where the trace is, or give it to `cachebench \
+             report TRACE --show-names`",
+        );
+    }
+    stored.tables
+}

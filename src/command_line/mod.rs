@@ -1,0 +1,228 @@
+//! The command line, with one file per subcommand. Only this module uses arguments, environment, terminal and exit
+//! codes.
+
+mod capture;
+mod check;
+mod cluster;
+mod compare;
+mod completions;
+mod daemon;
+mod examples;
+mod exit_code;
+mod export;
+mod fit;
+mod form_cluster;
+mod gate;
+mod health;
+mod init;
+mod key_patterns;
+mod live_lines;
+mod long_step;
+mod merge;
+mod metrics;
+mod node_rate;
+mod one_line;
+mod open_files_limit;
+mod output_format;
+mod parts;
+mod passed_signals;
+mod password;
+mod password_command;
+mod plan;
+mod plan_sale;
+mod plan_sources;
+mod program_name;
+mod progress;
+mod progress_view;
+mod provenance;
+mod record;
+mod record_report;
+mod record_show;
+mod redis_cli;
+mod redis_cli_reply;
+mod redis_cli_session;
+mod report;
+mod resources;
+mod run;
+mod schema;
+mod serve;
+mod server_name;
+mod signals;
+mod simulate;
+mod terminal;
+mod time_left;
+mod trace_args;
+mod trace_workload;
+mod trend;
+mod workload_args;
+mod workload_source;
+mod wrong_arguments;
+
+use std::ffi::OsString;
+
+use clap::{Parser, Subcommand};
+
+pub use exit_code::Exit;
+
+/// Benchmark Redis, Valkey and other caches that speak the Redis protocol: hit ratio, eviction, latency and memory
+#[derive(Debug, Parser)]
+#[command(name = "cachebench", version, arg_required_else_help = true, before_help = FIRST_STEPS, after_help = EXIT_CODES)]
+struct Arguments {
+    #[command(subcommand)]
+    command: Command,
+}
+
+#[derive(Debug, Subcommand)]
+enum Command {
+    /// Run a workload and write a recording of the measurements, plots and a report
+    Run(run::Arguments),
+    /// Benchmark a server with one line: a URL, or the options of redis-benchmark and valkey-benchmark
+    Bench(Box<one_line::bench::Arguments>),
+    /// Benchmark a server with the options of memtier_benchmark
+    Memtier(Box<one_line::memtier::Arguments>),
+    /// List the example workloads and the questions that they answer
+    Examples(examples::Arguments),
+    /// Write a copy of an example into the current folder, to edit it; overwrites nothing
+    Init(init::Arguments),
+    /// Find errors in workload files and print what a run would do, without starting anything
+    Check(check::Arguments),
+    /// Write the report and the plots of an existing recording again
+    Report(report::Arguments),
+    /// Compare recordings in tables and plots
+    Compare(compare::Arguments),
+    /// Fail if a server became worse: check objectives, compare with a baseline, or A/B-test two servers
+    Gate(Box<gate::Arguments>),
+    /// Add the recordings of several load generators that ran a workload at the same time
+    Merge(merge::Arguments),
+    /// Plot one metric over many recordings and find significant changes
+    Trend(trend::Arguments),
+    /// Print the metrics of a recording for Bencher or github-action-benchmark
+    Export(export::Arguments),
+    /// Compute the miss ratios of caches with different sizes and eviction policies from a trace, without a server
+    Simulate(simulate::Arguments),
+    /// Record the traffic of a test suite or an application as a trace, through a proxy
+    Record(record::Arguments),
+    /// Sample the keys of a production server without disturbing it, to plan the size of a cache
+    Capture(capture::Arguments),
+    /// Say how much cache to order for more traffic, from a trace, a dump.rdb or a sample of a running server
+    Plan(plan::Arguments),
+    /// Write the traffic of a cache as a workload without its data, from the same sources as `plan`
+    Fit(fit::Arguments),
+    /// Run only the embedded server, cachebench's own Redis-compatible cache, with the command line of redis-server
+    #[command(disable_help_flag = true, alias = "redis-server")]
+    Serve(serve::Arguments),
+    /// Run a local cluster of embedded servers until Ctrl-C
+    Cluster(cluster::Arguments),
+    /// Send a command to a server, or form a cluster, with the basic options of redis-cli
+    #[command(name = "redis-cli", disable_help_flag = true)]
+    RedisCli(redis_cli::Arguments),
+    /// Check whether the server in this container answers
+    #[command(hide = true)]
+    Health,
+    /// Print the JSON Schema of a workload, a recording, or the JSON output of a subcommand
+    Schema(schema::Arguments),
+    /// Print the completion script for a shell
+    Completions(completions::Completions),
+    /// Print the manual page
+    Man(completions::Man),
+}
+
+const FIRST_STEPS: &str = "\
+Try, in any folder:
+  cachebench bench embedded        how fast is a server? Also redis://HOST
+  cachebench run lru_flood.yaml    which keys survive a flood of new keys?
+  cachebench examples              list the other examples
+  cachebench init                  write a workload to edit";
+
+const EXIT_CODES: &str = "\
+Exit codes:
+  0    the command succeeded and all expectations were met
+  1    the command failed, for example because a connection was refused or the disk is full
+  2    the arguments or the workload are invalid; nothing was started
+  3    an `expect` line of the workload was not met, or a gate failed
+  4    a gate with --strict was inconclusive
+  130  the run was interrupted; the results so far are kept, except after a second Ctrl-C";
+
+/// Runs the command line `args` (program name first) and returns the exit code.
+pub fn main(args: impl IntoIterator<Item = OsString>) -> Exit {
+    let args: Vec<OsString> = args.into_iter().collect();
+    password::remember(&args);
+    match parse(program_name::with_subcommand(args.clone())) {
+        Ok(arguments) => {
+            let result = dispatch(arguments.command);
+            for text in crate::load::targets::take_unrestored() {
+                terminal::warning(&text);
+            }
+            end(result)
+        }
+        Err(usage) => {
+            wrong_arguments::report(&usage, &args);
+            if usage.use_stderr() {
+                gate::after_wrong_usage(&args);
+                Exit::BadInput
+            } else {
+                Exit::Done
+            }
+        }
+    }
+}
+
+fn parse(mut args: Vec<OsString>) -> Result<Arguments, clap::Error> {
+    let mut arguments = Arguments::try_parse_from(&args)?;
+    // `bench` takes all words after the first free one for a command, but options can follow a target.
+    if let Command::Bench(bench) = &arguments.command
+        && let Some(at) = bench.target_in(&args)
+    {
+        args.insert(at, "--target".into());
+        arguments = Arguments::try_parse_from(&args)?;
+    }
+    if let Command::Bench(bench) = &arguments.command
+        && let Some(message) = bench.misplaced_in(&args)
+    {
+        let kind = clap::error::ErrorKind::UnknownArgument;
+        return Err(clap::Error::raw(kind, format!("{message}\n")));
+    }
+    Ok(arguments)
+}
+
+fn dispatch(command: Command) -> anyhow::Result<Exit> {
+    match command {
+        Command::Run(arguments) => run::run(&arguments),
+        Command::Bench(arguments) => one_line::bench::run(&arguments),
+        Command::Memtier(arguments) => one_line::memtier::run(&arguments),
+        Command::Examples(arguments) => examples::run(&arguments),
+        Command::Init(arguments) => init::run(&arguments),
+        Command::Check(arguments) => check::run(&arguments),
+        Command::Report(arguments) => report::run(&arguments),
+        Command::Compare(arguments) => compare::run(&arguments),
+        Command::Gate(arguments) => gate::run(*arguments),
+        Command::Merge(arguments) => merge::run(&arguments),
+        Command::Trend(arguments) => trend::run(&arguments),
+        Command::Export(arguments) => export::run(&arguments),
+        Command::Simulate(arguments) => simulate::run(&arguments),
+        Command::Record(arguments) => record::run(&arguments),
+        Command::Capture(arguments) => capture::run(&arguments),
+        Command::Plan(arguments) => plan::run(&arguments),
+        Command::Fit(arguments) => fit::run(&arguments),
+        Command::Serve(arguments) => serve::run(&arguments),
+        Command::Cluster(arguments) => cluster::run(&arguments),
+        Command::RedisCli(arguments) => redis_cli::run(&arguments),
+        Command::Health => health::run(),
+        Command::Schema(arguments) => schema::run(&arguments),
+        Command::Completions(arguments) => completions::completions(&arguments),
+        Command::Man(arguments) => completions::man(&arguments),
+    }
+}
+
+/// Prints the error of a subcommand, if there is one, and returns the exit code.
+fn end(outcome: anyhow::Result<Exit>) -> Exit {
+    match outcome {
+        Ok(exit) => exit,
+        // A closed pipe, as with `| head`, is not an error.
+        Err(error) if exit_code::is_broken_pipe(&error) => Exit::Done,
+        Err(error) => {
+            terminal::error(&error);
+            exit_code::of(&error)
+        }
+    }
+}

@@ -1,0 +1,254 @@
+//! `cachebench bench`: the options of redis-benchmark and valkey-benchmark.
+
+mod output;
+mod phases;
+mod suite;
+
+use std::ffi::OsString;
+use std::net::IpAddr;
+
+use clap::ArgAction;
+
+use super::server::{PORT, Server, TlsArgs, is_target};
+use super::unsupported::{Table, Unsupported};
+use super::{OwnArgs, positive, totals};
+use crate::command_line::exit_code::Exit;
+use crate::command_line::{signals, terminal};
+use crate::model::recording::records::Recording;
+use crate::requests::workload;
+
+const EXAMPLES: &str = "\
+Examples:
+  cachebench bench embedded                                     a test of a few seconds, on cachebench's own server
+  cachebench bench redis://HOST --highest-rate \"p99 < 2ms\"      the highest rate within an objective
+  cachebench bench -h HOST -c 50 -P 16 -t get,set               as redis-benchmark
+  cachebench bench -h HOST -r 1000 lpush mylist __rand_int__    a command of your own
+
+Keys get the prefix cachebench:bench: and are deleted at the end; see --keep-keys and --no-prefix.";
+
+#[derive(Debug, clap::Args)]
+#[command(version, disable_help_flag = true, disable_version_flag = true, args_override_self = true, after_help = EXAMPLES)]
+#[command(override_usage = "cachebench bench [TARGET] [OPTIONS] [COMMAND]...")]
+pub(in crate::command_line) struct Arguments {
+    /// A command instead of the tests, with the placeholders __rand_int__, __rand_1st__ to __rand_9th__, __data__ and {tag}; ';' separates
+    /// commands that are sent together. Before it, a URL or `embedded` can name the target: without -t or a command, it gets a short
+    /// mix of reads and writes
+    #[arg(trailing_var_arg = true)]
+    command: Vec<OsString>,
+    /// Host of the server
+    #[arg(short = 'h', default_value = "127.0.0.1")]
+    host: String,
+    /// Port of the server
+    #[arg(short = 'p', default_value_t = PORT)]
+    port: u16,
+    /// Unix socket of the server, instead of host and port
+    #[arg(short = 's')]
+    socket: Option<String>,
+    /// URL of the server, as in redis://user:password@host:port/0
+    #[arg(short = 'u', value_name = "URL", conflicts_with = "target")]
+    uri: Option<String>,
+    /// Password; other users of this machine can see it, unlike that of --password-env
+    #[arg(short = 'a', value_name = "PASSWORD", allow_hyphen_values = true)]
+    auth: Option<String>,
+    /// Name of the user
+    #[arg(long)]
+    user: Option<String>,
+    /// Number of the database [default: 0]
+    #[arg(long, value_name = "N")]
+    dbnum: Option<u32>,
+    /// Speak RESP3
+    #[arg(short = '3')]
+    resp3: bool,
+    /// The server is a cluster: keys get hash tags, which spread them over its nodes
+    #[arg(long)]
+    cluster: bool,
+    /// Whether the replicas of a cluster get the reads
+    #[arg(long, value_name = "MODE", value_parser = ["no", "yes", "all"], ignore_case = true)]
+    rfr: Option<String>,
+    /// Tests to run, such as get,set [default: those of redis-benchmark]
+    #[arg(short = 't')]
+    tests: Option<String>,
+    /// Number of connections
+    #[arg(short = 'c', default_value_t = 50, value_parser = positive)]
+    clients: u64,
+    /// Number of requests of each test [default: 100000]
+    #[arg(short = 'n', value_parser = positive, conflicts_with_all = ["duration", "highest_rate"])]
+    requests: Option<u64>,
+    /// Duration of each test, instead of -n
+    #[arg(long, value_name = "SECONDS", value_parser = positive)]
+    duration: Option<u64>,
+    /// Send the requests of each test for this time before it is measured
+    #[arg(
+        long,
+        value_name = "SECONDS",
+        default_value_t = 0,
+        hide_default_value = true
+    )]
+    warmup: u64,
+    /// Requests in flight on each connection [default: 1; with --highest-rate, 16]
+    #[arg(short = 'P', value_parser = workload::count)]
+    pipeline: Option<u64>,
+    /// Requests per second of all connections together [default: as many as possible]
+    #[arg(long, value_name = "N", value_parser = workload::count, conflicts_with = "highest_rate")]
+    rps: Option<u64>,
+    /// Size of values in bytes [default: 3]
+    #[arg(short = 'd', value_name = "BYTES", value_parser = workload::count)]
+    size: Option<u64>,
+    /// Replace __rand_int__ by a random number below this one [default: all requests use the same key]
+    #[arg(short = 'r', value_parser = workload::count)]
+    keys: Option<u64>,
+    /// Take the numbers of -r in order
+    #[arg(long)]
+    sequential: bool,
+    /// Seed of the random numbers
+    #[arg(long, value_name = "N")]
+    seed: Option<u64>,
+    /// 0 opens a new connection for each request
+    #[arg(short = 'k', value_name = "0|1", default_value_t = 1)]
+    keep_alive: u8,
+    /// Number of threads [default: 1; in a cluster and in the short mix, one for each core]
+    #[arg(long, value_name = "N")]
+    threads: Option<u64>,
+    /// Read the last argument of the command from stdin
+    #[arg(short = 'x', requires = "command")]
+    last_from_stdin: bool,
+    /// Repeat the tests until Ctrl-C
+    #[arg(short = 'l')]
+    repeats: bool,
+    /// Number of functions in the library of the test function_load
+    #[arg(long, value_name = "N", default_value_t = 10)]
+    num_functions: u16,
+    /// Number of keys in the test fcall
+    #[arg(long, value_name = "N", default_value_t = 1)]
+    num_keys_in_fcall: u16,
+    /// Print only one line for each test
+    #[arg(short = 'q', conflicts_with = "output_format")]
+    quiet: bool,
+    /// Print the results as CSV
+    #[arg(long, conflicts_with = "output_format")]
+    csv: bool,
+    /// Without effect, as in the results of the other tools
+    #[arg(long, hide = true)]
+    precision: Option<u8>,
+    /// Without effect, as in the other tools
+    #[arg(short = 'e', hide = true)]
+    shows_errors: bool,
+    /// Print help
+    #[arg(long, action = ArgAction::HelpShort)]
+    help: Option<bool>,
+    /// Print the version
+    #[arg(short = 'v', long, action = ArgAction::Version)]
+    version: Option<bool>,
+    #[command(flatten)]
+    tls: TlsArgs,
+    /// Accept any certificate
+    #[arg(long)]
+    insecure: bool,
+    #[command(flatten)]
+    own: OwnArgs,
+    #[command(flatten)]
+    _unsupported: Unsupported<Others>,
+}
+
+#[derive(Debug)]
+struct Others;
+
+impl Table for Others {
+    #[rustfmt::skip]
+    const ROWS: &'static [(&'static str, &'static str)] = &[
+        ("-I", "for connections that are nearly idle, write -t ping --rps 1 --duration SECONDS"),
+        ("--enable-tracking", "remove it to measure without tracking; to measure caches in the clients, see `cachebench run shop.yaml`"),
+        ("--cacertdir", "set the environment variable SSL_CERT_DIR to this folder, or write --cacert FILE"),
+        ("--tls-ciphers --tls-ciphersuites", "restrict the ciphers on the server, with the directive of the same name"),
+        ("--mptcp", "remove it to measure with TCP"),
+        ("--fuzz --fuzz-mode --fuzz-loglevel", "cachebench sends only the commands that you name; use valkey-benchmark for random ones"),
+        ("--dataset --maxdocs", "write values: { file: FILE } in the workload of --print-workload, and start it with `cachebench run`"),
+    ];
+}
+
+impl Arguments {
+    /// The index of the word in `args` that names the target, if the parser has taken it for the beginning of a command.
+    pub(in crate::command_line) fn target_in(&self, args: &[OsString]) -> Option<usize> {
+        let is_first = is_target(self.command.first()?.to_str()?) && self.own.target.is_none();
+        let at = args.len().checked_sub(self.command.len())?;
+        (is_first && args.get(at.checked_sub(1)?)? != "--").then_some(at)
+    }
+
+    /// A message if the command in `args` has a word that was meant as a host or as an option, which would change the test unnoticed.
+    pub(in crate::command_line) fn misplaced_in(&self, args: &[OsString]) -> Option<String> {
+        if args.iter().rev().nth(self.command.len())? == "--" {
+            return None;
+        }
+        let first = self.command.first()?.to_str()?;
+        let has_domain = first.matches('.').count() > 1;
+        if first == "localhost" || has_domain || first.parse::<IpAddr>().is_ok() {
+            return Some(format!(
+                "`{first}` would be sent as a command; to name the server, write -h before it"
+            ));
+        }
+        let own = <OwnArgs as clap::Args>::augment_args(clap::Command::new("bench"));
+        let is_own = |name: &str| own.get_arguments().any(|one| one.get_long() == Some(name));
+        let option = self.command.iter().enumerate().find_map(|(at, word)| {
+            let name = word.to_str()?.split('=').next()?;
+            // In the place of the key, a short option more likely follows a host. Later ones are arguments, as in the other tools.
+            let is_short =
+                matches!(name.as_bytes(), [b'-', letter] if letter.is_ascii_alphabetic());
+            (is_short && at == 1 || name.strip_prefix("--").is_some_and(is_own)).then_some(name)
+        })?;
+        Some(format!(
+            "{option} would be sent as an argument of the command `{first}`; write options before the command and a host as -h HOST, or \
+             write -- before the command to send it as it is"
+        ))
+    }
+
+    fn server(&self) -> Server {
+        Server {
+            target: self.own.target.clone().or(self.uri.clone()),
+            host: self.host.clone(),
+            port: self.port,
+            socket: self.socket.clone(),
+            user: self.user.clone(),
+            password: self.auth.clone(),
+            database: self.dbnum,
+            is_resp3: self.resp3,
+            memcached: None,
+            is_cluster: self.cluster,
+            tls: self.tls.clone(),
+            accepts_any_certificate: self.insecure,
+        }
+    }
+}
+
+pub(in crate::command_line) fn run(arguments: &Arguments) -> anyhow::Result<Exit> {
+    if arguments.tests.is_some() && !arguments.command.is_empty() {
+        terminal::warning(
+            "-t has no effect, because a command follows the options; remove one of them",
+        );
+    }
+    let is_quiet = arguments.quiet || arguments.csv;
+    let (translation, titles) = phases::translate(arguments)?;
+    let Some(mut plan) = arguments.own.prepare(&translation, is_quiet)? else {
+        return Ok(Exit::Done);
+    };
+    let interrupt = signals::on_signals();
+    let mut is_first = true;
+    loop {
+        let table = |recording: &Recording| {
+            Ok(match arguments.csv {
+                true => Some(output::csv(recording, &titles, is_first)),
+                false => is_quiet.then(|| output::lines(recording, &titles)),
+            })
+        };
+        let (exit, recording) = arguments.own.measure(&plan, &interrupt, is_quiet, &table)?;
+        // Scripts rely on the exit code with which the other tools end after an error.
+        let failure = recording.as_ref().and_then(totals::first_failure);
+        if let Some(failure) = failure.filter(|_| exit == Exit::Done) {
+            anyhow::bail!(failure);
+        }
+        if exit != Exit::Done || !arguments.repeats {
+            return Ok(exit);
+        }
+        is_first = false;
+        plan.seed = plan.seed.wrapping_add(1);
+    }
+}

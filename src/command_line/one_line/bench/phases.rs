@@ -1,0 +1,194 @@
+//! Translates the options of redis-benchmark and valkey-benchmark into the phases of a workload.
+
+use super::Arguments;
+use super::suite::{self, Test};
+use crate::command_line::one_line::template::{Command, Piece, Templates};
+use crate::command_line::one_line::yaml::Map;
+use crate::command_line::one_line::{Translation, at_most, seed_of_time, send};
+use crate::model::limits;
+use crate::model::plan::SLOTS;
+use crate::support::input::BadInput;
+
+const REQUESTS: u64 = 100_000;
+const VALUE_BYTES: u64 = 3;
+/// Random numbers have twelve digits.
+const PADDING: &str = ":012";
+
+/// The keys, the size of values, and the duration of the mix that a target gets if no test is named.
+const MIX_KEYS: u64 = 100_000;
+const MIX_VALUE_BYTES: u64 = 100;
+const MIX_SECONDS: u64 = 3;
+
+/// The names of the measured phases, each with its title in the outputs of the other tools.
+pub(super) type Titles = Vec<(String, String)>;
+
+pub(super) fn translate(arguments: &Arguments) -> Result<(Translation, Titles), BadInput> {
+    at_most(arguments.clients, limits::CLIENTS, "connections", "-c")?;
+    at_most(arguments.keys.unwrap_or(0), limits::KEYS, "keys", "-r")?;
+    let own = &arguments.own;
+    let names_no_test = arguments.tests.is_none() && arguments.command.is_empty();
+    let is_mix = names_no_test && (own.target.is_some() || own.is_search());
+    let ((keys, phases, titles), size) = match is_mix {
+        true => (mix(arguments), MIX_VALUE_BYTES),
+        false => (tests(arguments)?, VALUE_BYTES),
+    };
+    let one_thread = (!is_mix && !arguments.cluster && !own.is_search()).then_some(1);
+    let threads = arguments.threads.filter(|count| *count > 0).or(one_thread);
+    let size = arguments.size.unwrap_or(size).max(1);
+    // With the same seed, a later run would request exactly the keys that this one leaves.
+    let leaves_keys = own.keep_keys || own.no_prefix;
+    let translation = Translation {
+        name: "bench",
+        server: arguments.server(),
+        seed: arguments.seed.or_else(|| leaves_keys.then(seed_of_time)),
+        keys,
+        settings: Map::of("values", Map::of("fixed", format!("{size}b"))).maybe("threads", threads),
+        phases,
+    };
+    Ok((translation, titles))
+}
+
+/// Writes every key once, and then sends nine reads for each write.
+fn mix(arguments: &Arguments) -> (Map, Vec<Map>, Titles) {
+    let count = arguments.keys.unwrap_or(MIX_KEYS).max(1);
+    let fill = Map::of("name", "fill").with("warm_up", "true");
+    let fill = fill.with("clients", arguments.clients).with("pipeline", 16);
+    let operations = Map::of("get", "90%").with("set", "10%");
+    let mut phases = vec![Map::of("save", fill)];
+    phases.extend(measured(
+        "mix",
+        &operations,
+        1,
+        Some(MIX_SECONDS),
+        arguments,
+    ));
+    let keys = Map::of("name", format!("key:{{i{PADDING}}}")).with("count", count);
+    (
+        keys,
+        phases,
+        vec![("mix".to_owned(), "MIX (90% GET, 10% SET)".to_owned())],
+    )
+}
+
+fn tests(arguments: &Arguments) -> Result<(Map, Vec<Map>, Titles), BadInput> {
+    let mut tests = match arguments.command.is_empty() {
+        true => suite::selected(arguments)?,
+        false => vec![suite::given(arguments)?],
+    };
+    if arguments.sequential {
+        tests.iter_mut().for_each(count_together);
+    }
+    let templates = Templates::new(tests.iter().flat_map(|test| &test.commands), PADDING);
+    let (mut phases, mut titles) = (Vec::new(), Vec::new());
+    for Test {
+        name,
+        title,
+        commands,
+    } in tests
+    {
+        let label = commands.last().map(Command::label).unwrap_or_default();
+        let operations = Map::of(&label, send(templates.of(&commands)?));
+        let Some(title) = title else {
+            let once = Map::of("name", name)
+                .with("warm_up", "true")
+                .with("count", 1);
+            phases.push(Map::of("mix", once.with("operations", operations)));
+            continue;
+        };
+        phases.extend(measured(
+            &name,
+            &operations,
+            commands.len() as u64,
+            None,
+            arguments,
+        ));
+        titles.push((name, title));
+    }
+    // Without -r, the number of a key only chooses the hash tag.
+    let tags = if arguments.cluster {
+        u64::from(SLOTS)
+    } else {
+        1
+    };
+    Ok((
+        templates.keys(arguments.keys.unwrap_or(tags).max(1)),
+        phases,
+        titles,
+    ))
+}
+
+/// With `--sequential`, each kind of placeholder has a counter of its own, so all of them begin a request with the same number.
+fn count_together(test: &mut Test) {
+    let words = test.commands.iter_mut().flat_map(|command| &mut command.0);
+    let mut is_first = true;
+    for piece in words.flatten() {
+        let is_first_number = *piece == Piece::Number && std::mem::take(&mut is_first);
+        if is_first_number || matches!(piece, Piece::Named(_)) {
+            *piece = Piece::Named("__rand_1st__");
+        }
+    }
+}
+
+/// The phase of a test, after its warm-up. A request has `length` commands, and the phase takes `seconds` unless an option ends it.
+fn measured(
+    name: &str,
+    operations: &Map,
+    length: u64,
+    seconds: Option<u64>,
+    arguments: &Arguments,
+) -> Vec<Map> {
+    let pipeline = arguments.own.pipeline(arguments.pipeline).max(1);
+    let read_from = match arguments.rfr.as_deref().map(str::to_lowercase).as_deref() {
+        Some("yes") => Some("replicas"),
+        Some("all") => Some("any"),
+        _ => None,
+    };
+    let load = Map::of("operations", operations.clone())
+        .with(
+            "keys",
+            if arguments.sequential {
+                "sequential"
+            } else {
+                "uniform"
+            },
+        )
+        .with("clients", arguments.clients)
+        .maybe("pipeline", (pipeline > 1).then_some(pipeline))
+        .maybe(
+            "reconnect_every",
+            (arguments.keep_alive == 0).then_some(pipeline),
+        )
+        .maybe("read_from", read_from);
+    let rate = arguments.rps.filter(|rate| *rate > 0);
+    let load = load.maybe(
+        "rate",
+        rate.map(|rate| format!("{}/s", rate as f64 / length as f64)),
+    );
+    let seconds = arguments
+        .duration
+        .or(seconds.filter(|_| arguments.requests.is_none()));
+    let end = match seconds {
+        _ if arguments.own.is_search() && arguments.duration.is_none() => Map::default(),
+        Some(seconds) => Map::of("for", format!("{seconds}s")),
+        None => {
+            // The other tools count commands, and send only whole pipelines.
+            let requests = arguments.requests.unwrap_or(REQUESTS).div_ceil(length);
+            Map::of(
+                "count",
+                requests.div_ceil(pipeline).saturating_mul(pipeline),
+            )
+        }
+    };
+    let warm_up = (arguments.warmup > 0).then(|| {
+        let phase = Map::of("name", format!("{name}_warm_up")).with("warm_up", "true");
+        phase
+            .and(load.clone())
+            .with("for", format!("{}s", arguments.warmup))
+    });
+    let phase = Map::of("name", name)
+        .and(load)
+        .maybe("rate", arguments.own.search())
+        .and(end);
+    let phases = warm_up.into_iter().chain([phase]);
+    phases.map(|phase| Map::of("mix", phase)).collect()
+}

@@ -1,0 +1,375 @@
+//! `cachebench bench` and `cachebench memtier`: command lines of other tools, which are translated into a workload and run like any
+//! other. This file has what both have in common.
+
+pub(super) mod bench;
+pub(super) mod memtier;
+mod server;
+mod shown_address;
+mod template;
+mod totals;
+mod unsupported;
+mod yaml;
+
+use std::path::{Path, PathBuf};
+use std::time::SystemTime;
+
+use server::Server;
+use shown_address::{Shown, Source};
+use yaml::{Map, Yaml};
+
+use super::exit_code::Exit;
+use super::key_patterns::NameArgs;
+use super::password::PasswordArgs;
+use super::report::{Output, describe_files};
+use super::run::{self, Observers};
+use super::{exit_code, open_files_limit, password, provenance, resources, terminal};
+use crate::load::runner::needs::Needs;
+use crate::load::runner::{RunError, StopFlag};
+use crate::load::targets;
+use crate::model::limits;
+use crate::model::plan::{Plan, Target};
+use crate::model::recording::records::{Outcome, Recording};
+use crate::output::report::text::wrap;
+use crate::requests::workload;
+use crate::requests::workload::Overrides;
+use crate::support::input::BadInput;
+use crate::support::input::read_text;
+use crate::support::mask;
+
+/// The pipeline of a search for the highest rate, if the user gives none. An open loop needs room for requests that are due together.
+const SEARCH_PIPELINE: u64 = 16;
+
+/// The options that the other tools do not have.
+#[derive(Debug, clap::Args)]
+#[command(next_help_heading = "Options of cachebench")]
+struct OwnArgs {
+    /// Server to use instead of host and port: embedded (cachebench's own server), embedded-cluster, spawn:PROGRAM, or a URL
+    #[arg(long, value_name = "TARGET")]
+    target: Option<String>,
+    /// Search the highest rate at which a condition such as "p99 < 2ms" holds; may be repeated
+    #[arg(long, value_name = "CONDITION")]
+    highest_rate: Vec<String>,
+    /// Print the workload that the options stand for, and run nothing; `cachebench run` accepts it
+    #[arg(long)]
+    print_workload: bool,
+    /// Leave the written keys on the server. The next run finds them, and deletes them at its end unless it has this option too
+    #[arg(long)]
+    keep_keys: bool,
+    /// Use the keys that the commands name, without cachebench's prefix, and delete none. Writing needs --allow overwrite
+    #[arg(long)]
+    no_prefix: bool,
+    /// What cachebench may do on the server: `overwrite` allows writes with --no-prefix, `evict` allows writes that could evict keys of
+    /// others, `flush` allows emptying the database, which scripts and commands such as SCAN need without --no-prefix
+    #[arg(long, value_name = "PERMISSION", value_delimiter = ',')]
+    allow: Vec<String>,
+    #[command(flatten)]
+    password: PasswordArgs,
+    /// The name of the workload, which is part of the prefix of its keys. Runs at the same time need different names
+    #[arg(long, value_name = "NAME")]
+    name: Option<String>,
+    /// Folder for the recording and the report [default: reports/NAME-TIME; none in the quiet forms]
+    #[arg(long, value_name = "DIR")]
+    out: Option<PathBuf>,
+    #[command(flatten)]
+    output: Output,
+    /// Serve Prometheus metrics at http://ADDRESS/metrics during the run
+    #[arg(long, value_name = "ADDRESS")]
+    metrics: Option<String>,
+}
+
+/// A command line as the parts of a workload.
+struct Translation {
+    /// The name of the subcommand.
+    name: &'static str,
+    server: Server,
+    seed: Option<u64>,
+    keys: Map,
+    /// Further settings of the workload, such as `values`.
+    settings: Map,
+    phases: Vec<Map>,
+}
+
+/// Returns the table of another tool for a recording, or nothing if the result of cachebench shall be printed.
+type Table<'a> = &'a dyn Fn(&Recording) -> anyhow::Result<Option<String>>;
+
+impl OwnArgs {
+    fn is_search(&self) -> bool {
+        !self.highest_rate.is_empty()
+    }
+
+    /// The setting `rate` of a phase that searches the highest rate.
+    fn search(&self) -> Option<Yaml> {
+        let conditions = self.highest_rate.clone();
+        self.is_search()
+            .then(|| Map::of("highest", conditions).into())
+    }
+
+    fn pipeline(&self, given: Option<u64>) -> u64 {
+        given.unwrap_or(if self.is_search() { SEARCH_PIPELINE } else { 1 })
+    }
+
+    fn source(&self) -> Source<'_> {
+        match (self.password.variable(), self.password.command()) {
+            (Some(name), _) => Source::Variable(name),
+            (None, Some(_)) => Source::Command,
+            (None, None) => Source::None,
+        }
+    }
+
+    /// The text of the workload.
+    fn workload(&self, translation: &Translation) -> Result<String, BadInput> {
+        let server = &translation.server;
+        let is_external = server.url().is_some();
+        if self.keep_keys && !is_external {
+            let message = "--keep-keys needs a server that keeps running; start one, for example with `cachebench serve`, and give its address";
+            return Err(BadInput(message.to_owned()));
+        }
+        let is_existing = self.no_prefix && is_external;
+        let clean_up = if self.keep_keys { "never" } else { "after" };
+        let keys = translation.keys.clone();
+        let workload = Map::of("name", self.name.as_deref().unwrap_or(translation.name))
+            .with("target", server.setting(&self.allow, self.source())?)
+            .maybe(
+                "clean_up",
+                (is_external && !is_existing).then_some(clean_up),
+            )
+            .maybe("seed", translation.seed)
+            .with("key_statistics", "false")
+            .with(
+                "keys",
+                keys.maybe("existing", is_existing.then_some("true")),
+            )
+            .and(translation.settings.clone())
+            .with("phases", translation.phases.clone());
+        Ok(workload.lines(0).join("\n"))
+    }
+
+    /// Checks the workload in `text`, and tells its plan where the password comes from.
+    fn plan(&self, text: &str, server: &Server) -> anyhow::Result<Plan> {
+        let overrides = Overrides {
+            target: server.url(),
+            allow: self.allow.clone(),
+            ..Overrides::default()
+        };
+        let read = |name: &str| {
+            read_text(
+                Path::new(name),
+                limits::FILE_BYTES,
+                "a file that a workload names",
+            )
+            .map_err(|error| error.to_string())
+        };
+        let support = &targets::directive_support;
+        let load = |overrides: &Overrides| {
+            workload::load_with_support("--print-workload", text, overrides, &read, support)
+        };
+        let mut plan = load(&overrides).inspect_err(|_| {
+            let mut with_flush = overrides.clone();
+            with_flush.allow.push("flush".to_owned());
+            if !self.no_prefix && load(&with_flush).is_ok() {
+                warn("--allow flush empties the database at the end of the run. With --no-prefix instead, cachebench deletes nothing; \
+                      SCAN then needs no permission, and scripts need --allow overwrite");
+            }
+        })?;
+        if let Target::Endpoint(endpoint) = &mut plan.target {
+            endpoint.password_env.clear();
+            self.password.apply(endpoint);
+        }
+        Ok(plan)
+    }
+
+    /// Each credential that was left out gets a YAML comment, and a warning on stderr because stdout is often redirected.
+    fn print(&self, text: &str, server: &Server) -> anyhow::Result<()> {
+        let shown = |url: String| Shown::of(&url, server.password.as_deref(), self.source());
+        let mut missing = server
+            .url()
+            .map(|url| shown(url).missing)
+            .unwrap_or_default();
+        if mask::result(text) != text {
+            missing.push("`***` stands for text that looks like a password; write it there again");
+        }
+        let mut comments = String::new();
+        for advice in missing {
+            terminal::warning(advice);
+            comments += &format!("# Note: {advice}.\n");
+        }
+        Ok(terminal::result(&format!("{comments}{text}"))?)
+    }
+
+    /// Returns the plan of `translation`, or prints its workload if the user has asked for that.
+    fn prepare(&self, translation: &Translation, is_quiet: bool) -> anyhow::Result<Option<Plan>> {
+        let text = self.workload(translation)?;
+        let mut plan = self.plan(&text, &translation.server)?;
+        if self.print_workload {
+            self.print(&text, &translation.server)?;
+            return Ok(None);
+        }
+        if plan.target.is_external() {
+            crate::support::system::decline_huge_pages();
+        }
+        if let (Target::Endpoint(endpoint), Some(password)) =
+            (&mut plan.target, &translation.server.password)
+        {
+            mask::remember(password);
+            match translation.server.user {
+                Some(_) => endpoint.password.clone_from(password),
+                None => targets::login::set_password(endpoint, password.clone(), &plan.timeouts),
+            }
+        }
+        password::fill(&mut plan)?;
+        open_files_limit::raise_open_files_limit(&plan)?;
+        if !is_quiet {
+            terminal::note(&wrap(&workload::outline(&plan), "  ", terminal::columns()));
+            let folder = self
+                .out
+                .as_deref()
+                .unwrap_or(Path::new(run::REPORTS_FOLDER));
+            for warning in resources::warnings(&plan, &Needs::of(&plan), folder) {
+                terminal::warning(&warning);
+            }
+        }
+        Ok(Some(plan))
+    }
+
+    /// Runs `plan` and prints its result. The recording is none if the run was interrupted before its first phase.
+    fn measure(
+        &self,
+        plan: &Plan,
+        interrupt: &StopFlag,
+        is_quiet: bool,
+        table: Table<'_>,
+    ) -> anyhow::Result<(Exit, Option<Recording>)> {
+        let provenance = provenance::here();
+        let mut observers = Observers::new(plan, self.metrics.as_ref(), is_quiet)?;
+        let outcome = run::drive(plan, &mut observers, interrupt);
+        drop(observers);
+        let recording = match outcome {
+            Ok(recording) => recording,
+            Err(RunError::NotAllowed(why)) => return Err(BadInput(why).into()),
+            Err(RunError::Interrupted) => return Ok((Exit::Interrupted, None)),
+            Err(error) => return Err(error.into()),
+        };
+        let print = |text: &str| {
+            warn_about(&recording);
+            anyhow::Ok(terminal::result(text)?)
+        };
+        // The measurement is saved even if the table cannot be written to its file.
+        let (text, failure) = match table(&recording) {
+            Ok(text) => (text, Ok(())),
+            Err(error) => (None, Err(error)),
+        };
+        let exit = if is_quiet && self.out.is_none() {
+            exit_code::unless_reader_left(print(&text.unwrap_or_default()))?;
+            if let Outcome::Failed(why) = &recording.outcome {
+                anyhow::bail!("{why}");
+            }
+            run::exit_of(&recording)
+        } else {
+            if !is_quiet {
+                terminal::note("");
+            }
+            let folder = run::folder(self.out.as_deref(), &plan.name);
+            run::save_and_print(
+                &recording,
+                &provenance,
+                &folder,
+                NameArgs::default(),
+                is_quiet,
+                &|stored, tables, folder, files| {
+                    let Some(text) = &text else {
+                        return self.output.print(stored, tables, folder, files);
+                    };
+                    print(text)?;
+                    if !is_quiet {
+                        terminal::note(&format!("\n{}", describe_files(folder, files)));
+                    }
+                    Ok(())
+                },
+            )?
+        };
+        self.explain_keys(&recording, is_quiet);
+        failure.map(|()| (exit, Some(recording)))
+    }
+
+    /// Explains the key prefix and the cleanup, which redis-benchmark and memtier_benchmark do not have.
+    fn explain_keys(&self, recording: &Recording, is_quiet: bool) {
+        let plan = &recording.plan;
+        if !plan.target.is_external() || self.no_prefix {
+            return;
+        }
+        let prefix = plan.key_prefix();
+        let hits = recording.variants.iter().map(|one| one.reads().hits);
+        let (reads, writes) = (
+            plan.loads().any(|one| one.reads()),
+            plan.loads().any(|one| one.writes()),
+        );
+        let note = if reads && !writes && hits.sum::<u64>() == 0 {
+            return warn(&format!(
+                "no read found its key, because cachebench uses only keys that begin with `{prefix}`, and deletes them after a run. To \
+                 read what an earlier run has written, add --keep-keys to that run; to read keys of other programs, add --no-prefix"
+            ));
+        } else if self.keep_keys {
+            format!(
+                "The keys `{prefix}*` remain on the server until the end of a run without --keep-keys."
+            )
+        } else if writes && !reads {
+            "The written keys were deleted; --keep-keys leaves them for the next run.".to_owned()
+        } else {
+            return;
+        };
+        if !is_quiet {
+            terminal::note(&wrap(&note, "", terminal::columns()));
+        }
+    }
+}
+
+fn warn(text: &str) {
+    let width = terminal::stderr_columns().saturating_sub("warning: ".len());
+    terminal::warning(&wrap(text, "  ", width));
+}
+
+/// Prints what the table of another tool cannot say about `recording`.
+fn warn_about(recording: &Recording) {
+    recording.warnings.iter().for_each(|warning| warn(warning));
+    let repetitions = recording.variants.iter().flat_map(|one| &one.repetitions);
+    for phase in repetitions.flat_map(|repetition| &repetition.phases) {
+        if let Some(objective) = totals::unmet_objective(phase) {
+            warn(&format!(
+                "no rate of `{}` meets {objective}, so its rate is given as 0; try a looser condition",
+                phase.name
+            ));
+        }
+    }
+}
+
+/// A seed that differs from run to run.
+fn seed_of_time() -> u64 {
+    let since = SystemTime::now().duration_since(SystemTime::UNIX_EPOCH);
+    since.map_or(0, |time| (time.as_micros() % 1_000_000_000) as u64)
+}
+
+/// Parses a number that is at least 1.
+fn positive(text: &str) -> Result<u64, String> {
+    match workload::count(text)? {
+        0 => Err("write a number above 0".to_owned()),
+        number => Ok(number),
+    }
+}
+
+/// Refuses a number of connections or keys that is above the limit `most`.
+fn at_most(number: u64, most: u64, what: &str, options: &str) -> Result<u64, BadInput> {
+    match number <= most {
+        true => Ok(number),
+        false => Err(BadInput(format!(
+            "{number} {what} are more than the maximum of {most}; lower {options}"
+        ))),
+    }
+}
+
+/// The setting of an operation that sends `templates` together.
+fn send(mut templates: Vec<String>) -> Map {
+    match templates.len() {
+        1 => Map::of("send", templates.remove(0)),
+        _ => Map::of("send", templates),
+    }
+}

@@ -1,0 +1,99 @@
+//! Adds up the results of phases and operations, for the tables of other tools.
+
+use hdrhistogram::Histogram;
+
+use crate::model::recording::records::{PhaseRecord, Recording};
+use crate::model::stats::histograms::{percentile_s, pool};
+
+/// The results of the phases with these names, without those that were not started.
+pub(super) fn phases<'a>(recording: &'a Recording, names: &[String]) -> Vec<&'a PhaseRecord> {
+    let repetitions = recording.variants.iter().flat_map(|one| &one.repetitions);
+    let phases = repetitions.flat_map(|repetition| &repetition.phases);
+    phases.filter(|phase| names.contains(&phase.name)).collect()
+}
+
+/// The objective of a search for the highest rate that no rate has met.
+pub(super) fn unmet_objective(phase: &PhaseRecord) -> Option<String> {
+    let search = phase.search()?;
+    (search.highest_rate == Some(0.0)).then_some(search.objective)
+}
+
+/// A message about the first phase with error replies or lost requests, if there is one.
+pub(super) fn first_failure(recording: &Recording) -> Option<String> {
+    let repetitions = recording.variants.iter().flat_map(|one| &one.repetitions);
+    let mut phases = repetitions.flat_map(|repetition| &repetition.phases);
+    phases.find_map(|phase| {
+        let (kind, count) = phase.errors.iter().find(|(_, count)| **count > 0)?;
+        let text = phase.unspecific_error.as_ref().filter(|_| kind == "ERR");
+        Some(format!(
+            "{count} requests of `{}` failed with `{}`, so the results also measure errors; correct the command or the server, and run \
+             the test again",
+            phase.name,
+            text.unwrap_or(kind)
+        ))
+    })
+}
+
+/// The replies to some operations of some phases.
+pub(super) struct Totals {
+    pub(super) count: u64,
+    seconds: f64,
+    /// Whether the phases have searched the highest rate and found none, so that the rate is given as 0.
+    has_no_rate: bool,
+    latencies: Option<Histogram<u64>>,
+}
+
+impl Totals {
+    /// The replies to `operations`, or to all operations.
+    pub(super) fn of(phases: &[&PhaseRecord], operations: Option<&[String]>) -> Self {
+        let (mut count, mut latencies) = (0, Vec::new());
+        for phase in phases {
+            let Some(names) = operations else {
+                count += phase.operations;
+                latencies.push(&phase.latency);
+                continue;
+            };
+            for name in names {
+                let Some(replies) = phase.operations_by_kind.get(name) else {
+                    continue;
+                };
+                count += replies;
+                // A phase with one operation has no latencies by operation.
+                let only = phase.latency_by_kind.is_empty().then_some(&phase.latency);
+                latencies.extend(only.or(phase.latency_by_kind.get(name)));
+            }
+        }
+        let histograms = latencies.iter().filter_map(|one| one.histogram().ok());
+        Self {
+            count,
+            has_no_rate: phases.iter().any(|phase| unmet_objective(phase).is_some()),
+            seconds: phases.iter().map(|phase| phase.elapsed_s).sum(),
+            latencies: pool(histograms).filter(|histogram| !histogram.is_empty()),
+        }
+    }
+
+    /// The rate of something that happened `count` times in the same time.
+    pub(super) fn rate_of(&self, count: f64) -> f64 {
+        if self.seconds > 0.0 && !self.has_no_rate {
+            count / self.seconds
+        } else {
+            0.0
+        }
+    }
+
+    pub(super) fn rate(&self) -> f64 {
+        self.rate_of(self.count as f64)
+    }
+
+    pub(super) fn mean_ms(&self) -> f64 {
+        self.latencies.as_ref().map_or(0.0, |all| all.mean() / 1e6)
+    }
+
+    pub(super) fn min_ms(&self) -> f64 {
+        (self.latencies.as_ref()).map_or(0.0, |all| all.min() as f64 / 1e6)
+    }
+
+    pub(super) fn percentile_ms(&self, percentile: f64) -> f64 {
+        (self.latencies.as_ref()).map_or(0.0, |all| percentile_s(all, percentile) * 1e3)
+    }
+}

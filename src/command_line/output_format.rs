@@ -1,0 +1,99 @@
+//! `--output-format`: prints a result as text or as one JSON document, and a report also as Markdown.
+
+use serde::Serialize;
+
+use super::terminal;
+use crate::output::report::document::{self, Document};
+
+/// The `--output-format` option, shared by the subcommands that print a result.
+#[derive(Debug, Clone, Copy, clap::Args)]
+pub(super) struct Format {
+    /// Format of the result on stdout
+    #[arg(long, value_enum, default_value = "text", value_name = "FORMAT")]
+    output_format: Choice,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, clap::ValueEnum)]
+enum Choice {
+    /// A summary for people
+    Text,
+    /// One JSON document for programs; `cachebench schema` prints its schema
+    Json,
+}
+
+impl Format {
+    pub(super) fn is_json(self) -> bool {
+        self.output_format == Choice::Json
+    }
+
+    /// Prints `figures` as one JSON document.
+    ///
+    /// # Errors
+    ///
+    /// When stdout is closed.
+    pub(super) fn print(self, figures: &impl Serialize) -> anyhow::Result<()> {
+        print_json(figures)
+    }
+}
+
+/// The `--output-format` option of the subcommands whose result is a report.
+#[derive(Debug, Clone, Copy, clap::Args)]
+pub(super) struct ReportFormat {
+    /// Format of the result on stdout
+    #[arg(long, value_enum, default_value = "text", value_name = "FORMAT")]
+    output_format: ReportChoice,
+}
+
+#[derive(Debug, Clone, Copy, clap::ValueEnum)]
+enum ReportChoice {
+    /// A summary for people
+    Text,
+    /// One JSON document for programs; `cachebench schema` prints its schema
+    Json,
+    /// The whole report without plots, for a ticket or a pull request
+    Markdown,
+}
+
+impl ReportFormat {
+    pub(super) fn is_text(self) -> bool {
+        matches!(self.output_format, ReportChoice::Text)
+    }
+
+    /// Prints `figures` as JSON, or else `report`. In the terminal, `written` follows it and says where the files are.
+    ///
+    /// # Errors
+    ///
+    /// When stdout is closed.
+    pub(super) fn print(
+        self,
+        figures: &impl Serialize,
+        report: &Document,
+        written: Option<String>,
+    ) -> anyhow::Result<()> {
+        let text = match self.output_format {
+            ReportChoice::Json => return print_json(figures),
+            ReportChoice::Markdown => document::markdown::render(report),
+            ReportChoice::Text if !terminal::is_result_piped() => {
+                document::terminal::render_for_screen(
+                    report,
+                    &written.unwrap_or_default(),
+                    terminal::columns(),
+                )
+            }
+            ReportChoice::Text => {
+                let summary = document::terminal::render(report, terminal::columns());
+                format!("{summary}\n\n{}", written.unwrap_or_default())
+            }
+        };
+        Ok(terminal::result(text.trim_end())?)
+    }
+}
+
+fn print_json(figures: &impl Serialize) -> anyhow::Result<()> {
+    let text = serde_json::to_string_pretty(figures).map_err(|error| {
+        anyhow::anyhow!(
+            "cannot format the result as JSON: {error}; use --output-format text instead"
+        )
+    })?;
+    Ok(terminal::result(&crate::support::mask::in_json(&text))?)
+}

@@ -1,0 +1,229 @@
+//! The arguments of a run in several parts, and the environment variables with the same meaning.
+
+use std::path::PathBuf;
+use std::time::Duration;
+
+use super::{password, terminal};
+use crate::load::parts::{
+    Invitation, Meeting, PATIENCE, PartsError, Place, from_environment, from_flag,
+};
+use crate::load::runner::{StopFlag, threads};
+use crate::model::plan::Plan;
+use crate::model::recording::records::Recording;
+use crate::requests::check_traces::look;
+use crate::requests::workload;
+use crate::support::input::BadInput;
+
+/// The environment variable that replaces `--meet`.
+const MEET: &str = "CACHEBENCH_MEET";
+
+#[derive(Debug, clap::Args)]
+pub(super) struct PartArgs {
+    /// Run only this part of the workload's load, as in 3/8, together with the other parts on other machines; needs
+    /// --meet
+    #[arg(long, value_name = "PART/PARTS")]
+    part: Option<String>,
+    /// Where the parts find each other: the machine of part 1 and a free port, or a Redis server that is not measured, as
+    /// redis://HOST:PORT; without --part, Slurm, Open MPI or CACHEBENCH_RANK and CACHEBENCH_SIZE say which part this is
+    #[arg(long, value_name = "URL")]
+    meet: Option<String>,
+    /// How long to wait for the other parts [default: 60s]
+    #[arg(long, value_name = "DURATION")]
+    wait: Option<String>,
+}
+
+impl PartArgs {
+    /// Meets the other parts if this process is a part of a run.
+    ///
+    /// # Errors
+    ///
+    /// [`BadInput`] when the arguments or the workload do not allow a run in parts, and
+    /// [`PartsError`](crate::load::parts::PartsError) when the parts cannot meet.
+    pub(super) fn join(
+        &self,
+        plan: &Plan,
+        is_quiet: bool,
+        interrupt: &StopFlag,
+    ) -> anyhow::Result<Option<Meeting>> {
+        let variable = |name: &str| std::env::var(name).ok().filter(|text| !text.is_empty());
+        let Some(url) = self.meeting_url(&variable).map_err(BadInput)? else {
+            return Ok(None);
+        };
+        let place = self.place(&variable).map_err(BadInput)?;
+        check(plan).map_err(BadInput)?;
+        // The parts compare the contents of their traces, because the paths may differ.
+        let plan = &look(plan).map_err(BadInput)?.within(plan.clone());
+        let mut server =
+            workload::endpoint(&url).map_err(|why| BadInput(format!("--meet: {why}")))?;
+        password::fill_endpoint(&mut server, &plan.timeouts)?;
+        let patience = self.patience()?;
+        if !is_quiet {
+            terminal::note(&format!("Waiting for {} parts at {server}", place.size));
+        }
+        let invitation = Invitation {
+            server: &server,
+            place: &place,
+            patience,
+            workers: threads(plan),
+        };
+        let meeting = Meeting::join(plan, &invitation, interrupt)?;
+        if !is_quiet {
+            terminal::note(&format!(
+                "This is {}, and all parts are there",
+                meeting.name()
+            ));
+        }
+        Ok(Some(meeting))
+    }
+
+    /// Returns the URL at which the parts meet, or `None` if this process runs the whole workload. The error is a message for
+    /// the user.
+    fn meeting_url(
+        &self,
+        variable: &dyn Fn(&str) -> Option<String>,
+    ) -> Result<Option<String>, String> {
+        if let Some(url) = self.meet.clone().or_else(|| variable(MEET)) {
+            return Ok(Some(url));
+        }
+        let is_set = |name: &&str| variable(name).is_some();
+        let set = ["CACHEBENCH_SIZE", "CACHEBENCH_RANK"]
+            .into_iter()
+            .find(is_set);
+        let (given, otherwise) = match (&self.part, set) {
+            (Some(_), _) => ("--part", ""),
+            (None, Some(name)) => (
+                name,
+                ". To run the whole workload in this process, unset CACHEBENCH_SIZE and CACHEBENCH_RANK",
+            ),
+            (None, None) => return Ok(None),
+        };
+        Err(format!(
+            "{given} needs --meet redis://HOST:PORT, where the parts find each other: write the machine of part 1 and a free port, the \
+             same for all parts{otherwise}"
+        ))
+    }
+
+    fn place(&self, variable: &dyn Fn(&str) -> Option<String>) -> Result<Place, String> {
+        let Some(text) = &self.part else {
+            return from_environment(variable);
+        };
+        let place = from_flag(text).map_err(|why| format!("--part {text}: {why}"))?;
+        Ok(Place {
+            run: variable("CACHEBENCH_RUN"),
+            ..place
+        })
+    }
+
+    fn patience(&self) -> Result<Duration, BadInput> {
+        let Some(text) = &self.wait else {
+            return Ok(PATIENCE);
+        };
+        workload::duration(text).map_err(|why| BadInput(format!("--wait {text}: {why}")))
+    }
+}
+
+/// Returns an error text if `plan` cannot be run in parts.
+fn check(plan: &Plan) -> Result<(), String> {
+    if !plan.own_plans().iter().all(|own| own.target.is_external()) {
+        return Err(
+            "several parts can only measure a server that all of them reach, but cachebench would start one here: add --target \
+             redis://HOST:PORT"
+                .to_owned(),
+        );
+    }
+    if plan
+        .own_plans()
+        .iter()
+        .any(|own| own.searches().next().is_some())
+    {
+        return Err("a search for the highest rate cannot be divided into parts; run it without --part and --meet, or write a ramp, as in rate: { from: 100k/s, to: 2M/s, over: 60s }".to_owned());
+    }
+    if plan.application.is_some() {
+        return Err(
+            "a workload with an `application` cannot be divided into parts: stale reads and duplicate queries are recognized only by a \
+             process that sees all queries and updates. Run it without --part and --meet; to load only the cache from several machines, \
+             remove `application` and `origin`"
+                .to_owned(),
+        );
+    }
+    Ok(())
+}
+
+/// Whether the user has stopped this part while it waited for the others.
+pub(super) fn is_interrupt(error: &anyhow::Error) -> bool {
+    matches!(error.downcast_ref(), Some(PartsError::Interrupted))
+}
+
+/// Tells the user that part 1 has the results of this part and writes the report. Returns false if this part must save its
+/// results itself: it is the first one, runs alone, or has lost part 1.
+pub(super) fn has_handed_in(meeting: Option<&Meeting>, is_quiet: bool) -> bool {
+    let Some(meeting) = meeting.filter(|meeting| meeting.has_ended() && !meeting.is_first()) else {
+        return false;
+    };
+    if !is_quiet {
+        terminal::note(&format!(
+            "Part 1 on {} has the results of {} and writes the report",
+            meeting.first_host(),
+            meeting.name()
+        ));
+    }
+    true
+}
+
+/// Returns the folder for the results of this part. Several parts may share a file system and have the same `--out`.
+pub(super) fn folder(meeting: Option<&Meeting>, folder: PathBuf) -> PathBuf {
+    let Some(meeting) = meeting.filter(|meeting| !meeting.is_first()) else {
+        return folder;
+    };
+    let mut name = folder.into_os_string();
+    name.push(format!("-{}", meeting.name().replace(' ', "-")));
+    name.into()
+}
+
+/// Says how to add the results of the other parts, if the recording has only those of this part.
+pub(super) fn advise_merge(meeting: Option<&Meeting>, recording: &Recording) {
+    if let Some(meeting) = meeting.filter(|meeting| meeting.size() > 1)
+        && recording.parts.len() == 1
+    {
+        let repetitions = recording.variants.iter().map(|one| one.repetitions.len());
+        let advice = match repetitions.sum::<usize>() {
+            0..=1 => "`cachebench merge` adds those of the other parts",
+            _ => {
+                "If part 1 still runs, its report contains the repetitions that all parts have completed. Otherwise, `cachebench merge` adds \
+                 the results of the other parts"
+            }
+        };
+        terminal::note(&format!(
+            "These are the results of {} alone. {advice}",
+            meeting.name()
+        ));
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_part_without_a_meeting_server_is_an_error_with_advice() {
+        let url = |part: Option<&str>, set: &[&str]| {
+            let arguments = PartArgs {
+                part: part.map(str::to_owned),
+                meet: None,
+                wait: None,
+            };
+            arguments.meeting_url(&|name| set.contains(&name).then(|| "1".to_owned()))
+        };
+        assert_eq!(url(None, &["SLURM_PROCID", "CACHEBENCH_RUN"]), Ok(None));
+        let both = ["CACHEBENCH_RANK", "CACHEBENCH_SIZE"];
+        for (part, set, start) in [
+            (Some("1/2"), &[][..], "--part needs --meet"),
+            (None, &both[..], "CACHEBENCH_SIZE needs --meet"),
+            (None, &both[..1], "CACHEBENCH_RANK needs --meet"),
+        ] {
+            let error = url(part, set).unwrap_err();
+            assert!(error.starts_with(start), "{error}");
+        }
+        assert_eq!(url(None, &[MEET, both[0]]), Ok(Some("1".to_owned())));
+    }
+}

@@ -1,0 +1,207 @@
+//! `cachebench plan`: says how much cache to order for more traffic.
+
+use std::path::{Path, PathBuf};
+use std::time::Duration;
+
+use super::long_step::LongStep;
+use super::output_format::ReportFormat;
+use super::plan_sources::{SourceArgs, policy, rate};
+use super::{Exit, plan_sale, run, terminal};
+use crate::model::server_memory::ServerMemory;
+use crate::output::report::plan as report;
+use crate::prediction::planning::patterns::PatternRules;
+use crate::prediction::planning::policy as plan_policy;
+use crate::prediction::sizing::details::{DetailedAnswer, Mismatch};
+use crate::prediction::sizing::plan::{PlanRequest, Planned, Wishes, check, plan_with};
+use crate::prediction::sizing::policy::Policy;
+use crate::prediction::sizing::price_list::{NodeType, PriceList};
+use crate::prediction::workload_writer::names;
+use crate::requests::workload::{self, objectives};
+use crate::support::input::BadInput;
+use crate::support::input::read_text;
+
+#[derive(Debug, clap::Args)]
+pub(super) struct Arguments {
+    /// The expected traffic divided by today's, such as 6x
+    #[arg(long, value_name = "FACTOR")]
+    traffic: String,
+    /// Highest number of requests per second that the database behind the cache can answer, such as 3k/s [default: no limit; the
+    /// hit ratio is then within 1 point of the highest possible one]
+    #[arg(long, value_name = "RATE")]
+    database_limit: Option<String>,
+    /// Price list of nodes, a CSV file with the columns name, memory and price (per month), and optionally usable (the maxmemory that
+    /// the provider allows), network (Mbit/s) and requests (per second) [default: nodes of common sizes]
+    #[arg(long, value_name = "FILE.csv")]
+    nodes: Option<PathBuf>,
+    /// Requests per second that a node serves, unless the price list says it: a rate, or the results of a run that has searched for the
+    /// highest rate [default: 80k/s]
+    #[arg(long, value_name = "RATE|RECORDING")]
+    node_rate: Option<String>,
+    #[command(flatten)]
+    sources: SourceArgs,
+    /// Keys that must never be evicted, as in --keep 'cart:*'; may be repeated
+    #[arg(long, value_name = "PATTERN")]
+    keep: Vec<String>,
+    /// Keys whose misses reach the database, as in --database 'page:*'; may be repeated [default: all]
+    #[arg(long, value_name = "PATTERN")]
+    database: Vec<String>,
+    /// How long the sale lasts, such as 6h [default: an hour or a day, whichever needs more]
+    #[arg(long, value_name = "TIME", value_parser = objectives::length)]
+    lasts: Option<Duration>,
+    /// Who requests a key again within a short time [default: whichever needs more]
+    #[arg(long, value_enum, value_name = "WHO")]
+    repeats: Option<Repeats>,
+    /// Plan with another TTL than today's, as in --ttl 'page:*=10m' or 'page:*=none'; may be repeated
+    #[arg(long, value_name = "PATTERN=TIME")]
+    ttl: Vec<String>,
+    /// Plan with another `maxmemory-policy` than today's
+    #[arg(long, value_name = "POLICY", value_parser = policy)]
+    policy: Option<String>,
+    /// Number of replicas of each master
+    #[arg(long, value_name = "N", default_value_t = 1, value_parser = clap::value_parser!(u32).range(0..=5))]
+    replicas: u32,
+    /// Folder for the report page and its plots [default: reports/plan-NAME-TIME]
+    #[arg(long, value_name = "DIR")]
+    out: Option<PathBuf>,
+    #[command(flatten)]
+    format: ReportFormat,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, clap::ValueEnum)]
+enum Repeats {
+    /// The same visitor, who reloads a page or goes back to it. More visitors then bring no more hits
+    Visitor,
+    /// Other visitors, because the key is popular at the moment
+    Crowd,
+}
+
+/// Far more than the list of any provider needs.
+const PRICE_LIST_BYTES_MAX: usize = 4 << 20;
+
+pub(super) fn run(arguments: &Arguments) -> anyhow::Result<Exit> {
+    let planned = planned(arguments)?;
+    let name = arguments
+        .sources
+        .source
+        .file_stem()
+        .unwrap_or_default()
+        .to_string_lossy();
+    let folder = run::folder(arguments.out.as_deref(), &format!("plan-{name}"));
+    let mut planned = match planned {
+        Ok(planned) => planned,
+        Err(mismatch) => return Err(refusal(&mismatch, &folder).into()),
+    };
+    planned.details.key_spaces = names::of(&planned.sale, arguments.sources.pattern_names);
+    let mut files = report::write_detailed(&planned.answer, &planned.details, &folder)?;
+    let workloads = plan_sale::write(&planned, &folder)?;
+    let names = workloads.iter().filter_map(|path| path.file_name());
+    let names: String = names.map(|name| format!("{}, ", name.display())).collect();
+    files.extend(workloads);
+    let (mut answer, details) = (planned.answer, planned.details);
+    answer.files = files
+        .iter()
+        .map(|file| file.display().to_string())
+        .collect();
+    let written = format!(
+        "Written to {}: {}, {names}plots",
+        folder.display(),
+        report::PAGE_FILE
+    );
+    let report = report::sections::describe(&answer, &details, &[]);
+    let output = DetailedAnswer { answer, details };
+    arguments.format.print(&output, &report, Some(written))?;
+    Ok(Exit::Done)
+}
+
+/// Writes the page that shows why there is no order. The reason is more important than a page that cannot be written.
+fn refusal(mismatch: &Mismatch, folder: &Path) -> BadInput {
+    let page = report::mismatch::write(mismatch, folder).map_err(anyhow::Error::from);
+    let rest = match page.and_then(|_| plan_sale::put_aside(folder)) {
+        Ok(()) => format!(
+            "{} shows the model and the server side by side",
+            folder.join(report::PAGE_FILE).display()
+        ),
+        Err(error) => format!("The page that shows this is incomplete: {error}"),
+    };
+    BadInput(format!("{}. {rest}", mismatch.reason))
+}
+
+fn planned(arguments: &Arguments) -> anyhow::Result<Result<Planned, Mismatch>> {
+    let prices = arguments
+        .nodes
+        .as_deref()
+        .map(price_list)
+        .transpose()?
+        .unwrap_or_default();
+    let mut request = PlanRequest {
+        traffic_factor: factor(&arguments.traffic)?,
+        database_limit_per_s: rate("--database-limit", arguments.database_limit.as_deref())?,
+        requests_per_s: None,
+        server: ServerMemory::Redis82,
+        node_types: prices.nodes,
+        replicas_per_master: arguments.replicas,
+    };
+    check(&request).map_err(|error| BadInput(error.to_string()))?;
+    let wishes = Wishes {
+        policy: arguments.policy.clone().map(Policy),
+        lasts_s: arguments.lasts.map(|time| time.as_secs_f64()),
+        visitors_repeat: arguments.repeats.map(|who| who == Repeats::Visitor),
+        usable_bytes: prices.usable_bytes,
+        node_requests_per_s: arguments
+            .node_rate
+            .as_deref()
+            .map(super::node_rate::read)
+            .transpose()?,
+    };
+    let mut rules = PatternRules::default();
+    rules.keep(&arguments.keep)?;
+    rules.database(&arguments.database)?;
+    rules.ttl(&arguments.ttl)?;
+    let _step = LongStep::begin("analysing the traffic", false);
+    let loaded = arguments.sources.read(rules)?;
+    (request.server, request.requests_per_s) =
+        (loaded.server.memory(), loaded.given.requests_per_s);
+    let planned = loaded.fit(request.traffic_factor, |sources, fitted| {
+        match fitted.mismatch() {
+            Some(mismatch) => Ok(Err(mismatch)),
+            None => plan_with(sources, &fitted, &request, &wishes).map(Ok),
+        }
+    })?;
+    let mut planned = match planned.map_err(|error| BadInput(error.to_string()))? {
+        Ok(planned) => planned,
+        mismatch => return Ok(mismatch),
+    };
+    let note = loaded
+        .requests
+        .and_then(|requests| plan_policy::note(&requests, &planned.answer));
+    planned.answer.notes.extend(note);
+    Ok(Ok(planned))
+}
+
+fn factor(text: &str) -> Result<f64, BadInput> {
+    workload::factor(text).ok_or_else(|| {
+        BadInput(format!(
+            "--traffic {text}: write the expected traffic divided by today's, such as 6x"
+        ))
+    })
+}
+
+fn price_list(path: &Path) -> anyhow::Result<PriceList> {
+    let name = path.display();
+    let file = read_text(path, PRICE_LIST_BYTES_MAX, "a price list");
+    let file = file.map_err(|error| BadInput(error.to_string()))?;
+    let list = PriceList::read(&file).map_err(|error| BadInput(format!("{name}: {error}")))?;
+    if !list.unused.is_empty() {
+        terminal::warning(&format!(
+            "{name}: these columns are not used: `{}`; the known headings are name, memory, price, usable, network (Mbit/s) and requests (per \
+             second)",
+            list.unused.join("`, `")
+        ));
+    }
+    if list.nodes.iter().all(NodeType::has_hourly_price) {
+        terminal::warning(&format!(
+            "{name}: the prices seem to be per hour, but must be per month; write `price per hour` as their heading, or multiply them by 730"
+        ));
+    }
+    Ok(list)
+}

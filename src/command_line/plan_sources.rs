@@ -1,0 +1,196 @@
+//! The arguments that say what is known of today's traffic, and the reading of their files.
+
+use anyhow::Context as _;
+use std::os::unix::fs::FileTypeExt as _;
+use std::path::{Path, PathBuf};
+
+use super::server_name::version_named;
+use super::terminal;
+use super::trace_args::TraceArgs;
+use super::workload_args::read_plan;
+use super::workload_source::{is_server, is_workload};
+use crate::model::plan::Plan;
+use crate::prediction::planning::files::{Files, Sampled};
+use crate::prediction::planning::loaded::{Loaded, Stated};
+use crate::prediction::planning::patterns::PatternRules;
+use crate::prediction::planning::steady_workload;
+use crate::prediction::sizing::evidence::Given;
+use crate::requests::trace::decompressed;
+use crate::requests::workload;
+use crate::requests::workload::{Overrides, POLICIES};
+use crate::support::input;
+use crate::support::input::BadInput;
+use crate::support::words;
+
+#[derive(Debug, clap::Args)]
+pub(super) struct SourceArgs {
+    /// What is known of today's traffic: files of `cachebench capture`, logs of MONITOR or of `cachebench record`, RDB files and outputs
+    /// of INFO, in any number and from all masters; or one trace, workload (.yaml) or example; `-` is stdin
+    #[arg(value_name = "SOURCE")]
+    pub(super) source: PathBuf,
+    /// Today's requests per second at the busiest time, such as 35k/s [default: that of the source]
+    #[arg(long, value_name = "RATE")]
+    rate: Option<String>,
+    /// Today's hit ratio, such as 93%, if no source contains it
+    #[arg(long, value_name = "SHARE", value_parser = workload::share)]
+    hit_ratio: Option<f64>,
+    /// Today's `maxmemory` of all masters together, such as 8gb, or 0 without a limit, if no source contains it
+    #[arg(long, value_name = "SIZE", value_parser = maxmemory)]
+    maxmemory: Option<u64>,
+    /// Today's `maxmemory-policy`, if no source contains it
+    #[arg(long, value_name = "POLICY", value_parser = policy)]
+    maxmemory_policy: Option<String>,
+    /// Server that will run on the nodes, whose memory per key counts: embedded, redis-7.0 (of Debian), redis-7.4, redis-8.2, redis-8.8
+    /// or valkey-9.1 [default: the sampled server, or redis-8.2]
+    #[arg(long, value_name = "SERVER")]
+    server: Option<String>,
+    /// How keys whose names match a pattern grow with traffic: `same` (a catalogue), `per_visitor` (sessions, carts) or `flash`
+    /// (offers that everybody requests), as in --growth 'session:*=per_visitor'; may be repeated
+    #[arg(long, value_name = "PATTERN=GROWTH")]
+    growth: Vec<String>,
+    /// File of `cachebench capture`, or a dump.rdb, with the sizes of the keys in a trace. Unlike a SOURCE, it may be from another
+    /// time or server
+    #[arg(long, value_name = "FILE")]
+    sizes: Option<PathBuf>,
+    /// Name the key spaces of the written workloads after the patterns of the source, such as `session`, instead of keys1, keys2 and
+    /// so on
+    #[arg(long)]
+    pub(super) pattern_names: bool,
+    #[command(flatten)]
+    trace: TraceArgs,
+}
+
+impl SourceArgs {
+    /// Reads all files. `rules` are the options with patterns apart from `--growth`.
+    pub(super) fn read(&self, mut rules: PatternRules) -> anyhow::Result<Loaded> {
+        let named = self.server.as_deref().map(version_named).transpose()?;
+        let requests_per_s = rate("--rate", self.rate.as_deref())?;
+        rules.growth(&self.growth)?;
+        let mut files = Files::default();
+        [&self.source]
+            .into_iter()
+            .chain(self.trace.more())
+            .try_for_each(|path| add(&mut files, path))?;
+        let is_for_sizes = self.add_sizes(&mut files)?;
+        let sampled = files.sampled()?;
+        let requests = self.requests(&files.logs, &sampled)?;
+        let stated = Stated {
+            server: named,
+            is_for_sizes,
+            rules,
+            given: Given {
+                requests_per_s,
+                hit_ratio: self.hit_ratio,
+                maxmemory_bytes: self.maxmemory,
+                policy: self.maxmemory_policy.clone(),
+            },
+        };
+        let (loaded, warnings) = Loaded::read(sampled, requests, stated)?;
+        warnings
+            .iter()
+            .for_each(|warning| terminal::warning(warning));
+        Ok(loaded)
+    }
+
+    /// Returns whether the file of `--sizes` is the only sample.
+    fn add_sizes(&self, files: &mut Files) -> anyhow::Result<bool> {
+        let (Some(path), 0) = (&self.sizes, files.samples()) else {
+            return Ok(false);
+        };
+        add(files, path)?;
+        match files.samples() {
+            0 => Err(BadInput(format!(
+                "--sizes {}: this is not a sample of keys; write one with `cachebench capture redis://HOST --out keys.json`",
+                path.display()
+            ))
+            .into()),
+            _ => Ok(true),
+        }
+    }
+
+    /// Returns the plan that replays the logs or is the workload, and whether its keys are always equally popular.
+    fn requests(
+        &self,
+        logs: &[PathBuf],
+        sampled: &Sampled,
+    ) -> anyhow::Result<Option<(Plan, bool)>> {
+        let trace = self.trace.with_more(logs.get(1..).unwrap_or_default());
+        match logs.first() {
+            None if sampled.capture.is_none() => {
+                let message = "the output of INFO shows no keys; add an RDB file or a log, or sample the server with `cachebench \
+                               capture redis://HOST --out keys.json`";
+                Err(BadInput(message.to_owned()).into())
+            }
+            None => Ok(trace.refuse_for(&self.source).map(|()| None)?),
+            Some(path) if is_workload(path) => {
+                trace.refuse_for(path)?;
+                workload_plan(path).map(Some)
+            }
+            Some(path) => Ok(Some((trace.plan(path)?, false))),
+        }
+    }
+}
+
+/// Reads a workload file. The second value says whether its keys are always equally popular.
+fn workload_plan(path: &Path) -> anyhow::Result<(Plan, bool)> {
+    let overrides = Overrides {
+        is_simulated: true,
+        ..Overrides::default()
+    };
+    let mut plan = read_plan(path, &overrides)?;
+    let is_steady = steady_workload::extend(&mut plan);
+    Ok((plan, is_steady))
+}
+
+pub(super) fn policy(text: &str) -> Result<String, String> {
+    match POLICIES.contains(&text) {
+        true => Ok(text.to_owned()),
+        false => Err(words::unknown("policy", text, &POLICIES)),
+    }
+}
+
+fn maxmemory(text: &str) -> Result<u64, String> {
+    match text {
+        "0" => Ok(0),
+        size => workload::bytes(size),
+    }
+}
+
+pub(super) fn rate(option: &str, text: Option<&str>) -> Result<Option<f64>, BadInput> {
+    let is_zero =
+        |text: &str| text.starts_with('0') && !text.contains(|digit| ('1'..='9').contains(&digit));
+    if let Some(text) = text.filter(|text| is_zero(text)) {
+        return Err(BadInput(format!(
+            "{option} {text}: write a number above 0, such as 3k/s, or leave the option out"
+        )));
+    }
+    let parsed = text.map(workload::rate).transpose();
+    parsed.map_err(|error| BadInput(format!("{option}: {error}")))
+}
+
+fn add(files: &mut Files, path: &Path) -> anyhow::Result<()> {
+    let name = path.display();
+    if is_server(&path.to_string_lossy()) {
+        let message = format!(
+            "{name} is a server; sample it with `cachebench capture {name} --out keys.json`, then use keys.json as the source"
+        );
+        return Err(BadInput(message).into());
+    }
+    if is_workload(path) {
+        files.logs.push(path.to_owned());
+        return Ok(());
+    }
+    // A trace is opened again after this check of its first bytes, which is impossible with a pipe.
+    if path.metadata().is_ok_and(|file| file.file_type().is_fifo()) {
+        let message = format!(
+            "{name} is a pipe; save its content to a file, or send it to stdin and give `-` as its path"
+        );
+        return Err(BadInput(message).into());
+    }
+    let file = input::open(path)
+        .map_err(|error| BadInput(format!("cannot read {name}: {error}; check the path")))?;
+    let (begin, file) = decompressed(file).with_context(|| {
+        format!("cannot read {name}; give the path of a readable file, not of a folder")
+    })?;
+    Ok(files.add(path, &begin, file)?)
+}

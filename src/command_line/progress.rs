@@ -1,0 +1,319 @@
+//! Shows the progress of a run on stderr: a live view on a terminal, one line per repetition in a log.
+
+use std::time::{Duration, Instant};
+
+use super::long_step::LongStep;
+use super::time_left::TimeLeft;
+use super::{progress_view, terminal};
+use crate::load::runner;
+use crate::load::runner::{Event, Observer, PhaseLength};
+use crate::model::plan::{Plan, Variant};
+use crate::model::recording::records::PhaseRecord;
+use crate::model::stats::format;
+
+/// Minimum time between two updates of the live view.
+pub(super) const REDRAW_INTERVAL: Duration = Duration::from_millis(200);
+/// Time between two progress lines in a log while a phase runs.
+pub(super) const LOG_INTERVAL: Duration = Duration::from_secs(30);
+
+/// Prints the events of a run, such as the start of a phase.
+pub(super) struct Progress {
+    style: Style,
+    variants: usize,
+    /// Total number of repetitions, over all variants.
+    runs: usize,
+    /// Number of repetitions that have started.
+    begun: usize,
+    repetition: String,
+    phase: String,
+    extent: PhaseLength,
+    /// A summary of each finished phase in the current repetition.
+    ended: Vec<String>,
+    /// The step between phases that is running.
+    step: Option<LongStep>,
+    started: Instant,
+    time_left: TimeLeft,
+    /// The events of each variant, such as failovers, in the order of their times.
+    events: Vec<Vec<Planned>>,
+    variant: usize,
+    /// The events of the running phase that are still to come, the next one last.
+    coming: Vec<Planned>,
+}
+
+/// An event of the workload.
+#[derive(Clone)]
+struct Planned {
+    phase: usize,
+    at_s: f64,
+    what: String,
+}
+
+fn events(plan: &Plan, variant: &Variant) -> Vec<Planned> {
+    let of_cluster = plan
+        .events
+        .iter()
+        .map(|one| (one.phase, one.at, plan.worded(&one.deed)));
+    let of_application = plan
+        .application_of(Some(variant))
+        .into_iter()
+        .flat_map(|one| &one.events);
+    let all =
+        of_cluster.chain(of_application.map(|one| (one.phase, one.at, one.action.to_string())));
+    let mut events: Vec<Planned> = all
+        .map(|(phase, at, what)| Planned {
+            phase,
+            at_s: at.as_secs_f64(),
+            what,
+        })
+        .collect();
+    events.sort_by(|a, b| a.at_s.total_cmp(&b.at_s));
+    events
+}
+
+enum Style {
+    /// Nothing is printed, because of `--quiet`.
+    Silent,
+    /// A live view is shown on a terminal. Contains the time of its last update.
+    Live(Option<Instant>),
+    /// Lines are printed to a log. Contains the time of the last line.
+    Log(Instant),
+}
+
+impl Progress {
+    /// Creates the progress display for a run of `plan`.
+    pub(super) fn new(plan: &Plan, is_quiet: bool) -> Self {
+        let style = match (is_quiet, terminal::is_interactive()) {
+            (true, _) => Style::Silent,
+            (false, true) => Style::Live(None),
+            (false, false) => Style::Log(Instant::now()),
+        };
+        let (repetition, phase) = (String::new(), String::new());
+        let runs = plan.variants.len() * plan.repeat.max(1) as usize;
+        Self {
+            style,
+            variants: plan.variants.len(),
+            runs,
+            begun: 0,
+            repetition,
+            phase,
+            extent: PhaseLength::Requests(0),
+            ended: Vec::new(),
+            step: None,
+            started: Instant::now(),
+            time_left: TimeLeft::new(plan, runs),
+            events: plan
+                .variants
+                .iter()
+                .map(|variant| events(plan, variant))
+                .collect(),
+            variant: 0,
+            coming: Vec::new(),
+        }
+    }
+
+    fn began(&mut self, variant: usize, label: &str) {
+        self.end_repetition();
+        self.variant = variant;
+        self.time_left
+            .repetition_began(self.started.elapsed().as_secs_f64());
+        self.begun += 1;
+        let run = format!("run {} of {}", self.begun, self.runs);
+        self.repetition = if self.variants > 1 {
+            format!("{label}, {run}")
+        } else {
+            run
+        };
+    }
+
+    /// Returns `name` with the current repetition, if there are several.
+    fn title(&self, name: &str) -> String {
+        match self.runs > 1 && self.begun > 0 {
+            true => format!("{name}, {}", self.repetition),
+            false => name.to_owned(),
+        }
+    }
+
+    fn phase_began(&mut self, phase: usize, name: &str, extent: PhaseLength) {
+        self.time_left
+            .phase_began(phase, self.started.elapsed().as_secs_f64());
+        let events = self.events.get(self.variant).into_iter().flatten();
+        self.coming = events
+            .filter(|one| one.phase == phase)
+            .rev()
+            .cloned()
+            .collect();
+        (self.phase, self.extent) = (name.to_owned(), extent);
+        self.draw(&runner::Progress::default(), true);
+    }
+
+    /// Updates the live view if there is one and its last update is old enough, or if `at_once` is set.
+    fn draw(&mut self, progress: &runner::Progress, at_once: bool) {
+        let Style::Live(last) = &mut self.style else {
+            return;
+        };
+        if at_once || last.is_none_or(|last| last.elapsed() >= REDRAW_INTERVAL) {
+            *last = Some(Instant::now());
+            let title = self.title(&self.phase);
+            let columns = terminal::stderr_columns();
+            let mut lines = progress_view::lines(&title, self.extent, progress, columns);
+            let next = self
+                .coming
+                .last()
+                .map(|one| (one.what.as_str(), one.at_s - progress.elapsed_s));
+            lines.extend(progress_view::outlook(self.left_s(progress), next, columns));
+            terminal::show(&lines);
+        }
+    }
+
+    fn left_s(&self, progress: &runner::Progress) -> Option<f64> {
+        self.time_left
+            .seconds(self.extent, progress, self.started.elapsed().as_secs_f64())
+    }
+
+    fn progress(&mut self, progress: &runner::Progress) {
+        while let Some(event) = self.coming.pop_if(|one| one.at_s <= progress.elapsed_s) {
+            let place = self.title(&self.phase);
+            self.print_line(&format!(
+                "{place}, at {}: {}",
+                format::seconds(event.at_s),
+                event.what
+            ));
+        }
+        self.draw(progress, false);
+        if let Style::Log(last) = &mut self.style
+            && last.elapsed() >= LOG_INTERVAL
+        {
+            *last = Instant::now();
+            let elapsed = format::seconds(progress.elapsed_s.floor());
+            let left = self.left_s(progress).map(progress_view::time_left);
+            let left = left.map_or_else(String::new, |left| format!("; {left}"));
+            terminal::note(&format!(
+                "{}: {} running for {elapsed}, {}{left}",
+                self.repetition,
+                self.phase,
+                rates(progress)
+            ));
+        }
+    }
+
+    fn phase_ended(&mut self, record: &PhaseRecord) {
+        if record.due > 0 {
+            let errors = record.failed();
+            let errors = if errors > 0 {
+                format!(", {} errors", format::count(errors))
+            } else {
+                String::new()
+            };
+            self.ended.push(format!(
+                "{} {} requests/s{errors}",
+                record.name,
+                format::short(record.throughput)
+            ));
+        }
+    }
+
+    /// Writes the log line with the results of a finished repetition.
+    fn end_repetition(&mut self) {
+        let ended = std::mem::take(&mut self.ended);
+        if let (Style::Log(last), false) = (&mut self.style, ended.is_empty()) {
+            *last = Instant::now();
+            terminal::note(&format!("{}: {}", self.repetition, ended.join("; ")));
+        }
+    }
+
+    /// Prints a line above the live view.
+    fn print_line(&self, text: &str) {
+        if !matches!(self.style, Style::Silent) {
+            terminal::note(text);
+        }
+    }
+
+    /// Prints a warning at once if it may be a reason to stop the run. Other warnings are part of the result.
+    fn warn(&self, text: &str) {
+        if self.begun == 0 && !matches!(self.style, Style::Silent) {
+            terminal::warning(text);
+        }
+    }
+}
+
+impl Observer for Progress {
+    fn on_step(&mut self, name: &str) {
+        // The step before must have erased its line before the next one draws.
+        self.step = None;
+        let is_quiet = matches!(self.style, Style::Silent);
+        self.step = Some(LongStep::begin(&self.title(name), is_quiet));
+    }
+
+    fn on(&mut self, event: Event<'_>) {
+        if !matches!(event, Event::Warning(_)) {
+            self.step = None;
+        }
+        match event {
+            Event::Connected { server } => {
+                self.end_repetition();
+                self.time_left.skips_pauses = server.clock == "virtual";
+                self.print_line(&format!("server: {}", server.product()));
+            }
+            Event::Calibrating { keys } => self.on_step(&format!(
+                "measuring the maxmemory that fits {} keys",
+                format::count(keys)
+            )),
+            Event::Calibrated {
+                maxmemory_bytes,
+                fitting_keys,
+            } => {
+                self.print_line(&format!(
+                    "maxmemory: {} bytes, with room for {} keys",
+                    format::count(maxmemory_bytes),
+                    format::count(fitting_keys)
+                ));
+            }
+            Event::StartingDatabase => self.on_step("filling the database"),
+            Event::DatabaseReady { name, page_s } => self.print_line(&format!(
+                "database: {name}, {} for a page",
+                format::seconds(page_s)
+            )),
+            Event::RepetitionBegan { variant, label, .. } => self.began(variant, label),
+            Event::PhaseBegan {
+                phase,
+                name,
+                extent,
+            } => self.phase_began(phase, name, extent),
+            Event::Progress(progress) => self.progress(progress),
+            Event::PhaseEnded { record, .. } => self.phase_ended(record),
+            Event::Probed { .. } => {}
+            Event::Warning(text) => self.warn(text),
+        }
+    }
+}
+
+impl Drop for Progress {
+    fn drop(&mut self) {
+        self.step = None;
+        self.end_repetition();
+        if let Style::Live(_) = self.style {
+            terminal::show(&[]);
+        }
+    }
+}
+
+/// Formats the current rates, for example `52.3k requests/s, hit ratio 94.7%, 12 errors`.
+fn rates(progress: &runner::Progress) -> String {
+    let mut parts = vec![format!("{} requests/s", format::short(progress.rate))];
+    parts.extend(
+        progress
+            .hit_ratio
+            .map(|ratio| format!("hit ratio {}", format::percent(ratio))),
+    );
+    if progress.so_far.deliveries.count() > 0 {
+        parts.push(format!(
+            "{} deliveries/s",
+            format::short(progress.delivery_rate)
+        ));
+    }
+    let errors = progress.so_far.counts.errors;
+    if errors > 0 {
+        parts.push(format!("{} errors", format::count(errors)));
+    }
+    parts.join(", ")
+}

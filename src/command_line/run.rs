@@ -1,0 +1,356 @@
+//! `cachebench run`: runs a workload, saves the recording and writes the report.
+
+use std::io::ErrorKind;
+use std::path::{Path, PathBuf};
+
+use super::exit_code::Exit;
+use super::key_patterns::NameArgs;
+use super::long_step::LongStep;
+use super::metrics::Metrics;
+use super::parts::PartArgs;
+use super::progress::Progress;
+use super::report::{Output, write_report};
+use super::workload_args::WorkloadArgs;
+use super::workload_source::example_note;
+use super::{exit_code, open_files_limit, parts, password, resources, signals, terminal};
+use crate::load::runner;
+use crate::load::runner::needs::Needs;
+use crate::load::runner::{Event, Observer, RunError, StopFlag};
+use crate::model::plan::Plan;
+use crate::model::recording::provenance::Provenance;
+use crate::model::recording::read;
+use crate::model::recording::records::{Outcome, Recording};
+use crate::model::recording::write;
+use crate::model::recording::write::{Saved, WriteError};
+use crate::output::report::text::wrap;
+use crate::prediction::usage::table::KeyTable;
+use crate::requests::workload::outline;
+use crate::support::input::BadInput;
+
+/// Folder that contains the folders of all runs if `--out` is not given.
+pub(super) const REPORTS_FOLDER: &str = "reports";
+
+#[derive(Debug, clap::Args)]
+pub(super) struct Arguments {
+    /// The workload file, a trace, or the name of an example; `cachebench examples` lists them
+    #[arg(value_name = "WORKLOAD.yaml|TRACE")]
+    workload: PathBuf,
+    #[command(flatten)]
+    changes: WorkloadArgs,
+    /// Folder for the results [default: reports/NAME-TIME]
+    #[arg(long, value_name = "DIR")]
+    out: Option<PathBuf>,
+    #[command(flatten)]
+    parts: PartArgs,
+    #[command(flatten)]
+    output: Output,
+    #[command(flatten)]
+    names: NameArgs,
+    /// Serve Prometheus metrics at http://ADDRESS/metrics during the run; ADDRESS is for example 127.0.0.1:9464
+    #[arg(long, value_name = "ADDRESS")]
+    metrics: Option<String>,
+    /// Do not print the plan, the progress and warnings; the result still contains the warnings
+    #[arg(long)]
+    quiet: bool,
+}
+
+pub(super) fn run(arguments: &Arguments) -> anyhow::Result<Exit> {
+    let mut plan = arguments.changes.load(&arguments.workload)?;
+    password::fill(&mut plan)?;
+    open_files_limit::raise_open_files_limit(&plan)?;
+    if !arguments.quiet {
+        terminal::note(&wrap(&outline(&plan), "  ", terminal::columns()));
+        example_note(&arguments.workload).inspect(|note| terminal::note(note));
+        let folder = arguments
+            .out
+            .as_deref()
+            .unwrap_or(Path::new(REPORTS_FOLDER));
+        for warning in resources::warnings(&plan, &Needs::of(&plan), folder) {
+            terminal::warning(&warning);
+        }
+    }
+    let interrupt = signals::on_signals();
+    let mut meeting = match arguments.parts.join(&plan, arguments.quiet, &interrupt) {
+        Err(error) if parts::is_interrupt(&error) => return Ok(Exit::Interrupted),
+        meeting => meeting?,
+    };
+    let provenance = super::provenance::here();
+    let mut watchers = Observers::new(&plan, arguments.metrics.as_ref(), arguments.quiet)?;
+    let together = meeting.as_mut();
+    let outcome = runner::run_part(&plan, own_command(), &mut watchers, &interrupt, together);
+    drop(watchers);
+    match outcome {
+        Ok(_) if parts::has_handed_in(meeting.as_ref(), arguments.quiet) => Ok(Exit::Done),
+        Ok(recording) => {
+            if !arguments.quiet {
+                terminal::note("");
+            }
+            let folder = folder(arguments.out.as_deref(), &plan.name);
+            let folder = parts::folder(meeting.as_ref(), folder);
+            let exit = save_and_report(
+                &recording,
+                &provenance,
+                &folder,
+                &arguments.output,
+                arguments.names,
+                arguments.quiet,
+            )?;
+            parts::advise_merge(meeting.as_ref(), &recording);
+            Ok(exit)
+        }
+        Err(RunError::NotAllowed(why) | RunError::Trace(why)) => Err(BadInput(why).into()),
+        Err(error @ RunError::Interrupted) => {
+            terminal::note(&error.to_string());
+            Ok(Exit::Interrupted)
+        }
+        Err(error) => Err(error.into()),
+    }
+}
+
+/// The observers of a run: the progress display and the metrics server.
+pub(super) struct Observers {
+    progress: Progress,
+    metrics: Option<Metrics>,
+}
+
+impl Observers {
+    pub(super) fn new(
+        plan: &Plan,
+        metrics: Option<&String>,
+        is_quiet: bool,
+    ) -> anyhow::Result<Self> {
+        let serve = |address: &String| Metrics::serve(address, plan);
+        let served = metrics.map(serve).transpose()?;
+        if let Some((_, at)) = &served
+            && !is_quiet
+        {
+            terminal::note(&format!("metrics: http://{at}/metrics"));
+        }
+        Ok(Self {
+            progress: Progress::new(plan, is_quiet),
+            metrics: served.map(|(metrics, _)| metrics),
+        })
+    }
+}
+
+impl Observer for Observers {
+    fn on_step(&mut self, name: &str) {
+        self.progress.on_step(name);
+    }
+
+    fn on(&mut self, event: Event<'_>) {
+        self.progress.on(event);
+        if let Some(metrics) = &mut self.metrics {
+            metrics.on(event);
+        }
+    }
+}
+
+/// Runs `plan` and passes its events to `observer`.
+///
+/// # Errors
+///
+/// See [`runner::run`].
+pub(super) fn drive(
+    plan: &Plan,
+    observer: &mut dyn Observer,
+    interrupt: &StopFlag,
+) -> Result<Recording, RunError> {
+    runner::run(plan, own_command(), observer, interrupt)
+}
+
+/// Saves the recording, reads it back and writes the report. Reading it back proves that the file is valid.
+pub(super) fn save_and_report(
+    recording: &Recording,
+    provenance: &Provenance,
+    folder: &Path,
+    output: &Output,
+    names: NameArgs,
+    is_quiet: bool,
+) -> anyhow::Result<Exit> {
+    save_and_print(
+        recording,
+        provenance,
+        folder,
+        names,
+        is_quiet,
+        &|recording, tables, folder, files| output.print(recording, tables, folder, files),
+    )
+}
+
+/// Prints the result of a recording with its tables, for which these files were written to a folder.
+type Print<'a> = &'a dyn Fn(&Recording, &[KeyTable], &Path, &[PathBuf]) -> anyhow::Result<()>;
+
+/// Like [`save_and_report`], with any way to print the result.
+pub(super) fn save_and_print(
+    recording: &Recording,
+    provenance: &Provenance,
+    folder: &Path,
+    names: NameArgs,
+    is_quiet: bool,
+    print: Print<'_>,
+) -> anyhow::Result<Exit> {
+    let folder = &folder_for(&recording.outcome, folder);
+    let saving = LongStep::begin("saving the recording", is_quiet);
+    let saved = save(recording, provenance, folder)?;
+    let folder = saved.path.parent().unwrap_or(folder);
+    let exit = match &saved.instead {
+        Some(_) => Exit::CouldNot,
+        None => exit_of(recording),
+    };
+    let stored = match read::read(&saved.path) {
+        // The run is over, and its results must not be lost to a limit for reading.
+        Err(error @ read::ReadError::TooLarge { .. }) => {
+            terminal::warning(&format!(
+                "other commands cannot read this recording: {error}"
+            ));
+            None
+        }
+        stored => Some(stored?),
+    };
+    let recording = stored.as_ref().unwrap_or(recording);
+    drop(saving);
+    let tables = super::key_patterns::save(recording, folder, names);
+    let drawn = write_report(recording, &tables, folder, is_quiet);
+    let files: Vec<PathBuf> = [saved.path.clone()]
+        .into_iter()
+        .chain(drawn.iter().flatten().cloned())
+        .collect();
+    let printed = print(recording, &tables, folder, &files);
+    drawn?;
+    exit_code::unless_reader_left(printed)?;
+    if let Outcome::Failed(why) = &recording.outcome {
+        terminal::error(&anyhow::anyhow!(
+            "{why}; the results so far are in {}",
+            folder.display()
+        ));
+    }
+    Ok(exit)
+}
+
+/// Returns the exit code for the outcome and the expectations of `recording`.
+pub(super) fn exit_of(recording: &Recording) -> Exit {
+    let mut unmet = recording.expectations.iter().filter(|one| !one.held);
+    match recording.outcome {
+        Outcome::Interrupted => Exit::Interrupted,
+        Outcome::Failed(_) => Exit::CouldNot,
+        Outcome::Complete if unmet.clone().next().is_none() => Exit::Done,
+        Outcome::Complete if unmet.all(|one| recording.is_inconclusive(one)) => Exit::CannotTell,
+        Outcome::Complete => Exit::ExpectationFailed,
+    }
+}
+
+/// Returns the folder given with `--out`, or a new default folder.
+pub(super) fn folder(asked: Option<&Path>, name: &str) -> PathBuf {
+    asked.map_or_else(|| default_folder(name), Path::to_owned)
+}
+
+/// Returns the folder for the results of a run. An incomplete run does not overwrite the results of a complete one.
+pub(super) fn folder_for(outcome: &Outcome, asked: &Path) -> PathBuf {
+    let folder = write::folder_for(outcome, asked);
+    if folder != asked {
+        terminal::warning(&format!(
+            "{} contains the results of a complete run and is not overwritten; the results of this incomplete run are in {}",
+            asked.display(),
+            folder.display()
+        ));
+    }
+    folder
+}
+
+/// Saves the recording in `folder`. If that fails, saves it in a temporary folder and warns.
+///
+/// # Errors
+///
+/// When neither folder can be written.
+pub(super) fn save(
+    recording: &Recording,
+    provenance: &Provenance,
+    folder: &Path,
+) -> Result<Saved, WriteError> {
+    let fallback = fallback_folder(&recording.plan.name);
+    let saved = write::save_with_provenance(recording, provenance, folder, &fallback)?;
+    if let (Some(error), Some(folder)) = (&saved.instead, saved.path.parent()) {
+        terminal::warning(&format!(
+            "{error}; the recording was saved in {} instead",
+            folder.display()
+        ));
+    }
+    Ok(saved)
+}
+
+/// Returns the temporary folder that is used when the wanted one cannot be written.
+pub(super) fn fallback_folder(name: &str) -> PathBuf {
+    std::env::temp_dir().join(format!("cachebench-{}", folder_name(name)))
+}
+
+/// Creates `reports/NAME-TIME`. A number is appended if that folder exists, so that a run never overwrites another one.
+fn default_folder(name: &str) -> PathBuf {
+    remove_temporary_files(Path::new(REPORTS_FOLDER));
+    let stem = folder_name(name);
+    let folders = (1_u32..).map(|number| {
+        let number = if number == 1 {
+            String::new()
+        } else {
+            format!("-{number}")
+        };
+        Path::new(REPORTS_FOLDER).join(format!("{stem}{number}"))
+    });
+    // If the folder cannot be created, the error is reported later, when the recording is saved.
+    let is_taken = |folder: &Path| {
+        let made =
+            std::fs::create_dir_all(REPORTS_FOLDER).and_then(|()| std::fs::create_dir(folder));
+        made.is_err_and(|error| error.kind() == ErrorKind::AlreadyExists)
+    };
+    folders
+        .into_iter()
+        .find(|folder| !is_taken(folder))
+        .unwrap_or_default()
+}
+
+/// Removes temporary files that killed runs have left in the folders of `reports`.
+fn remove_temporary_files(reports: &Path) {
+    // Abandoned temporary files do no harm, so errors are ignored.
+    for entry in std::fs::read_dir(reports).into_iter().flatten().flatten() {
+        let folder = entry.path();
+        write::remove_abandoned(&folder.join("plots"), |_| true);
+        write::remove_abandoned(&folder, |_| true);
+    }
+}
+
+/// Returns a folder name from the workload's name and the current time, without characters that some file systems
+/// forbid.
+fn folder_name(name: &str) -> String {
+    let is_safe = |character: char| character.is_ascii_alphanumeric() || "-_.".contains(character);
+    let name: String = name
+        .chars()
+        .map(|character| if is_safe(character) { character } else { '_' })
+        .take(80)
+        .collect();
+    format!(
+        "{name}-{}",
+        jiff::Timestamp::now().strftime("%Y%m%dT%H%M%SZ")
+    )
+}
+
+/// Returns the command line of this process without passwords. The report shows it, so that the run can be repeated.
+pub(super) fn own_command() -> Vec<String> {
+    let words = std::env::args_os().skip(1);
+    let words = words.map(|word| word.to_string_lossy().into_owned());
+    let words: Vec<_> = ["cachebench".to_owned()].into_iter().chain(words).collect();
+    crate::support::mask::arguments(&password::without_misplaced(words))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn special_characters_in_a_name_are_replaced() {
+        let stem = folder_name("../a b/ü");
+        assert!(
+            stem.starts_with(".._a_b__-") && stem.ends_with('Z'),
+            "{stem}"
+        );
+    }
+}

@@ -1,0 +1,89 @@
+//! `cachebench schema`: prints the JSON Schemas of workloads, recordings and JSON output.
+
+use super::check::Findings;
+use super::cluster::ClusterStarted;
+use super::completions::Printed;
+use super::examples::Examples;
+use super::fit::Written;
+use super::init::Copied;
+use super::output_format::Format;
+use super::simulate::SimulationOutput;
+use super::{Exit, terminal};
+use crate::model::recording;
+use crate::output::report::comparison::WithAnswer;
+use crate::output::report::gate::Explained;
+use crate::output::report::metric_values::WithMetrics;
+use crate::output::report::schema_of;
+use crate::output::report::trend::History;
+use crate::prediction::sizing::capture::Capture;
+use crate::prediction::sizing::details::DetailedAnswer;
+use crate::prediction::usage::table::KeyTable;
+use crate::requests::workload;
+
+#[derive(Debug, clap::Args)]
+pub(super) struct Arguments {
+    /// The document that the schema describes
+    of: Of,
+    /// Accepted as by other commands, but without effect, because a schema is always JSON
+    #[command(flatten)]
+    _format: Format,
+}
+
+#[derive(Debug, Clone, Copy, clap::ValueEnum)]
+enum Of {
+    /// The workload file
+    Workload,
+    /// The recording that `cachebench run` writes
+    Recording,
+    /// JSON output of `cachebench run` and `report`
+    Summary,
+    /// JSON output of `cachebench report` for a trace
+    KeyPatterns,
+    /// JSON output of `cachebench check`
+    Check,
+    /// JSON output of `cachebench examples`
+    Examples,
+    /// JSON output of `cachebench init`
+    Init,
+    /// JSON output of `cachebench compare`
+    Comparison,
+    /// JSON output of `cachebench gate`
+    Gate,
+    /// JSON output of `cachebench trend`
+    Trend,
+    /// JSON output of `cachebench simulate`
+    Simulation,
+    /// JSON output of `cachebench plan`
+    Plan,
+    /// JSON output of `cachebench fit`
+    Fit,
+    /// The file that `cachebench capture` writes
+    Capture,
+    /// JSON output of `cachebench cluster`
+    Cluster,
+    /// JSON output of `cachebench completions` and `man`
+    Printed,
+}
+
+pub(super) fn run(arguments: &Arguments) -> anyhow::Result<Exit> {
+    let schema = match arguments.of {
+        Of::Workload => workload::schema::workload(),
+        Of::Recording => recording::schema().to_value(),
+        Of::Summary => schema_of::<WithMetrics>().to_value(),
+        Of::KeyPatterns => schema_of::<KeyTable>().to_value(),
+        Of::Check => schema_of::<Findings>().to_value(),
+        Of::Examples => schema_of::<Examples>().to_value(),
+        Of::Init => schema_of::<Copied>().to_value(),
+        Of::Comparison => schema_of::<WithAnswer>().to_value(),
+        Of::Gate => schema_of::<Explained>().to_value(),
+        Of::Trend => schema_of::<History>().to_value(),
+        Of::Simulation => schema_of::<SimulationOutput>().to_value(),
+        Of::Plan => schema_of::<DetailedAnswer>().to_value(),
+        Of::Fit => schema_of::<Written>().to_value(),
+        Of::Capture => schema_of::<Capture>().to_value(),
+        Of::Cluster => schema_of::<ClusterStarted>().to_value(),
+        Of::Printed => schema_of::<Printed>().to_value(),
+    };
+    terminal::result(&serde_json::to_string_pretty(&schema)?)?;
+    Ok(Exit::Done)
+}

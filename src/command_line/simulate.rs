@@ -1,0 +1,213 @@
+//! `cachebench simulate`: runs a trace or a workload in simulated caches of different sizes and policies, without a server.
+
+use std::path::PathBuf;
+use std::process::Command;
+
+use super::key_patterns::NameArgs;
+use super::long_step::LongStep;
+use super::output_format::ReportFormat;
+use super::server_name::server_named;
+use super::trace_args::TraceArgs;
+use super::workload_args::read_plan;
+use super::workload_source::is_workload;
+use super::{Exit, run};
+use crate::model::plan::{Directive, MEMORY_LIKE, Plan, Target};
+use crate::model::recording::records::Recording;
+use crate::model::server_memory::ServerMemory;
+use crate::output::report;
+use crate::output::report::Figures;
+use crate::output::report::simulation::Simulation;
+use crate::prediction::simulate::{self, CacheSetting, Policy, SimulateError, variants};
+use crate::prediction::usage::table::KeyTable;
+use crate::requests::workload::{self, Overrides};
+use crate::support::input::BadInput;
+
+/// The version of the data model of the JSON output.
+const SCHEMA: &str = "cachebench.simulation/1";
+
+/// The misses of simulated caches.
+// The version is no field of `Simulation`, because programs build that with a struct literal.
+#[derive(Debug, serde::Serialize, schemars::JsonSchema)]
+#[schemars(rename = "Simulation")]
+pub(super) struct SimulationOutput {
+    /// `cachebench.simulation/1`.
+    schema: &'static str,
+    /// The result of the simulation in two or three sentences.
+    answer: String,
+    /// Whose bytes the sizes in bytes are, and how to get those of a real server; absent if they are a real server's.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    memory_note: Option<&'static str>,
+    #[serde(flatten)]
+    simulation: Simulation,
+    /// The table by key pattern of each trace or log of MONITOR that was simulated.
+    key_patterns: Vec<KeyTable>,
+}
+
+#[derive(Debug, clap::Args)]
+pub(super) struct Arguments {
+    /// A trace, possibly compressed, a workload file (.yaml), or the name of an example; `-` is stdin
+    #[arg(value_name = "TRACE|WORKLOAD.yaml")]
+    source: PathBuf,
+    #[command(flatten)]
+    trace: TraceArgs,
+    /// Eviction policies, separated by commas: published ones such as lru, clock, s3-fifo or arc, those of Redis such as
+    /// allkeys-lfu, or belady, the optimal choice [default: the policies of the workload, or lru]
+    #[arg(long, value_name = "POLICY,...", value_delimiter = ',')]
+    policy: Vec<String>,
+    /// Sizes of the caches, separated by commas: a number of keys such as 14000 or 10k, or bytes such as 512mb [default: the
+    /// sizes in the workload, or 1% to 100% of the keys; unlimited if a workload has expectations but no size]
+    #[arg(long, value_name = "SIZE,...", value_delimiter = ',')]
+    capacity: Vec<String>,
+    /// Server whose memory per key counts if sizes are in bytes: embedded, redis-7.0 (of Debian), redis-7.4, redis-8.2, redis-8.8 or
+    /// valkey-9.1 [default: `memory-like` of a workload, or the most similar one to its target; for a trace, only names and values count]
+    #[arg(long, value_name = "SERVER")]
+    server: Option<String>,
+    /// Share of the keys to simulate, such as 1%, for traces whose keys do not fit into memory
+    #[arg(long, value_name = "SHARE", default_value = "100%", value_parser = workload::share)]
+    sample: f64,
+    /// Seed of all random choices, instead of the workload's `seed`
+    #[arg(long, value_name = "N", value_parser = workload::count)]
+    seed: Option<u64>,
+    /// Change a setting of the workload file, for example keys.count=1M; may be repeated
+    #[arg(long, value_name = "PATH=VALUE")]
+    set: Vec<String>,
+    /// Folder for the results [default: reports/NAME-TIME]
+    #[arg(long, value_name = "DIR")]
+    out: Option<PathBuf>,
+    #[command(flatten)]
+    format: ReportFormat,
+    #[command(flatten)]
+    names: NameArgs,
+}
+
+pub(super) fn run(arguments: &Arguments) -> anyhow::Result<Exit> {
+    let is_workload = is_workload(&arguments.source);
+    if is_workload {
+        arguments.trace.refuse_for(&arguments.source)?;
+    }
+    let plan = match is_workload {
+        true => read_plan(&arguments.source, &arguments.overrides())?,
+        false => arguments.trace.plan(&arguments.source)?,
+    };
+    let recording = simulate::own_plans::for_each(plan, |mut plan| {
+        let settings = arguments.settings(&mut plan, is_workload)?;
+        let work = || simulate::simulate(&plan, &settings, arguments.sample, run::own_command());
+        anyhow::Ok(LongStep::run("simulating", false, work).map_err(BadInput::from)?)
+    })?;
+    save_and_print(&recording, arguments)
+}
+
+fn save_and_print(recording: &Recording, arguments: &Arguments) -> anyhow::Result<Exit> {
+    let folder = run::folder(arguments.out.as_deref(), &recording.plan.name);
+    let saved = run::save(recording, &super::provenance::here(), &folder)?;
+    let folder = saved.path.parent().unwrap_or(&folder);
+    let key_patterns = super::key_patterns::save(recording, folder, arguments.names);
+    let files = super::report::write_report(recording, &key_patterns, folder, false)?;
+    let files: Vec<PathBuf> = [saved.path.clone()].into_iter().chain(files).collect();
+    let simulation = Simulation::of(recording, &files);
+    let answer = report::headline::of(recording).text();
+    let memory_note = report::whose_bytes::note(recording);
+    let report = match is_workload(&arguments.source) {
+        true => report::describe(recording, &Figures::of(recording), None),
+        false => {
+            let mut report = simulation.describe(&answer, memory_note);
+            (report.sections).push(report::replayed_log::section(recording));
+            report
+        }
+    };
+    let report = report::key_patterns::added_to(report, &key_patterns);
+    let written = super::report::describe_files(folder, &files);
+    let output = SimulationOutput {
+        schema: SCHEMA,
+        answer,
+        memory_note,
+        simulation,
+        key_patterns,
+    };
+    arguments.format.print(&output, &report, Some(written))?;
+    Ok(run::exit_of(recording))
+}
+
+impl Arguments {
+    fn overrides(&self) -> Overrides {
+        let replaced = (!self.capacity.is_empty()).then(|| "compare.capacity=".to_owned());
+        Overrides {
+            seed: self.seed,
+            set: self.set.iter().cloned().chain(replaced).collect(),
+            is_simulated: true,
+            ..Overrides::default()
+        }
+    }
+
+    /// Returns the caches to simulate, and makes them the variants of `plan`.
+    fn settings(&self, plan: &mut Plan, is_workload: bool) -> anyhow::Result<Vec<CacheSetting>> {
+        let server = self.server.as_deref().map(server_named).transpose()?;
+        if let (Some(name), Some(server)) = (&self.server, server) {
+            replace_memory_like(plan, name, server)?;
+        }
+        // A size in a workload is the `maxmemory` of its target, so the memory per key of the target's server counts.
+        let server = server.or_else(|| is_workload.then(|| server_of(&plan.target)));
+        let policies = self.policy.iter().map(|name| {
+            Policy::named(name).map_err(|error| BadInput(format!("--policy: {error}")))
+        });
+        let sizes = self.capacity.iter().map(|text| {
+            let capacity = workload::capacity(text);
+            let capacity = capacity.map_err(|error| BadInput(format!("--capacity: {error}")))?;
+            Ok(variants::size(capacity, server))
+        });
+        let (policies, sizes) = (
+            policies.collect::<Result<Vec<_>, BadInput>>()?,
+            sizes.collect::<Result<Vec<_>, BadInput>>()?,
+        );
+        let settings = variants::choose(plan, server, &policies, &sizes, self.sample);
+        Ok(settings.map_err(BadInput::from)?)
+    }
+}
+
+impl From<SimulateError> for BadInput {
+    fn from(error: SimulateError) -> Self {
+        Self(error.to_string())
+    }
+}
+
+/// Makes `--server NAME` count in place of the directive `memory-like` of a workload.
+fn replace_memory_like(plan: &mut Plan, name: &str, server: ServerMemory) -> Result<(), BadInput> {
+    let mut compared = plan.variants.iter().flat_map(|variant| &variant.directives);
+    if compared.any(|directive| directive.name == MEMORY_LIKE) {
+        let text = "--server: the workload compares servers with `memory-like`; leave --server out";
+        return Err(BadInput(text.to_owned()));
+    }
+    plan.directives.retain(|one| one.name != MEMORY_LIKE);
+    // Only the directive tells Redis 8.2 from 8.8.
+    if server == ServerMemory::Redis82 {
+        plan.directives.push(Directive {
+            name: MEMORY_LIKE.to_owned(),
+            value: name.to_ascii_lowercase(),
+        });
+    }
+    Ok(())
+}
+
+/// Returns the server whose memory per key is most similar to that of a workload's target. A server program is started with
+/// `--version` to find out its version.
+fn server_of(target: &Target) -> ServerMemory {
+    match target {
+        Target::Embedded { .. } | Target::EmbeddedCluster { .. } => ServerMemory::Embedded,
+        Target::Endpoint(_) => ServerMemory::Redis82,
+        Target::Spawn { program } | Target::SpawnCluster { program, .. } => {
+            let version = Command::new(program).arg("--version").output();
+            let version = version.map_or(String::new(), |said| {
+                String::from_utf8_lossy(&said.stdout).into_owned()
+            });
+            let number = version
+                .split_whitespace()
+                .find_map(|word| word.strip_prefix("v="));
+            let name = if version.starts_with("Valkey") {
+                "valkey"
+            } else {
+                "redis"
+            };
+            ServerMemory::closest(name, number.unwrap_or_default())
+        }
+    }
+}

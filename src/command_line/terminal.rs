@@ -1,0 +1,158 @@
+//! Prints results to stdout, and progress, warnings and errors to stderr. The crate `anstream` removes colours if
+//! NO_COLOR is set or the output is not a terminal.
+//!
+//! All text passes through [`mask`] here, so that no caller has to think of passwords and control characters.
+
+use std::io::{self, IsTerminal, Write};
+
+use anstyle::{AnsiColor, Style};
+
+use super::live_lines;
+use crate::requests::workload::Problems;
+use crate::support::mask;
+
+const ERROR: Style = AnsiColor::Red.on_default().bold();
+const WARNING: Style = AnsiColor::Yellow.on_default().bold();
+
+/// Prints a result and a newline to stdout. The error of a closed pipe is passed on, and `main` ignores it.
+pub(super) fn result(text: &str) -> io::Result<()> {
+    let mut out = anstream::stdout().lock();
+    writeln!(out, "{}", mask::for_terminal(&mask::result(text)))?;
+    out.flush()
+}
+
+/// Prints bytes and a newline to stdout without any change, because they may be a binary value.
+pub(super) fn bytes(bytes: &[u8]) -> io::Result<()> {
+    let mut out = io::stdout().lock();
+    out.write_all(bytes)?;
+    out.write_all(b"\n")?;
+    out.flush()
+}
+
+/// Prints the text before the cursor that asks the user for a line.
+pub(super) fn prompt(text: &str) -> io::Result<()> {
+    let mut out = io::stdout().lock();
+    out.write_all(text.as_bytes())?;
+    out.flush()
+}
+
+/// Prints a line to stderr, above the live view if there is one. Errors are ignored, because there is no other place to
+/// report them.
+pub(super) fn note(text: &str) {
+    write_note(&unstyled(text));
+}
+
+/// A text for stderr, in which even a colour would have come from a server or a file.
+fn unstyled(text: &str) -> String {
+    let lines: Vec<String> = mask::message(text)
+        .split('\n')
+        .map(mask::one_line)
+        .collect();
+    mask::for_terminal(&lines.join("\n"))
+}
+
+fn write_note(text: &str) {
+    live_lines::print_above(stderr_columns(), || {
+        let _ = writeln!(anstream::stderr().lock(), "{text}");
+    });
+}
+
+/// Shows a live view, whose lines are redrawn in place. Call this only for an interactive terminal.
+pub(super) fn show(lines: &[String]) {
+    let safe = |line: &String| mask::one_line(&mask::result(line));
+    let lines: Vec<String> = lines.iter().map(safe).collect();
+    live_lines::show(&lines, stderr_columns());
+}
+
+/// Prints a warning to stderr. Its text should say what the user can do about it.
+pub(super) fn warning(text: &str) {
+    let text = unstyled(&mask::lines(text));
+    write_note(&format!("{WARNING}warning:{WARNING:#} {text}"));
+}
+
+/// Prints an error with its causes to stderr. Every problem of a workload is printed as an error of its own.
+pub(super) fn error(error: &anyhow::Error) {
+    let write = |text: &str| write_note(&format!("{ERROR}error:{ERROR:#} {}", unstyled(text)));
+    match error.downcast_ref::<Problems>() {
+        Some(problems) => {
+            problems.texts().for_each(|text| write(&text));
+            annotate(problems);
+        }
+        None => write(&mask::lines(&with_causes(error))),
+    }
+}
+
+/// Prints clap's help, or its error about the arguments, which quotes them.
+pub(super) fn usage(usage: &clap::Error) {
+    let plain = usage.render().to_string();
+    let safe = unstyled(&plain);
+    if usage.use_stderr() && safe != plain {
+        write_note(safe.trim_end());
+    } else {
+        // If the help text cannot be printed, the error message could not be printed either.
+        let _ = usage.print();
+    }
+}
+
+/// Formats an error with its causes, without those that its text already includes.
+pub(super) fn with_causes(error: &anyhow::Error) -> String {
+    let mut text = error.to_string();
+    for cause in error.chain().skip(1).map(ToString::to_string) {
+        if !text.contains(&cause) {
+            text.push_str(&format!(": {cause}"));
+        }
+    }
+    text
+}
+
+/// In GitHub Actions, prints a command that marks each problem of a workload at its line in the file.
+fn annotate(problems: &Problems) {
+    if std::env::var_os("GITHUB_ACTIONS").is_some_and(|value| value == "true") {
+        for (file, line, column, message) in problems.in_files() {
+            let safe = |text| unstyled(&mask::one_line(text));
+            let (file, message) = (
+                escaped(&safe(file), &[',', ':']),
+                escaped(&safe(message), &[]),
+            );
+            write_note(&format!(
+                "::error file={file},line={line},col={column}::{message}"
+            ));
+        }
+    }
+}
+
+/// Escapes text for GitHub's workflow commands: percent signs, line ends and the characters of `more`.
+fn escaped(text: &str, more: &[char]) -> String {
+    let is_special =
+        |character: char| ['%', '\r', '\n'].contains(&character) || more.contains(&character);
+    let mut safe = String::with_capacity(text.len());
+    for character in text.chars() {
+        if is_special(character) {
+            safe.push_str(&format!("%{:02X}", u32::from(character)));
+        } else {
+            safe.push(character);
+        }
+    }
+    safe
+}
+
+/// Whether stderr is an interactive terminal that can move its cursor, and not a CI log.
+pub(super) fn is_interactive() -> bool {
+    let is_dumb = std::env::var_os("TERM").is_none_or(|term| term == "dumb");
+    io::stderr().is_terminal() && !is_dumb && std::env::var_os("CI").is_none()
+}
+
+/// Whether stdout is a pipe or a file.
+pub(super) fn is_result_piped() -> bool {
+    !io::stdout().is_terminal()
+}
+
+/// Returns the width in characters of the terminal to which stderr is connected, or 80 if there is none.
+pub(super) fn stderr_columns() -> usize {
+    terminal_size::terminal_size_of(io::stderr()).map_or(80, |(width, _)| usize::from(width.0))
+}
+
+/// Returns the width in characters for a result on stdout: that of the terminal, or 80 if there is none.
+pub(super) fn columns() -> usize {
+    terminal_size::terminal_size_of(io::stdout()).map_or(80, |(width, _)| usize::from(width.0))
+}

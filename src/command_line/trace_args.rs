@@ -1,0 +1,255 @@
+//! The arguments that say how a trace is read that is given without a workload file.
+
+use std::path::{Path, PathBuf};
+
+use super::terminal;
+use super::workload_source::{is_named_like_a_trace, is_workload};
+use crate::model::plan::{Action, Plan, RecordedTrace, Speed, TimeNotation, TraceFormat};
+use crate::requests::trace::recognize;
+use crate::requests::trace::replayed::is_of_a_cache;
+use crate::requests::traces;
+use crate::requests::workload;
+use crate::support::input::BadInput;
+use crate::support::input::{self, is_stdin};
+
+#[derive(Debug, Default, clap::Args)]
+pub(super) struct TraceArgs {
+    /// Logs of MONITOR from more servers, which are merged with the first one by time; for `plan`, any further sources
+    #[arg(value_name = "LOG")]
+    more: Vec<PathBuf>,
+    #[command(flatten)]
+    reading: ReadingArgs,
+}
+
+#[derive(Debug, Clone, Default, clap::Args)]
+pub(super) struct ReadingArgs {
+    /// Format of the trace [default: recognized by its content]
+    #[arg(long, value_enum, value_name = "FORMAT")]
+    trace_format: Option<Known>,
+    /// Unit of the times in a table: s, ms, us, ns, 100ns or days, or for dates such as 01/02/2026 day_first or month_first [default:
+    /// told by the heading or the first times]
+    #[arg(long, value_name = "UNIT")]
+    time_unit: Option<TimeNotation>,
+    /// What follows a read of a trace that misses [default: set, but nothing for a MONITOR log that is mostly scripts, transactions
+    /// and queues]
+    #[arg(long, value_enum, value_name = "ACTION")]
+    on_miss: Option<OnMiss>,
+}
+
+#[derive(Debug, Clone, Copy, clap::ValueEnum)]
+pub(super) enum OnMiss {
+    /// The key is written, as by an application that has asked its database
+    Set,
+    /// Only the writes in the trace create keys
+    Nothing,
+}
+
+impl OnMiss {
+    pub(super) fn word(self) -> &'static str {
+        match self {
+            Self::Set => "set",
+            Self::Nothing => "nothing",
+        }
+    }
+}
+
+/// A trace on the command line, and how it is read.
+pub(super) struct TraceSource {
+    /// The name of the workload that replays it.
+    pub(super) name: String,
+    file: PathBuf,
+    pub(super) format: TraceFormat,
+    pub(super) on_miss: OnMiss,
+}
+
+impl TraceSource {
+    /// Lets the phases of `plan` replay this trace.
+    pub(super) fn replayed_by(&self, mut plan: Plan) -> Plan {
+        for phase in &mut plan.phases {
+            if let Action::Load(load) = &mut phase.action
+                && let Some(recorded) = &mut load.recorded
+            {
+                recorded.file.clone_from(&self.file);
+                recorded.format = self.format.clone();
+            }
+        }
+        plan
+    }
+}
+
+/// The trace formats that `--trace-format` accepts. A table is recognized by its headings, or needs a workload file.
+#[derive(Debug, Clone, Copy, clap::ValueEnum)]
+enum Known {
+    /// libCacheSim's oracleGeneral
+    OracleGeneral,
+    /// libCacheSim's lcs
+    Lcs,
+    /// Twitter's cache traces
+    Twitter,
+    /// The kvcache traces of Meta's CacheLib
+    Kvcache,
+    /// A text file with one key per line
+    Ids,
+    /// The output of `redis-cli MONITOR`
+    Monitor,
+}
+
+impl From<Known> for TraceFormat {
+    fn from(known: Known) -> Self {
+        match known {
+            Known::OracleGeneral => Self::OracleGeneral,
+            Known::Lcs => Self::Lcs,
+            Known::Twitter => Self::Twitter,
+            Known::Kvcache => Self::Kvcache,
+            Known::Ids => Self::Ids,
+            Known::Monitor => Self::Monitor,
+        }
+    }
+}
+
+impl TraceArgs {
+    /// Returns a plan that replays a trace in simulated caches.
+    pub(super) fn plan(&self, trace: &Path) -> anyhow::Result<Plan> {
+        let source = self.reading.source(trace, &self.more)?;
+        // With a template for values, the sizes that the trace does not tell are unknown instead of those of generated values.
+        let yaml = format!(
+            r#"{{ values: {{ template: "{{i}}" }}, phases: [ replay: {{ file: trace, format: ids, on_miss: {} }} ] }}"#,
+            source.on_miss.word()
+        );
+        let mut plan = workload::parse(&yaml)?;
+        plan.name.clone_from(&source.name);
+        Ok(source.replayed_by(plan))
+    }
+
+    pub(super) fn more(&self) -> &[PathBuf] {
+        &self.more
+    }
+
+    /// Returns the arguments with other logs to merge.
+    pub(super) fn with_more(&self, logs: &[PathBuf]) -> Self {
+        Self {
+            more: logs.to_vec(),
+            reading: self.reading.clone(),
+        }
+    }
+
+    /// Returns an error for arguments that would have no effect, because `source` is no trace.
+    pub(super) fn refuse_for(&self, source: &Path) -> Result<(), BadInput> {
+        match self.more.first() {
+            Some(more) => Err(BadInput(format!(
+                "{} is one file too many; only logs of MONITOR can be merged, so give {} alone",
+                more.display(),
+                source.display()
+            ))),
+            None => self.reading.refuse_for(source),
+        }
+    }
+}
+
+impl ReadingArgs {
+    /// Finds out how `trace` is read, which the logs `more` are merged with.
+    pub(super) fn source(&self, trace: &Path, more: &[PathBuf]) -> Result<TraceSource, BadInput> {
+        let format = match (self.format(trace)?, self.time_unit) {
+            (TraceFormat::Csv(columns), unit) if columns.time.is_some() => {
+                TraceFormat::Csv(columns.with_time_notation(unit))
+            }
+            (format, None) => format,
+            (_, Some(_)) => return Err(no_table(trace)),
+        };
+        let recorded = RecordedTrace {
+            file: RecordedTrace::joined(&[&[trace.to_owned()], more].concat()),
+            format,
+            speed: Speed::Unpaced,
+            prefix: String::new(),
+            content: None,
+        };
+        warn_of_unused_columns(&recorded)?;
+        let file_name = trace.file_name().unwrap_or_default().to_string_lossy();
+        Ok(TraceSource {
+            name: match is_stdin(trace) {
+                true => "stdin".to_owned(),
+                false => file_name.split('.').next().unwrap_or_default().to_owned(),
+            },
+            on_miss: self.on_miss.unwrap_or_else(|| usual_on_miss(&recorded)),
+            file: recorded.file,
+            format: recorded.format,
+        })
+    }
+
+    pub(super) fn refuse_for(&self, source: &Path) -> Result<(), BadInput> {
+        match (self.time_unit, self.on_miss) {
+            (Some(_), _) => Err(no_table(source)),
+            (_, Some(_)) => Err(BadInput(format!(
+                "--on-miss is for a trace without a workload, but {} is none; leave it out, or in a workload write `on_miss`",
+                source.display()
+            ))),
+            (None, None) => Ok(()),
+        }
+    }
+
+    pub(super) fn is_any(&self) -> bool {
+        self.trace_format.is_some() || self.time_unit.is_some() || self.on_miss.is_some()
+    }
+
+    /// Whether `file`, which is no valid workload, is meant as a trace.
+    pub(super) fn is_trace(&self, file: &Path) -> bool {
+        let can_reread = file.is_file() || is_stdin(file);
+        can_reread
+            && !is_workload(file)
+            && (is_named_like_a_trace(file) || self.format(file).is_ok())
+    }
+
+    fn format(&self, trace: &Path) -> Result<TraceFormat, BadInput> {
+        if let Some(format) = self.trace_format {
+            return Ok(format.into());
+        }
+        let name = trace.display().to_string();
+        let bytes = input::open(trace).map_err(|error| {
+            BadInput(format!(
+                "cannot read the trace {name}: {error}; check the path"
+            ))
+        })?;
+        let format = recognize(&name, bytes).map_err(|error| BadInput(error.to_string()))?;
+        format.ok_or_else(|| {
+            BadInput(format!(
+                "{name} is empty, or a table whose column with the keys is unknown; give a table a first line with headings such as \
+                 time,key,size,op, or write a workload file that names the columns, for example `phases: [ replay: {{ file: {name}, \
+                 format: csv, columns: {{ key: id, size: size }}, on_miss: set }} ]`. If each line is a key, add --trace-format ids"
+            ))
+        })
+    }
+}
+
+/// A log of a cache lacks the writes of keys that the server already had, so a miss is followed by one. In a log of a job queue, a
+/// missing key is an answer, and writing it would invent jobs and locks.
+fn usual_on_miss(recorded: &RecordedTrace) -> OnMiss {
+    // An error is reported when the trace is replayed.
+    let log = (recorded.format == TraceFormat::Monitor).then(|| traces::open(recorded).ok());
+    match log.flatten().is_none_or(is_of_a_cache) {
+        true => OnMiss::Set,
+        false => OnMiss::Nothing,
+    }
+}
+
+fn no_table(source: &Path) -> BadInput {
+    BadInput(format!(
+        "--time-unit is for a table with a column `time`, but {} is none; leave it out, or in a workload write `time_unit`",
+        source.display()
+    ))
+}
+
+/// Names the columns of a table that are not used, because one of them may be needed under another heading.
+fn warn_of_unused_columns(recorded: &RecordedTrace) -> Result<(), BadInput> {
+    let TraceFormat::Csv(_) = recorded.format else {
+        return Ok(());
+    };
+    let unused = traces::open(recorded).map_err(BadInput)?.unused_columns();
+    if !unused.is_empty() {
+        terminal::warning(&format!(
+            "{}: these columns are not used: `{}`; if one is needed, give it the heading key, time, size, op or ttl",
+            recorded.file.display(),
+            unused.join("`, `")
+        ));
+    }
+    Ok(())
+}

@@ -1,0 +1,146 @@
+//! The workload that stands for a trace which is given to `run`, `check` or `gate` without a workload file.
+
+use std::path::Path;
+
+use super::trace_args::ReadingArgs;
+use crate::load::targets;
+use crate::model::plan::{Capacity, Plan, Target, TraceFormat};
+use crate::requests::workload::{self, Overrides, load_with_support};
+use crate::support::input::BadInput;
+
+/// Enough for the recorded rate of most applications on a server nearby.
+const CLIENTS: u32 = 16;
+
+#[derive(Debug, clap::Args)]
+pub(super) struct ReplayArgs {
+    /// For a trace, the size of the cache: a number of keys such as 10k, or bytes such as 64mb; several sizes, separated by commas, are
+    /// compared [default: no limit]
+    #[arg(long, value_name = "SIZE,...", value_delimiter = ',')]
+    capacity: Vec<String>,
+    /// For a trace, the eviction policy, such as allkeys-lfu; several, separated by commas, are compared [default: allkeys-lru]
+    #[arg(long, value_name = "POLICY,...", value_delimiter = ',')]
+    policy: Vec<String>,
+    /// For a trace, the server like which the embedded server counts memory, such as redis-8.8 or valkey-9.1
+    #[arg(long, value_name = "SERVER")]
+    memory_like: Option<String>,
+    /// For a trace, the size of values that it does not show, such as 2kb [default: 100 bytes]
+    #[arg(long, value_name = "SIZE")]
+    values: Option<String>,
+    /// For a trace, the speed, such as 10x or as_fast_as_possible [default: as fast as possible on the embedded server, whose clock follows the trace;
+    /// else as recorded]
+    #[arg(long, value_name = "SPEED")]
+    speed: Option<String>,
+    #[command(flatten)]
+    pub(super) reading: ReadingArgs,
+}
+
+impl ReplayArgs {
+    /// Returns the plan that replays `trace`, with the `overrides` that a workload would get.
+    pub(super) fn plan(&self, trace: &Path, overrides: &Overrides) -> anyhow::Result<Plan> {
+        let source = self.reading.source(trace, &[])?;
+        let is_embedded =
+            (overrides.target.as_ref()).is_none_or(|target| target == Target::EMBEDDED);
+        let is_paced = source.format.has_times() && source.format != TraceFormat::Kvcache;
+        let speed = match is_paced && !is_embedded {
+            true => "1x",
+            false => "as_fast_as_possible",
+        };
+        let mut overrides = overrides.clone();
+        let mut settings = self.settings()?;
+        settings.extend((self.speed.iter()).map(|speed| format!("phases.replay.speed={speed}")));
+        overrides.set.splice(..0, settings);
+        let yaml = format!(
+            "target: embedded\nphases:\n  - replay: {{ file: trace, format: {}, on_miss: {}, speed: {speed}, clients: {} }}\n",
+            // The real format replaces it below. Until then it only matters whether the trace has times.
+            if source.format.has_times() {
+                "monitor"
+            } else {
+                "ids"
+            },
+            source.on_miss.word(),
+            // With one request in flight, the result is the same in every run.
+            if is_embedded { 1 } else { CLIENTS },
+        );
+        let no_file = |name: &str| Err(format!("{name} cannot be read without a workload file"));
+        let name = format!("{}.yaml", source.name);
+        let plan = load_with_support(
+            &name,
+            &yaml,
+            &overrides,
+            &no_file,
+            &targets::directive_support,
+        )?;
+        Ok(source.replayed_by(plan))
+    }
+
+    /// The arguments for the cache, in the form of `--set`.
+    fn settings(&self) -> Result<Vec<String>, BadInput> {
+        let directive = |name: &str, values: &[String]| match values {
+            [] => None,
+            [value] => Some(format!("target.embedded.{name}={value}")),
+            _ => Some(format!("compare.{name}=[{}]", values.join(", "))),
+        };
+        let parse = |text: &String| {
+            workload::capacity(text).map_err(|error| BadInput(format!("--capacity: {error}")))
+        };
+        let sizes = self
+            .capacity
+            .iter()
+            .map(parse)
+            .collect::<Result<Vec<_>, _>>()?;
+        let capacity = match sizes[..] {
+            [Capacity::Keys(keys)] => Some(format!("capacity.keys={keys}")),
+            [Capacity::Bytes(bytes)] => Some(format!("capacity.bytes={bytes}")),
+            _ if sizes.iter().any(|size| matches!(size, Capacity::Keys(_))) => {
+                Some(format!("compare.capacity=[{}]", self.capacity.join(", ")))
+            }
+            _ => directive("maxmemory", &self.capacity),
+        };
+        let in_full = |name: &String| match name.starts_with("allkeys-")
+            || name.starts_with("volatile-")
+            || name == "noeviction"
+        {
+            true => name.clone(),
+            false => format!("allkeys-{name}"),
+        };
+        let mut policies: Vec<String> = self.policy.iter().map(in_full).collect();
+        if policies.is_empty() && capacity.is_some() {
+            policies.push("allkeys-lru".to_owned());
+        }
+        let policy = directive(workload::POLICY, &policies);
+        let memory = directive("memory-like", self.memory_like.as_slice());
+        let values = (self.values.as_ref()).map(|size| format!("values.fixed={size}"));
+        Ok([capacity, policy, memory, values]
+            .into_iter()
+            .flatten()
+            .collect())
+    }
+
+    /// Returns an error for arguments that would have no effect, because `source` is a workload.
+    pub(super) fn refuse_for(&self, source: &Path) -> Result<(), BadInput> {
+        match self.given() {
+            Some((flag, setting)) => Err(BadInput(format!(
+                "{flag} is for a trace without a workload, but {} is a workload; leave it out, or write `{setting}` in the workload",
+                source.display()
+            ))),
+            None => self.reading.refuse_for(source),
+        }
+    }
+
+    pub(super) fn is_any(&self) -> bool {
+        self.given().is_some() || self.reading.is_any()
+    }
+
+    /// The first argument that is given, and the setting of a workload that it stands for.
+    fn given(&self) -> Option<(&'static str, &'static str)> {
+        let all = [
+            (!self.capacity.is_empty(), ("--capacity", "capacity")),
+            (!self.policy.is_empty(), ("--policy", workload::POLICY)),
+            (self.memory_like.is_some(), ("--memory-like", "memory-like")),
+            (self.values.is_some(), ("--values", "values")),
+            (self.speed.is_some(), ("--speed", "speed")),
+        ];
+        all.into_iter()
+            .find_map(|(is_given, names)| is_given.then_some(names))
+    }
+}

@@ -1,0 +1,151 @@
+//! `cachebench trend`: shows one metric over many recordings.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::path::{Path, PathBuf};
+
+use super::output_format::ReportFormat;
+use super::{Exit, terminal};
+use crate::model::recording::provenance::Provenance;
+use crate::model::recording::read;
+use crate::model::recording::records::Recording;
+use crate::model::recording::write::RECORDING_FILE;
+use crate::output::report::trend::{History, Question, TrendFigures, describe, write_history};
+use crate::requests::workload::objectives;
+use crate::support::input::BadInput;
+use crate::support::words;
+
+/// Maximum number of recordings in a trend.
+const RECORDINGS_MAX: usize = 1000;
+
+#[derive(Debug, clap::Args)]
+pub(super) struct Arguments {
+    /// A folder with recordings, or with subfolders that contain one recording each
+    #[arg(value_name = "DIR")]
+    folder: PathBuf,
+    /// The metric, named as under `expect` in a workload, for example mix.p99, survival.read or server.evicted_keys
+    #[arg(long, value_name = "METRIC")]
+    metric: String,
+    /// The variant of the workload's `compare` matrix, for example allkeys-lru [default: the first]
+    #[arg(long = "cell", value_name = "LABEL")]
+    variant: Option<String>,
+    /// Use only the recordings of this branch
+    #[arg(long, value_name = "NAME")]
+    branch: Option<String>,
+    /// File for the plot; trend.html is written next to it [default: DIR/trend.svg]
+    #[arg(long, value_name = "FILE.svg")]
+    out: Option<PathBuf>,
+    #[command(flatten)]
+    format: ReportFormat,
+}
+
+pub(super) fn run(arguments: &Arguments) -> anyhow::Result<Exit> {
+    let branch = arguments.branch.as_deref();
+    let mut provenances = BTreeMap::new();
+    let recordings = recordings(&arguments.folder, branch, &mut provenances)?;
+    if let (Some(branch), []) = (branch, recordings.as_slice()) {
+        let known: BTreeSet<&str> = provenances
+            .values()
+            .filter_map(|one| one.branch.as_deref())
+            .collect();
+        let message = words::unknown("branch", branch, &Vec::from_iter(known));
+        return Err(BadInput(format!("--branch: {message}")).into());
+    }
+    let Some((_, newest)) = recordings.last() else {
+        let message = format!(
+            "there is no recording in {}; create one with `cachebench run WORKLOAD.yaml --out {0}/NAME`",
+            arguments.folder.display()
+        );
+        return Err(BadInput(message).into());
+    };
+    let question = Question {
+        metric: objectives::any_metric("--metric", &arguments.metric, &newest.plan)?,
+        text: &arguments.metric,
+        variant: variant(arguments.variant.as_deref(), newest)?,
+    };
+    let Some(figures) = TrendFigures::of_any(&recordings, &question) else {
+        return Ok(Exit::Done);
+    };
+    let file = arguments
+        .out
+        .clone()
+        .unwrap_or_else(|| arguments.folder.join("trend.svg"));
+    let mut history = History::of(figures, |path| provenances.get(path).cloned());
+    let written = write_history(&history, &file)?;
+    let figures = &mut history.figures;
+    figures.files = written
+        .iter()
+        .map(|file| file.display().to_string())
+        .collect();
+    let written = (!written.is_empty()).then(|| format!("Written to {}", figures.files.join(", ")));
+    arguments
+        .format
+        .print(&history, &describe(&history, None), written)?;
+    Ok(Exit::Done)
+}
+
+fn variant(asked: Option<&str>, newest: &Recording) -> anyhow::Result<usize> {
+    let Some(asked) = asked else { return Ok(0) };
+    let labels: Vec<&str> = newest
+        .variants
+        .iter()
+        .map(|variant| variant.label.as_str())
+        .collect();
+    let place = labels.iter().position(|label| *label == asked);
+    Ok(place.ok_or_else(|| {
+        BadInput(format!(
+            "--cell: {}",
+            words::unknown("variant", asked, &labels)
+        ))
+    })?)
+}
+
+/// Reads the newest recordings in `folder` and its subfolders, oldest first. Unreadable files are skipped with a warning, and other
+/// results of cachebench, such as `gate.json`, without one. `provenances` gets those of all recordings by their paths, also if they
+/// are not of `branch`.
+fn recordings(
+    folder: &Path,
+    branch: Option<&str>,
+    provenances: &mut BTreeMap<String, Provenance>,
+) -> anyhow::Result<Vec<(String, Recording)>> {
+    let entries = std::fs::read_dir(folder).map_err(|error| {
+        BadInput(format!(
+            "cannot read {}: {error}; name a folder with recordings",
+            folder.display()
+        ))
+    })?;
+    let (mut recordings, mut older) = (Vec::<(String, Recording)>::new(), 0);
+    for entry in entries {
+        let path = entry?.path();
+        let is_recording = path.join(RECORDING_FILE).is_file()
+            || path.extension().is_some_and(|ending| ending == "json");
+        if !is_recording {
+            continue;
+        }
+        match read::with_provenance(&path) {
+            Ok((recording, provenance)) => {
+                let is_wanted = branch.is_none() || branch == provenance.branch.as_deref();
+                provenances.insert(path.display().to_string(), provenance);
+                if !is_wanted {
+                    continue;
+                }
+                let place = recordings
+                    .partition_point(|(_, other)| other.started_at <= recording.started_at);
+                recordings.insert(place, (path.display().to_string(), recording));
+            }
+            Err(error) if error.is_other_result() => {}
+            Err(error) => terminal::warning(&format!("a file was skipped: {error}")),
+        }
+        if recordings.len() > RECORDINGS_MAX {
+            recordings.remove(0);
+            older += 1;
+        }
+    }
+    if older > 0 {
+        terminal::warning(&format!(
+            "the trend shows the newest {RECORDINGS_MAX} of the {} recordings in {}; to see older ones, move them to another folder",
+            RECORDINGS_MAX + older,
+            folder.display()
+        ));
+    }
+    Ok(recordings)
+}

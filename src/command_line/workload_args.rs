@@ -1,0 +1,251 @@
+//! The arguments that override parts of a workload, shared by the subcommands that read one.
+
+use std::cell::RefCell;
+use std::path::{Path, PathBuf};
+
+use super::password::PasswordArgs;
+use super::trace_workload::ReplayArgs;
+use super::workload_source::WorkloadSource;
+use crate::load::targets;
+use crate::model::limits;
+use crate::model::plan::{Action, Plan, Target, compared::Dimension};
+use crate::requests::workload;
+use crate::requests::workload::examples::BuiltIn;
+use crate::requests::workload::{Overrides, load_with_support};
+use crate::support::input::BadInput;
+use crate::support::input::read_text;
+
+/// The workload overrides on the command line.
+#[derive(Debug, clap::Args)]
+pub(super) struct WorkloadArgs {
+    /// Server to use instead of the workload's `target`: embedded (cachebench's own server), embedded-cluster,
+    /// spawn:PROGRAM (starts a program such as redis-server), redis://[user:password@]host[:port][/database],
+    /// rediss://…[?ca=FILE] (TLS), unix:///path, host:port, redis://A,B,C (sharded by the client),
+    /// redis+sentinel://A,B/NAME or memcached://host:port
+    #[arg(long, value_name = "TARGET")]
+    target: Option<String>,
+    #[command(flatten)]
+    password: PasswordArgs,
+    /// What cachebench may do with the external server given as --target: `config` allows CONFIG SET, `flush` allows
+    /// FLUSHALL and FLUSHDB, `cluster` allows failovers and moving hash slots, `evict` allows writes that could evict
+    /// keys of others, `overwrite` allows changing `existing` keys; several as in --allow config,flush
+    #[arg(long, value_name = "PERMISSION", value_delimiter = ',')]
+    allow: Vec<String>,
+    /// Text before the names of all keys on an external server, such as team: for a user whose ACL allows only ~team:*
+    #[arg(long, value_name = "TEXT")]
+    key_prefix: Option<String>,
+    /// Number of clients in every phase that sends requests, at most 10000
+    #[arg(long, value_name = "N", value_parser = clients)]
+    clients: Option<u32>,
+    /// Requests in flight per connection in every phase that sends requests, at most 10000
+    #[arg(long, value_name = "N", value_parser = pipeline)]
+    pipeline: Option<u32>,
+    /// Seed of all random choices, instead of the workload's `seed`
+    #[arg(long, value_name = "N", value_parser = workload::count)]
+    seed: Option<u64>,
+    /// Change a setting of the workload file, for example keys.count=1M or phases.mix.rate=10k/s; may be repeated
+    #[arg(long, value_name = "PATH=VALUE")]
+    set: Vec<String>,
+    #[command(flatten)]
+    replay: ReplayArgs,
+}
+
+fn clients(text: &str) -> Result<u32, String> {
+    count_up_to(limits::CLIENTS, text)
+}
+
+fn pipeline(text: &str) -> Result<u32, String> {
+    count_up_to(limits::PIPELINE, text)
+}
+
+fn count_up_to(most: u64, text: &str) -> Result<u32, String> {
+    match workload::count(text)? {
+        count if (1..=most).contains(&count) => Ok(count as u32),
+        _ => Err(format!("write a number from 1 to {most}")),
+    }
+}
+
+impl WorkloadArgs {
+    /// Reads the workload in `file`, or makes one if `file` is a trace, applies the overrides and validates it.
+    ///
+    /// # Errors
+    ///
+    /// [`BadInput`] when the file cannot be read, and [`Problems`](crate::requests::workload::Problems) when the workload is
+    /// invalid.
+    pub(super) fn load(&self, file: &Path) -> anyhow::Result<Plan> {
+        Ok(self.load_any(file)?.0)
+    }
+
+    /// Like [`Self::load`]. The result also says whether `file` is a trace.
+    pub(super) fn load_any(&self, file: &Path) -> anyhow::Result<(Plan, bool)> {
+        let (plan, is_trace) = self.read(file, &self.overrides())?;
+        if self.password.variable().is_some()
+            && !plan.own_plans().iter().any(|own| own.target.is_external())
+        {
+            let message = "--password-env applies only to a server that is already running; add --target redis://HOST:PORT, or remove it";
+            return Err(BadInput(message.to_owned()).into());
+        }
+        Ok((plan, is_trace))
+    }
+
+    fn read(&self, file: &Path, overrides: &Overrides) -> anyhow::Result<(Plan, bool)> {
+        match read_plan(file, overrides) {
+            Ok(plan) => {
+                self.replay.refuse_for(file)?;
+                Ok((self.with_password(plan, overrides)?, false))
+            }
+            Err(_) if self.replay.reading.is_trace(file) => Ok((
+                self.with_password(self.replay.plan(file, overrides)?, overrides)?,
+                true,
+            )),
+            Err(error) => Err(error),
+        }
+    }
+
+    fn with_password(&self, mut plan: Plan, overrides: &Overrides) -> Result<Plan, BadInput> {
+        // The file could send the password to a server of its author.
+        let is_compared =
+            (plan.matrix().dimensions.iter()).any(|one| one.name == Dimension::TARGET);
+        if self.password.command().is_some() && (overrides.target.is_none() || is_compared) {
+            let message = "--password-command applies only to a server that the command line names; add --target \
+                rediss://USER@HOST:PORT, and compare no targets";
+            return Err(BadInput(message.to_owned()));
+        }
+        plan.change_all(|own| {
+            if let Target::Endpoint(endpoint) = &mut own.target {
+                self.password.apply(endpoint);
+            }
+        });
+        Ok(plan)
+    }
+
+    /// Reads the workload for one target of an A/B test. `set` holds overrides for that target only.
+    ///
+    /// # Errors
+    ///
+    /// As [`WorkloadArgs::load`].
+    pub(super) fn load_side(
+        &self,
+        file: &Path,
+        target: &str,
+        set: &[String],
+    ) -> anyhow::Result<Plan> {
+        let mut overrides = self.overrides();
+        overrides.target = Some(target.to_owned());
+        overrides.set.extend_from_slice(set);
+        Ok(self.read(file, &overrides)?.0)
+    }
+
+    /// Whether the user has given any override on the command line.
+    pub(super) fn is_any(&self) -> bool {
+        self.target.is_some()
+            || self.password.variable().is_some()
+            || self.password.command().is_some()
+            || self.key_prefix.is_some()
+            || self.clients.is_some()
+            || self.pipeline.is_some()
+            || self.seed.is_some()
+            || !self.set.is_empty()
+            || !self.allow.is_empty()
+            || self.replay.is_any()
+    }
+
+    fn overrides(&self) -> Overrides {
+        let pipeline = self
+            .pipeline
+            .map(|count| format!("{}pipeline={count}", workload::EVERY_PHASE));
+        // A string of JSON is one of YAML too.
+        let prefix = self.key_prefix.as_deref().map(serde_json::Value::from);
+        let prefix = prefix.map(|text| format!("key_prefix={text}"));
+        Overrides {
+            target: self.target.clone(),
+            allow: self.allow.clone(),
+            clients: self.clients,
+            seed: self.seed,
+            set: self
+                .set
+                .iter()
+                .cloned()
+                .chain(pipeline)
+                .chain(prefix)
+                .collect(),
+            ..Overrides::default()
+        }
+    }
+}
+
+/// Reads and validates the workload in `file`, or the example with this name, including the files that it refers to.
+///
+/// # Errors
+///
+/// As [`WorkloadArgs::load`].
+pub(super) fn read_plan(file: &Path, overrides: &Overrides) -> anyhow::Result<Plan> {
+    let file = &match WorkloadSource::find(file)? {
+        WorkloadSource::File(file) => file,
+        WorkloadSource::Example(example) => return Ok(read_example(example, overrides)?.0),
+    };
+    let text = read(file)?;
+    let beside =
+        |name: &str| read(&relative_to_workload(file, name)).map_err(|error| error.to_string());
+    let name = file.display().to_string();
+    Ok(load_with_support(
+        &name,
+        &text,
+        overrides,
+        &beside,
+        &targets::directive_support,
+    )?)
+}
+
+/// Returns the plan of an example, and the built-in files that it refers to. Other paths, as `--set` gives them, start at the
+/// current folder.
+///
+/// # Errors
+///
+/// As [`WorkloadArgs::load`].
+pub(super) fn read_example(
+    example: &BuiltIn,
+    overrides: &Overrides,
+) -> anyhow::Result<(Plan, Vec<&'static BuiltIn>)> {
+    let used = RefCell::new(Vec::new());
+    let built_in = |name: &Path| {
+        let file = example.beside(name)?;
+        if !used.borrow().contains(&file) {
+            used.borrow_mut().push(file);
+        }
+        Some(file)
+    };
+    let beside = |name: &str| match built_in(Path::new(name)) {
+        Some(file) => Ok(file.text.to_owned()),
+        None => read(Path::new(name)).map_err(|error| error.to_string()),
+    };
+    let name = example.path.rsplit('/').next().unwrap_or_default();
+    let mut plan = load_with_support(
+        name,
+        example.text,
+        overrides,
+        &beside,
+        &targets::directive_support,
+    )?;
+    for phase in &mut plan.phases {
+        if let Action::Load(load) = &mut phase.action
+            && let Some(recorded) = &mut load.recorded
+            && let Some(file) = built_in(&recorded.file)
+        {
+            recorded.file = file.location();
+        }
+    }
+    Ok((plan, used.take()))
+}
+
+/// Resolves a path written in a workload: a relative path starts at the workload's folder.
+fn relative_to_workload(file: &Path, name: &str) -> PathBuf {
+    file.parent()
+        .map_or(name.into(), |folder| folder.join(name))
+}
+
+/// Reads a workload file, up to the size limit for workloads.
+fn read(file: &Path) -> Result<String, BadInput> {
+    let kind = "a workload, or a CSV file that it names";
+    read_text(file, limits::FILE_BYTES, kind).map_err(|error| BadInput(error.to_string()))
+}

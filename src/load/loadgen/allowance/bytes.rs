@@ -1,0 +1,340 @@
+//! What a request costs on a server that counts bytes, as Redis and Valkey do.
+//!
+//! The bounds are generous, because the next renewal replaces them by the real figure. They decide how often that is needed, and not
+//! how much of the memory a run can fill.
+
+use xxhash_rust::xxh3::xxh3_64;
+
+use super::key_sizes::{Key, KeySizes, Size};
+use super::request::{Change, ELEMENT_BYTES, Request};
+use crate::model::command_table::{Flag, Returns};
+
+/// A server takes a block of 16 KiB for the replies of a connection, one for its requests, and one whenever replies overflow the first.
+/// The allocator makes 20 KiB of that.
+pub(super) const BLOCK_BYTES: u64 = 20 << 10;
+/// The first two of these blocks, and the state of the client.
+pub(crate) const CONNECTION_BYTES: u64 = 2 * BLOCK_BYTES + (2 << 10);
+/// The copies of a shorter request that stores nothing are part of the connection's cost.
+const SHORT_REQUEST_BYTES: u64 = 1 << 10;
+/// A byte of a write is in the query buffer, in an argument and in the value or the replication backlog, and the allocator adds up to a
+/// quarter to each.
+const COPIES: u64 = 4;
+/// The objects and hash table entries of a key or an element.
+const WORD_BYTES: u64 = 96;
+/// No request adds a key or a TTL for less.
+pub(crate) const NEW_KEY_BYTES_MIN: u64 = 2 * WORD_BYTES;
+/// An empty stream or sorted set.
+const NEW_VALUE_BYTES: u64 = 8 << 10;
+/// One write can convert a listpack of 512 elements to a hash table, or a sparse HyperLogLog to a dense one.
+const CONVERSION_BYTES: u64 = 64 << 10;
+/// A string doubles its room when it grows, by up to this size.
+const DOUBLED_BYTES_MAX: u64 = 1 << 20;
+/// No server has so much memory, and sums of such amounts do not overflow.
+const BYTES_MAX: u64 = 1 << 44;
+/// The number of requests whose last reply is remembered.
+const REMEMBERED: usize = 1 << 14;
+
+/// A request whose reply shows how large the next ones will be.
+#[derive(Debug, Clone, Copy)]
+pub(super) enum Question {
+    /// The hash of a request, and what had been added to its keys when it was sent.
+    Known { request: u64, added: u64 },
+    /// Nothing that the run has written bounds the reply to this command, which asks for so many keys or elements.
+    Unknown { command: &'static str, items: u64 },
+    /// The reply is the size of this key.
+    Size(Key),
+}
+
+#[derive(Debug, Clone, Copy)]
+pub(super) struct Observed {
+    pub(super) question: Question,
+    pub(super) bytes: u64,
+}
+
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub(super) struct Cost {
+    pub(super) requests: u64,
+    pub(super) stored: u64,
+    pub(super) buffers: u64,
+    /// The number of requests for which `stored` is a guess.
+    pub(super) unbounded: u64,
+    /// The part of `stored` and `buffers` that only caution adds. A request is sent if the rest fits, and the next one waits for it.
+    pub(super) caution: u64,
+}
+
+impl Cost {
+    /// The cost of so many `bytes` and `words` of requests that store no more than their arguments.
+    #[inline]
+    pub(super) fn of_writes(bytes: u64, words: u64) -> Self {
+        Self {
+            stored: COPIES * bytes + WORD_BYTES * words,
+            ..Self::default()
+        }
+    }
+
+    /// The cost of replies to requests with so many `words`, which return values of `bytes`.
+    #[inline]
+    pub(super) fn of_replies(bytes: u64, words: u64) -> Self {
+        Self {
+            buffers: allocated(bytes) + ELEMENT_BYTES * words,
+            ..Self::default()
+        }
+    }
+
+    #[inline]
+    pub(super) fn add(&mut self, other: Self) {
+        self.requests += other.requests;
+        self.stored += other.stored;
+        self.buffers += other.buffers;
+        self.unbounded += other.unbounded;
+        self.caution += other.caution;
+    }
+
+    fn store(&mut self, least: u64, most: u64) {
+        self.stored += most.min(BYTES_MAX);
+        self.caution += most.min(BYTES_MAX).saturating_sub(least);
+    }
+
+    fn reply(&mut self, least: u64, most: u64) {
+        self.buffers += allocated(most);
+        self.caution += allocated(most).saturating_sub(allocated(least));
+    }
+}
+
+/// The size classes of an allocator are up to a quarter apart.
+#[inline]
+fn allocated(bytes: u64) -> u64 {
+    bytes.min(BYTES_MAX) * 5 / 4
+}
+
+/// A size that only the server knows. As in TCP's slow start, the guess begins with all free memory, so that requests go one by one, and
+/// is halved with each observation, down to twice the largest one.
+#[derive(Debug, Clone, Copy, Default)]
+struct Guess {
+    largest: u64,
+    bytes: u64,
+}
+
+impl Guess {
+    fn observe(&mut self, bytes: u64) {
+        self.largest = self.largest.max(bytes);
+        self.bytes = (self.bytes / 2).max(2 * self.largest);
+    }
+}
+
+/// What is known about the keys and the replies of one node.
+#[derive(Debug, Default)]
+pub(super) struct ByteCosts {
+    pub(super) knows_values: bool,
+    pub(super) sizes: KeySizes,
+    largest_element: u64,
+    /// The hash of a request, the length of its last reply, and what had been added to its keys at that time. The bound of a key that is
+    /// overwritten or trimmed grows forever, but a reply grows only by what was added since the last one.
+    replies: Vec<(u64, u64, u64)>,
+    /// For each command, the bytes of its reply for one key or element.
+    unknown_replies: Vec<(&'static str, Guess)>,
+    first_free_bytes: u64,
+    unknown_growth: Guess,
+    /// The number of renewals.
+    period: u64,
+    own_bytes: u64,
+    /// What large values can still take by doubling in this period. Together they cannot add more than they have.
+    doubling_bytes: u64,
+    pub(super) subscribers: u64,
+}
+
+impl ByteCosts {
+    pub(super) fn new(knows_values: bool) -> Self {
+        Self {
+            knows_values,
+            ..Self::default()
+        }
+    }
+
+    /// Begins a period with `free_bytes`, after so many `unbounded` requests were answered in the last one.
+    pub(super) fn renew(&mut self, free_bytes: u64, own_bytes: u64, unbounded: u64) {
+        if self.period == 0 {
+            self.first_free_bytes = free_bytes;
+            self.unknown_growth.bytes = free_bytes;
+        }
+        if let Some(each) = own_bytes
+            .saturating_sub(self.own_bytes)
+            .checked_div(unbounded)
+        {
+            // Other writes count here too, so an old observation must not last.
+            self.unknown_growth.largest /= 2;
+            self.unknown_growth.observe(each);
+        }
+        self.period += 1;
+        (self.own_bytes, self.doubling_bytes) = (own_bytes, own_bytes / 2 * 3);
+    }
+
+    pub(super) fn observe(&mut self, observed: &Observed) {
+        match observed.question {
+            Question::Size(key) => self.sizes.replace(|| key, observed.bytes),
+            Question::Unknown { command, items } => {
+                let mut guess = self.unknown_reply(command);
+                guess.observe(observed.bytes.div_ceil(items));
+                self.unknown_replies.retain(|(known, _)| *known != command);
+                self.unknown_replies.push((command, guess));
+            }
+            Question::Known { request, added } => {
+                self.replies.resize(REMEMBERED, (0, 0, 0));
+                self.replies[request as usize % REMEMBERED] = (request, observed.bytes, added);
+            }
+        }
+    }
+
+    fn unknown_reply(&self, command: &str) -> Guess {
+        let known = self
+            .unknown_replies
+            .iter()
+            .find(|(known, _)| *known == command);
+        let (largest, bytes) = (0, self.first_free_bytes);
+        known.map_or(Guess { largest, bytes }, |(_, guess)| *guess)
+    }
+
+    /// Returns what a request stores.
+    pub(super) fn stored(&self, request: &Request<'_>, change: Change) -> Cost {
+        let length = request.bytes.len() as u64;
+        let mut cost = Cost::of_writes(length, request.words.len() as u64);
+        match change {
+            Change::Nothing if length <= SHORT_REQUEST_BYTES => return Cost::default(),
+            // A long argument becomes the value without a copy.
+            Change::Replaces if length > 2 * BLOCK_BYTES => cost.caution = allocated(length),
+            Change::Nothing | Change::Replaces | Change::Alters => {}
+            Change::Publishes => {
+                let delivered = allocated(length.saturating_mul(self.subscribers));
+                cost.store(delivered, delivered + BLOCK_BYTES * self.subscribers);
+            }
+            Change::Adds { key, end, .. } => {
+                let known = self.sizes.of(key).bytes().min(BYTES_MAX);
+                // A value that has made room for itself does not do so again before it has doubled.
+                if end > known || !self.sizes.was_added_to(key, self.period) {
+                    let bytes = known.max(end).min(BYTES_MAX);
+                    cost.stored += NEW_VALUE_BYTES + (8 * bytes).min(CONVERSION_BYTES);
+                    let real = bytes.min(self.own_bytes);
+                    let least = match request.has(Flag::Elements) {
+                        // Lists and streams grow by small nodes.
+                        true if request.appends() => 0,
+                        // A hash table is the smaller part of its collection.
+                        true => real / 3,
+                        false => real / 4 + real.min(DOUBLED_BYTES_MAX),
+                    };
+                    let least = least + allocated(end.saturating_sub(known));
+                    let doubled = (bytes / 2 * 3).min(self.doubling_bytes);
+                    // The key may have been deleted since it had its known size.
+                    cost.store(least, least.max(doubled) + allocated(end));
+                }
+            }
+            Change::Copies | Change::Unknown => {
+                let sources = match change {
+                    Change::Copies => self.size_of_keys(request).bytes().min(self.own_bytes),
+                    _ => 0,
+                };
+                cost.stored += NEW_VALUE_BYTES;
+                cost.store(sources, COPIES * sources + self.unknown_growth.bytes);
+                cost.unbounded = 1;
+            }
+        }
+        cost
+    }
+
+    /// Returns the cost of the reply to a request, and what that reply will tell.
+    pub(super) fn reply(&self, request: &Request<'_>) -> (Cost, Option<Question>) {
+        let words = request.words.len() as u64;
+        let mut cost = Cost::of_replies(0, words);
+        let Some(returns) = request.returns() else {
+            let size =
+                (request.name() == "memory|usage").then(|| Question::Size(request.last_key()));
+            return (cost, size);
+        };
+        let size = self.size_of_keys(request);
+        let elements = match returns {
+            Returns::Elements => Some(words - 1),
+            Returns::Range => request.range(),
+            Returns::Sample => Some(request.sample()),
+            Returns::Value | Returns::Unknown => None,
+        };
+        if returns == Returns::Unknown || !self.knows_values {
+            let (command, items) = (
+                request.name(),
+                elements.unwrap_or_else(|| request.keys()).max(1),
+            );
+            let Guess { largest, bytes } = self.unknown_reply(command);
+            let whole = if elements.is_none() { size.whole } else { 0 };
+            cost.reply(largest, bytes.saturating_mul(items).max(whole));
+            return (cost, Some(Question::Unknown { command, items }));
+        }
+        if let (Returns::Elements | Returns::Sample, Some(elements)) = (returns, elements) {
+            // The same element can be in the reply many times.
+            let bytes =
+                elements.saturating_mul(size.bytes().min(self.largest_element + ELEMENT_BYTES));
+            cost.reply(bytes, bytes);
+            return (cost, None);
+        }
+        let (mut most, mut question) = (size.bytes(), None);
+        if let Some(elements) = elements {
+            most = most.min(elements.saturating_mul(self.largest_element + ELEMENT_BYTES));
+        } else if size.added > BLOCK_BYTES {
+            let hash = xxh3_64(request.bytes);
+            let last = self.replies.get(hash as usize % REMEMBERED);
+            if let Some((_, reply, then)) = last.filter(|last| last.0 == hash) {
+                let since = size.added.saturating_sub(*then);
+                most = most.min(size.whole.max(*reply) + since);
+            }
+            question = Some(Question::Known {
+                request: hash,
+                added: size.added,
+            });
+        }
+        cost.reply(
+            most.min(self.own_bytes.saturating_mul(request.keys())),
+            most,
+        );
+        (cost, question)
+    }
+
+    /// Returns the bound of the sizes of a request's keys together.
+    fn size_of_keys(&self, request: &Request<'_>) -> Size {
+        let mut sum = Size::default();
+        request.for_each_key(|name| {
+            let size = self.sizes.of(Key::of(name));
+            sum.whole = sum.whole.saturating_add(size.whole).min(BYTES_MAX);
+            sum.added = sum.added.saturating_add(size.added).min(BYTES_MAX);
+        });
+        sum
+    }
+
+    /// Notes what a request that is sent at this `cost` does to the sizes of its keys.
+    pub(super) fn note(&mut self, request: &Request<'_>, change: Change, cost: &Cost) {
+        match change {
+            Change::Nothing | Change::Publishes | Change::Alters => return,
+            Change::Replaces => {
+                let bytes = request.longest_argument();
+                return request.for_each_key(|name| self.sizes.replace(|| Key::of(name), bytes));
+            }
+            Change::Adds { key, bytes, end } => {
+                self.sizes.raise(key, end);
+                // A command that returns an element may have moved it here.
+                let moved =
+                    self.largest_element * u64::from(request.returns() == Some(Returns::Elements));
+                self.sizes.add(key, bytes + moved, self.period);
+                self.doubling_bytes = self.doubling_bytes.saturating_sub(cost.caution);
+            }
+            Change::Copies | Change::Unknown => {
+                // Nothing says which of the keys gets the data.
+                let mut largest = request.bytes.len() as u64;
+                request.for_each_key(|name| {
+                    largest = largest.max(self.sizes.of(Key::of(name)).bytes())
+                });
+                request.for_each_key(|name| {
+                    let key = Key::of(name);
+                    self.sizes
+                        .raise(key, largest.saturating_sub(self.sizes.of(key).added));
+                });
+            }
+        }
+        self.largest_element = self.largest_element.max(request.longest_argument());
+    }
+}

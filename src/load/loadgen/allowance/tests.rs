@@ -1,0 +1,134 @@
+//! Tests the ledger without a server. `tests/cli/beside_others/` tests its bounds against real ones.
+
+use std::task::Waker;
+use std::time::{Duration, Instant};
+
+use super::batch::{Batch, Client};
+use super::bytes::ByteCosts;
+use super::ledger::{Debts, Ledger};
+use super::request::{Places, Request};
+use super::{Free, Shortage, SlabClass, Slabs};
+use crate::requests::phase::encode::append_command;
+
+fn encoded(lines: &[&str]) -> Vec<u8> {
+    let mut bytes = Vec::new();
+    for line in lines {
+        append_command(
+            &line.split(' ').map(str::as_bytes).collect::<Vec<_>>(),
+            &mut bytes,
+        );
+    }
+    bytes
+}
+
+fn set(bytes: usize) -> Vec<u8> {
+    encoded(&[&format!("SET key {}", "x".repeat(bytes))])
+}
+
+fn bytes(bytes: u64) -> Option<Free> {
+    let own_bytes = 0;
+    Some(Free::Bytes { bytes, own_bytes })
+}
+
+fn renew(ledger: &mut Ledger, free: Option<Free>, later: Duration) {
+    ledger.renew(free, &ledger.answered(), Instant::now() + later);
+}
+
+/// Returns how many of `count` times `request` are admitted.
+fn admit(ledger: &mut Ledger, debts: &mut Debts, request: &[u8], count: usize) -> usize {
+    ledger.admit(&request.repeat(count), debts, Waker::noop()) / request.len()
+}
+
+#[test]
+fn a_write_counts_until_figures_from_after_its_reply_have_come() {
+    let (mut ledger, mut debts) = (Ledger::new(true), Debts::default());
+    let write = set(100_000);
+    assert_eq!(admit(&mut ledger, &mut debts, &write, 1), 0);
+    renew(&mut ledger, bytes(1_000_000), Duration::ZERO);
+    assert_eq!(admit(&mut ledger, &mut debts, &write, 5), 2);
+    let before_replies = ledger.answered();
+    ledger.settle(&mut debts, 2, &[]);
+    ledger.renew(bytes(1_000_000), &before_replies, Instant::now());
+    assert_eq!(admit(&mut ledger, &mut debts, &write, 3), 0);
+    assert!(ledger.wants_renewal());
+    renew(&mut ledger, bytes(650_000), Duration::ZERO);
+    assert_eq!(admit(&mut ledger, &mut debts, &write, 3), 1);
+}
+
+#[test]
+fn small_requests_wait_behind_a_large_one_that_then_ends_the_run() {
+    let (mut ledger, [mut large, mut small]) = (Ledger::new(true), <[Debts; 2]>::default());
+    renew(&mut ledger, bytes(100_000), Duration::ZERO);
+    assert_eq!(admit(&mut ledger, &mut large, &set(50_000), 1), 0);
+    assert_eq!(admit(&mut ledger, &mut small, &set(1), 1), 0);
+    assert_eq!(ledger.shortage, None);
+    renew(&mut ledger, bytes(100_000), Duration::from_secs(1));
+    assert_eq!(admit(&mut ledger, &mut large, &set(50_000), 1), 0);
+    assert_eq!(ledger.shortage, Some(Shortage::Write));
+}
+
+#[test]
+fn a_closed_connection_counts_for_a_moment_and_a_silent_node_may_be_tried() {
+    let (mut ledger, [mut lost, mut next]) = (Ledger::new(true), <[Debts; 2]>::default());
+    renew(&mut ledger, bytes(60_000), Duration::ZERO);
+    assert!(ledger.connect(&mut lost, Waker::noop()));
+    ledger.close(&mut lost);
+    renew(&mut ledger, bytes(60_000), Duration::ZERO);
+    assert!(!ledger.connect(&mut next, Waker::noop()));
+    renew(&mut ledger, None, Duration::ZERO);
+    assert!(ledger.connect(&mut next, Waker::noop()));
+    (0..2).for_each(|_| renew(&mut ledger, bytes(60_000), Duration::from_secs(1)));
+    assert!(ledger.connect(&mut Debts::default(), Waker::noop()));
+}
+
+#[test]
+fn the_fast_path_costs_the_same() {
+    let requests =
+        encoded(&["SET a 12345678", "GET a", "SET key-10 1234", "GET key-10"]).repeat(50);
+    let total = |is_fast: bool| {
+        let (mut costs, mut client, mut words) =
+            (ByteCosts::new(true), Client::default(), Places::default());
+        costs.renew(1 << 30, 1 << 20, 0);
+        let mut batch = Batch::new(&mut costs, &mut client, Instant::now(), 1 << 30);
+        let mut at = if is_fast {
+            batch.add_plain(&requests)
+        } else {
+            0
+        };
+        assert_eq!(at == requests.len(), is_fast);
+        while let Some(request) = Request::at(&requests, at, &mut words) {
+            batch.add(&request).unwrap();
+            at += request.bytes.len();
+        }
+        batch.total()
+    };
+    assert_eq!(total(true), total(false));
+}
+
+#[test]
+fn an_item_takes_a_chunk_of_its_class_and_an_append_may_take_a_page() {
+    let slabs = |free_pages| {
+        let class = |chunk_bytes, free_chunks| SlabClass {
+            chunk_bytes,
+            free_chunks,
+        };
+        Some(Free::Slabs(Slabs {
+            free_pages,
+            classes: vec![class(128, 100), class(1024, 3), class(1 << 19, 0)],
+            overhead_bytes: 59,
+        }))
+    };
+    let admitted = |free_pages, requests: &[&[u8]]| {
+        let (mut ledger, mut debts) = (Ledger::new(true), Debts::default());
+        renew(&mut ledger, slabs(free_pages), Duration::ZERO);
+        let (last, first) = requests.split_last().unwrap();
+        first
+            .iter()
+            .for_each(|request| assert_eq!(admit(&mut ledger, &mut debts, request, 1), 1));
+        admit(&mut ledger, &mut debts, last, 2000)
+    };
+    assert_eq!([0, 1].map(|pages| admitted(pages, &[&set(900)])), [3, 1027]);
+    let append = encoded(&["APPEND key 0123456789"]);
+    assert_eq!(admitted(0, &[&set(960), &append]), 0);
+    assert_eq!(admitted(1, &[&set(960), &append]), 2);
+}

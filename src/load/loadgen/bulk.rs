@@ -1,0 +1,227 @@
+//! Sends one command for every key, pipelined and without measuring, for example to look up or delete keys.
+
+use std::ops::Range;
+use std::time::Duration;
+
+use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
+use tokio::runtime::Builder;
+use tokio::time::timeout;
+
+use super::connect::open_connection;
+use super::error::LoadError;
+use super::resp::scan::{Reply, Scanner, Step};
+use super::server_address::Access;
+use super::stop_flag::StopFlag;
+use super::transport::Stream;
+use crate::requests::phase::encode::{Encoder, append_command};
+use crate::requests::traffic;
+use crate::requests::traffic::value_checksum::Verifier;
+
+/// Number of requests that are sent before their replies are read. It is so small that no socket buffer fills up, which
+/// would block the client and the server forever.
+pub(super) const WINDOW: u64 = 500;
+/// Number of bytes of a value that are kept. It is larger than the number of digits of any integer, so that a longer value is not
+/// mistaken for one.
+const DIGITS_MAX: usize = 32;
+/// Minimum free space in the buffer for replies before each read, in bytes.
+const INPUT_BYTES: usize = 64 * 1024;
+
+/// Sends the first operation of `encoder` for each of `keys`. Returns for each key whether it exists (for `DEL` and
+/// `EXISTS`), or whether the reply contains a value (for other commands).
+///
+/// # Errors
+///
+/// When the server cannot be reached, disconnects, does not answer within `limit` or replies with an error, or when the
+/// user stops the run.
+pub fn run_for_each_key(
+    access: &Access,
+    encoder: &Encoder,
+    keys: Range<u64>,
+    limit: Duration,
+    interrupt: &StopFlag,
+) -> Result<Vec<bool>, LoadError> {
+    run_for_keys(access, encoder, keys, limit, interrupt)
+}
+
+/// Like [`run_for_each_key`], for keys that need not be neighbours.
+pub(crate) fn run_for_keys(
+    access: &Access,
+    encoder: &Encoder,
+    keys: impl Iterator<Item = u64>,
+    limit: Duration,
+    interrupt: &StopFlag,
+) -> Result<Vec<bool>, LoadError> {
+    let mut draws = traffic::Stream::new(0, 0, 0, 0);
+    let append = |key, out: &mut Vec<u8>| encoder.append_of(key, &mut draws, out);
+    run_for_all(access, keys, append, limit, interrupt)
+}
+
+/// Sends DEL for each of `names`.
+pub(crate) fn delete_named(
+    access: &Access,
+    names: &[Vec<u8>],
+    limit: Duration,
+    interrupt: &StopFlag,
+) -> Result<(), LoadError> {
+    let append = |name: &Vec<u8>, out: &mut Vec<u8>| append_command(&[b"DEL", name], out);
+    run_for_all(access, names.iter(), append, limit, interrupt).map(drop)
+}
+
+/// Sends MEMORY USAGE for each of `names`, which is no access to a key. The allowance of its node learns from the reply.
+pub(crate) fn ask_for_sizes(
+    access: &Access,
+    names: impl Iterator<Item = Vec<u8>>,
+    limit: Duration,
+    interrupt: &StopFlag,
+) -> Result<(), LoadError> {
+    let append =
+        |name: Vec<u8>, out: &mut Vec<u8>| append_command(&[b"MEMORY", b"USAGE", &name], out);
+    run_for_all(access, names, append, limit, interrupt).map(drop)
+}
+
+/// Sends the request that `append` encodes for each of `keys`.
+fn run_for_all<K>(
+    access: &Access,
+    keys: impl Iterator<Item = K>,
+    mut append: impl FnMut(K, &mut Vec<u8>),
+    limit: Duration,
+    interrupt: &StopFlag,
+) -> Result<Vec<bool>, LoadError> {
+    let runtime = Builder::new_current_thread().enable_all().build()?;
+    runtime.block_on(async {
+        let mut pipe = PipelinedConnection::open(access).await?;
+        let (mut found, mut requests) = (Vec::new(), Vec::new());
+        let mut keys = keys.peekable();
+        while keys.peek().is_some() {
+            if interrupt.is_stopped() {
+                return Err(LoadError::Cancelled);
+            }
+            let mut count = 0;
+            requests.clear();
+            for first in keys.by_ref().take(WINDOW as usize) {
+                append(first, &mut requests);
+                count += 1;
+            }
+            let mut take = |answer: Answer<'_>| match answer.reply {
+                Reply::Error => Err(LoadError::KeyCommand(
+                    String::from_utf8_lossy(answer.error).into_owned(),
+                )),
+                reply => {
+                    found.push(reply == Reply::Value);
+                    Ok(())
+                }
+            };
+            timeout(limit, pipe.exchange(&requests, count, &mut take))
+                .await
+                .map_err(|_| LoadError::Timeout(limit))??;
+        }
+        Ok(found)
+    })
+}
+
+/// A connection that sends many requests at once and then reads their replies.
+pub(super) struct PipelinedConnection {
+    stream: Stream,
+    scanner: Scanner,
+    verifier: Verifier,
+    /// The first bytes of the value that is being received, in which a number is searched.
+    text: Vec<u8>,
+    kept: Vec<u8>,
+}
+
+/// A reply to one of the pipelined requests.
+pub(super) struct Answer<'a> {
+    pub(super) reply: Reply,
+    /// Text of the error reply. It is valid only if `reply` is an error.
+    pub(super) error: &'a [u8],
+    /// Verifies the checksum of a value. If the reply contains a value, all of its bytes have been passed to the
+    /// verifier.
+    pub(super) verifier: &'a mut Verifier,
+    /// The number in the reply, if the reply is an integer or the text of one.
+    pub(super) number: Option<u64>,
+}
+
+impl PipelinedConnection {
+    pub(super) async fn open(access: &Access) -> Result<Self, LoadError> {
+        Ok(Self {
+            stream: open_connection(access).await?,
+            scanner: Scanner::default(),
+            verifier: Verifier::default(),
+            text: Vec::new(),
+            kept: Vec::new(),
+        })
+    }
+
+    /// Sends `requests` and calls `take` for each of the `count` replies.
+    pub(super) async fn exchange(
+        &mut self,
+        requests: &[u8],
+        count: u64,
+        take: &mut impl FnMut(Answer<'_>) -> Result<(), LoadError>,
+    ) -> Result<(), LoadError> {
+        self.stream
+            .write_all(requests)
+            .await
+            .map_err(LoadError::Disconnected)?;
+        self.stream.flush().await.map_err(LoadError::Disconnected)?;
+        let mut left = count;
+        while left > 0 {
+            self.kept.reserve(INPUT_BYTES);
+            let come = self.stream.read_buf(&mut self.kept).await;
+            if come.map_err(LoadError::Disconnected)? == 0 {
+                return Err(LoadError::Disconnected(
+                    std::io::ErrorKind::UnexpectedEof.into(),
+                ));
+            }
+            left = left
+                .checked_sub(self.replies(take)?)
+                .ok_or(LoadError::UnexpectedReply)?;
+        }
+        Ok(())
+    }
+
+    /// Calls `take` for each reply that has been received completely. Returns the number of these replies.
+    fn replies(
+        &mut self,
+        take: &mut impl FnMut(Answer<'_>) -> Result<(), LoadError>,
+    ) -> Result<u64, LoadError> {
+        let Self {
+            scanner,
+            verifier,
+            text,
+            kept,
+            ..
+        } = self;
+        let (mut used, mut count) = (0, 0);
+        loop {
+            let rest = kept.get(used..).unwrap_or_default();
+            let mut see = |piece: &[u8]| {
+                verifier.push(piece);
+                let free = DIGITS_MAX.saturating_sub(text.len());
+                text.extend_from_slice(piece.get(..free).unwrap_or(piece));
+            };
+            match scanner.next_with_contents(rest, &mut see)? {
+                Step::Reply(length, reply) => {
+                    let error = scanner.error();
+                    // An integer reply is never split, because the scanner reads its line as a whole.
+                    let integer = rest.get(..length).and_then(|line| line.strip_prefix(b":"));
+                    let number = integer.unwrap_or(text);
+                    let number = std::str::from_utf8(number).ok();
+                    take(Answer {
+                        reply,
+                        error,
+                        verifier,
+                        number: number.and_then(|text| text.trim_end().parse().ok()),
+                    })?;
+                    *verifier = Verifier::default();
+                    text.clear();
+                    (used, count) = (used + length, count + 1);
+                }
+                Step::More(length) => {
+                    kept.drain(..used + length);
+                    return Ok(count);
+                }
+            }
+        }
+    }
+}

@@ -1,0 +1,208 @@
+//! Counts the successful requests for the keys of every master, and finds the times without any. This shows how long a cluster takes
+//! to recover from an event.
+//!
+//! Requests count for the master that served their keys at the start of the phase, also after a failover.
+
+use std::sync::atomic::Ordering::Relaxed;
+use std::sync::atomic::{AtomicBool, AtomicU16, AtomicU64};
+use std::sync::{Mutex, PoisonError};
+use std::time::{Duration, Instant};
+
+use crate::requests::traffic::slot;
+
+/// Minimum time for which requests must have waited during an interruption.
+const INTERRUPTION_MIN: Duration = Duration::from_millis(50);
+/// Maximum number of recorded interruptions.
+const INTERRUPTIONS_MAX: usize = 10_000;
+
+/// A time in which no request for the keys of a master succeeded, although there were some.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct Interruption {
+    /// Index of the master in the slot map.
+    pub master: usize,
+    /// Time of the last successful reply before the interruption.
+    pub from: Instant,
+    /// Time of the first successful reply after the interruption; `None` if there was none until the end of the phase.
+    pub until: Option<Instant>,
+    /// Whether requests have failed during the interruption, and were not just slow.
+    pub has_failures: bool,
+}
+
+/// The successful requests for the keys of one master.
+#[derive(Debug, Default)]
+struct Master {
+    count: AtomicU64,
+    /// Time of the last success, or else of the start of the phase, in microseconds since `began`, plus 1.
+    last_us: AtomicU64,
+    /// Time of the first request since the last success, in the same unit; 0 if there was none.
+    wanted_us: AtomicU64,
+    /// Whether a request has failed since the last success.
+    has_failures: AtomicBool,
+}
+
+/// The successful requests of a phase, by master.
+#[derive(Debug)]
+pub(super) struct Successes {
+    /// Whether requests are counted. This is only needed in a phase that may have events.
+    is_active: AtomicBool,
+    began: Instant,
+    /// For each hash slot, the index of the master that served it at the start of the phase.
+    owners: Box<[AtomicU16]>,
+    masters: Box<[Master]>,
+    interruptions: Mutex<Vec<Interruption>>,
+}
+
+impl Successes {
+    /// Creates the counters for up to `masters` masters.
+    pub(super) fn new(masters: usize) -> Self {
+        Self {
+            is_active: AtomicBool::new(false),
+            began: Instant::now(),
+            owners: (0..slot::SLOTS).map(|_| AtomicU16::new(0)).collect(),
+            masters: (0..masters).map(|_| Master::default()).collect(),
+            interruptions: Mutex::default(),
+        }
+    }
+
+    /// Starts to count the requests of a phase. `owners` contains the index of the master of each hash slot.
+    pub(super) fn begin(&self, owners: &[u16]) {
+        for (mine, owner) in self.owners.iter().zip(owners) {
+            mine.store(*owner, Relaxed);
+        }
+        let now_us = self.since_began_us(Instant::now());
+        for master in &self.masters {
+            master.last_us.store(now_us, Relaxed);
+            master.wanted_us.store(0, Relaxed);
+            master.has_failures.store(false, Relaxed);
+        }
+        self.is_active.store(true, Relaxed);
+    }
+
+    /// Records that a request for a key in the hash slot `slot` is sent for the first time.
+    #[inline]
+    pub(super) fn want(&self, slot: u16) {
+        // Under load, other requests are usually waiting already, which saves reading the clock.
+        let is_first = |(_, master): (usize, &Master)| master.wanted_us.load(Relaxed) == 0;
+        if self.is_active.load(Relaxed) && self.master(slot).is_some_and(is_first) {
+            self.want_now(slot, Instant::now());
+        }
+    }
+
+    fn want_now(&self, slot: u16, now: Instant) {
+        if let Some((_, master)) = self.master(slot) {
+            let now_us = self.since_began_us(now);
+            // If other requests are waiting already, the time of the first one stays.
+            let _ = master
+                .wanted_us
+                .compare_exchange(0, now_us, Relaxed, Relaxed);
+        }
+    }
+
+    /// Counts a successful or failed request for a key in the hash slot `slot`.
+    #[inline]
+    pub(super) fn count(&self, slot: u16, is_success: bool) {
+        if !self.is_active.load(Relaxed) {
+            return;
+        }
+        match (is_success, self.master(slot)) {
+            (true, _) => self.count_now(slot, Instant::now()),
+            (false, Some((_, master))) => master.has_failures.store(true, Relaxed),
+            (false, None) => {}
+        }
+    }
+
+    fn count_now(&self, slot: u16, now: Instant) {
+        let Some((index, master)) = self.master(slot) else {
+            return;
+        };
+        master.count.fetch_add(1, Relaxed);
+        let now_us = self.since_began_us(now);
+        let last_us = master.last_us.fetch_max(now_us, Relaxed);
+        let wanted_us = master.wanted_us.swap(0, Relaxed);
+        let has_failures = master.has_failures.swap(false, Relaxed);
+        if is_interruption(wanted_us, now_us) {
+            self.record(index, last_us, Some(now), has_failures);
+        }
+    }
+
+    fn master(&self, slot: u16) -> Option<(usize, &Master)> {
+        let index = usize::from(self.owners.get(usize::from(slot))?.load(Relaxed));
+        Some((index, self.masters.get(index)?))
+    }
+
+    #[cold]
+    fn record(&self, master: usize, last_us: u64, until: Option<Instant>, has_failures: bool) {
+        let list = self.interruptions.lock();
+        let mut list = list.unwrap_or_else(PoisonError::into_inner);
+        if list.len() < INTERRUPTIONS_MAX {
+            list.push(Interruption {
+                master,
+                from: self.began + Duration::from_micros(last_us.saturating_sub(1)),
+                until,
+                has_failures,
+            });
+        }
+    }
+
+    fn since_began_us(&self, now: Instant) -> u64 {
+        let since = now.saturating_duration_since(self.began).as_micros();
+        u64::try_from(since).unwrap_or(u64::MAX - 1) + 1
+    }
+
+    /// Returns the number of successful requests for the keys of each master since the slot map was created.
+    pub(super) fn by_master(&self) -> Vec<u64> {
+        let counts = self.masters.iter().map(|one| one.count.load(Relaxed));
+        counts.collect()
+    }
+
+    /// Ends the phase, and returns all interruptions of at least 50 ms.
+    pub(super) fn end(&self) -> Vec<Interruption> {
+        self.is_active.store(false, Relaxed);
+        let now_us = self.since_began_us(Instant::now());
+        for (index, master) in self.masters.iter().enumerate() {
+            let last_us = master.last_us.load(Relaxed);
+            if is_interruption(master.wanted_us.load(Relaxed), now_us) {
+                let has_failures = master.has_failures.load(Relaxed);
+                self.record(index, last_us, None, has_failures);
+            }
+        }
+        let list = self.interruptions.lock();
+        std::mem::take(&mut *list.unwrap_or_else(PoisonError::into_inner))
+    }
+}
+
+/// Whether requests have waited since `wanted_us` for so long that this is an interruption.
+fn is_interruption(wanted_us: u64, now_us: u64) -> bool {
+    wanted_us > 0 && now_us > wanted_us + INTERRUPTION_MIN.as_micros() as u64
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn times_without_a_success_are_found_for_each_master() {
+        let successes = Successes::new(3);
+        successes.count(0, true);
+        assert_eq!(successes.by_master(), [0, 0, 0], "no phase has begun");
+        let owners: Vec<u16> = (0..slot::SLOTS)
+            .map(|slot| u16::from(slot >= 100))
+            .collect();
+        successes.begin(&owners);
+        let at = |ms| successes.began + Duration::from_millis(ms);
+        for (slot, wanted_ms, ms) in [(0, 9, 10), (100, 19, 20), (0, 900, 901), (100, 30, 3_000)] {
+            successes.want_now(slot, at(wanted_ms));
+            successes.count(slot, false);
+            successes.count_now(slot, at(ms));
+        }
+        assert_eq!(successes.by_master(), [2, 2, 0]);
+        let interruption = Interruption {
+            master: 1,
+            from: at(20),
+            until: Some(at(3_000)),
+            has_failures: true,
+        };
+        assert_eq!(successes.end(), [interruption]);
+        assert_eq!(successes.end(), []);
+    }
+}

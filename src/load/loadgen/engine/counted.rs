@@ -1,0 +1,77 @@
+//! A shorter way through the engine for loads whose replies only need to be counted, as those of most benchmarks do.
+
+use super::Engine;
+use crate::load::loadgen::connection::Connection;
+use crate::load::loadgen::resp::scan::Reply;
+use crate::requests::phase::encode::RequestKeys;
+
+impl Engine {
+    /// Whether each request is one command for one key, and nothing depends on its reply but the counts.
+    pub(super) fn only_counts(&mut self) -> bool {
+        let known = &self.known;
+        let remembers = known.accesses.is_some()
+            || known.acked_writes.is_some()
+            || known.applied_writes.is_some();
+        let mut rules = self.rules.iter();
+        rules.all(|rule| rule.is_plain && !rule.inserts && !rule.weighs && rule.follow.is_none())
+            && !(remembers || self.reads_contents || self.sequences.is_some())
+            && self.time.is_none()
+            && self.source.classes.is_none()
+            && self.schedule.replay().is_none()
+    }
+
+    /// Counts the replies at the start of `bytes` that are short and complete. Returns the remaining bytes.
+    #[inline]
+    pub(super) fn count_replies<'a>(
+        &mut self,
+        connection: &mut Connection,
+        mut bytes: &'a [u8],
+        now_ns: u64,
+    ) -> &'a [u8] {
+        let (mut answered, mut hits, mut misses) = (0, 0, 0);
+        for sent in &connection.pending {
+            let Some(rule) = self.rules.get(usize::from(sent.operation)) else {
+                break;
+            };
+            let Some((used, reply)) = connection.scanner.next_if_whole(bytes) else {
+                break;
+            };
+            bytes = bytes.get(used..).unwrap_or_default();
+            answered += 1;
+            self.tally.answered(sent.operation);
+            (self.tally).record_latency(sent.operation, sent.due_ns, sent.sent_ns, now_ns);
+            let is_read = rule.effect.may_miss();
+            let is_miss = reply != Reply::Value && rule.is_absent(reply);
+            hits += u64::from(is_read & !is_miss);
+            misses += u64::from(is_read & is_miss);
+        }
+        connection.pending.drain(..answered);
+        self.in_flight -= answered as u64;
+        self.tally.reads(hits, misses);
+        bytes
+    }
+
+    /// Appends up to `limit` scheduled requests to `out`.
+    #[inline]
+    pub(super) fn send_counted(
+        &mut self,
+        connection: &mut Connection,
+        limit: usize,
+        now_ns: u64,
+        out: &mut Vec<u8>,
+    ) {
+        self.take_batch(limit, now_ns);
+        self.draw_batch();
+        let source = &mut self.source;
+        for sent in &self.batch {
+            let keys = RequestKeys {
+                first: sent.key,
+                others: &[],
+                version: 0,
+            };
+            (source.encoder).append(sent.operation, keys, &mut source.numbers, out);
+        }
+        connection.pending.extend(&self.batch);
+        self.in_flight += self.batch.len() as u64;
+    }
+}

@@ -1,0 +1,418 @@
+//! Sends the same load to several servers in alternating time slices of a few milliseconds, so that disturbances of the
+//! machine affect all servers alike.
+//!
+//! A single thread has connections to all servers. During its time slice, a server gets a closed loop with full
+//! pipelines. Then no more requests are sent, and the slice ends with the last reply, so no server works during another
+//! one's slice.
+//!
+//! If there is a spare core, the thread polls instead of sleeping. Otherwise the latency of a single client would
+//! depend on whether the system wakes client and server on the same core. This can change for seconds at a time,
+//! doubling the latency of only one of the servers.
+
+use std::future::poll_fn;
+use std::task::{Context, Poll};
+use std::time::Duration;
+
+use hdrhistogram::Histogram;
+use tokio::runtime::{Builder, LocalOptions, LocalRuntime};
+use tokio::task::yield_now;
+use tokio::time::timeout;
+
+use super::counters::{Counts, Measured};
+use super::error::LoadError;
+use super::job::Job;
+use super::key_history::KeyHistory;
+use super::plan_details::PlanDetails;
+use super::replay::TraceReplay;
+use super::schedule::{has_a_core, nanoseconds};
+use super::stop_flag::StopFlag;
+use super::worker::connect_all;
+use super::worker_state::State;
+use crate::requests::phase::phase_traffic::PhaseTraffic;
+use crate::requests::traffic::Stream;
+use crate::requests::traffic::rng::below;
+use crate::support::system;
+
+/// While a server is silent, the thread wakes at this interval, to see that the machine itself is running.
+const TICK: Duration = Duration::from_millis(10);
+
+/// Connections to several servers that get the load in turn.
+pub struct InterleavedLoad {
+    runtime: LocalRuntime,
+    sides: Vec<State>,
+    /// Total duration of each server's time slices in nanoseconds, since the results were last taken.
+    active_ns: Vec<u64>,
+    /// The longest stall of each server in nanoseconds, since the stalls were last taken.
+    stall_ns: Vec<u64>,
+    /// Random numbers for the order of the servers.
+    draws: Stream,
+    /// Whether the thread polls while it waits for replies.
+    busy_polls: bool,
+    /// The cores between which the thread alternates if the machine is busy.
+    cores: Vec<usize>,
+}
+
+/// The measurements of one server in its time slices.
+#[derive(Debug, Clone)]
+pub struct SliceResult {
+    /// Sum of the times from the start of each slice to its last reply, in nanoseconds.
+    pub active_ns: u64,
+    /// Number of replies, hits, misses and errors.
+    pub counts: Counts,
+    /// Histogram of the service times in nanoseconds.
+    pub latency: Histogram<u64>,
+    /// Number of values that differ from what was written, if values are verified.
+    pub damaged_values: u64,
+}
+
+impl SliceResult {
+    /// Adds the measurements of further time slices of the same server.
+    pub fn add(&mut self, other: &Self) {
+        self.active_ns += other.active_ns;
+        self.counts = self.counts.plus(&other.counts);
+        // Both histograms have the same bounds, so no value can be out of range.
+        let _ = self.latency.add(&other.latency);
+        self.damaged_values += other.damaged_values;
+    }
+}
+
+impl InterleavedLoad {
+    /// Connects to the server of each job. The load of each job must be a closed loop without an end, or the replay of
+    /// a trace.
+    ///
+    /// # Errors
+    ///
+    /// When a connection cannot be established.
+    pub fn open(jobs: &[Job<'_>], draws: Stream) -> Result<Self, LoadError> {
+        let runtime = Builder::new_current_thread()
+            .enable_all()
+            .build_local(LocalOptions::default())?;
+        let sides = runtime.block_on(async {
+            let mut sides = Vec::with_capacity(jobs.len());
+            for job in jobs {
+                sides.push(side(job).await?);
+            }
+            Ok::<_, LoadError>(sides)
+        })?;
+        Ok(Self {
+            runtime,
+            active_ns: vec![0; sides.len()],
+            stall_ns: vec![0; sides.len()],
+            sides,
+            draws,
+            busy_polls: has_a_core(),
+            cores: Vec::new(),
+        })
+    }
+
+    /// Gives every server `rounds` time slices of length `slice`, in a new random order in each round. Returns the
+    /// measurements in the order of the jobs.
+    ///
+    /// # Errors
+    ///
+    /// When a connection fails, a reply does not arrive, or the user stops the run.
+    pub fn play(
+        &mut self,
+        slice: Duration,
+        rounds: u32,
+        interrupt: &StopFlag,
+    ) -> Result<Vec<SliceResult>, LoadError> {
+        self.take_results()?;
+        for _ in 0..rounds {
+            if interrupt.is_stopped() {
+                return Err(LoadError::Cancelled);
+            }
+            self.round(Some(nanoseconds(slice)), interrupt)?;
+        }
+        self.take_results()
+    }
+
+    /// Gives every server, in random order, the next `requests` requests of its load, and those that follow their replies. Returns
+    /// the length of the longest time slice in nanoseconds.
+    pub(crate) fn play_requests(
+        &mut self,
+        requests: u64,
+        interrupt: &StopFlag,
+    ) -> Result<u64, LoadError> {
+        if interrupt.is_stopped() {
+            return Err(LoadError::Cancelled);
+        }
+        for side in &mut self.sides {
+            side.engine.schedule.allow(requests);
+        }
+        if self.cores.len() < 2 {
+            return self.round(None, interrupt);
+        }
+        self.cores.rotate_left(1);
+        system::run_on(self.cores.get(..1).unwrap_or_default());
+        let longest_ns = self.round(None, interrupt);
+        // Servers that this thread starts later would inherit the restriction.
+        system::run_on(&self.cores);
+        longest_ns
+    }
+
+    /// Adapts to a machine on which other programs need the cores. Polling would use up the thread's share of a core. And without an
+    /// idle core, the system leaves each server where it is, beside this thread or on another core, which changes its CPU time per
+    /// request by tens of percent. So the thread takes another core for each round, and all servers get the same mix.
+    pub(crate) fn share_the_machine(&mut self) {
+        self.busy_polls = false;
+        self.cores = system::allowed_cores();
+    }
+
+    /// Returns the longest time without a reply of each server in nanoseconds, since this method was last called.
+    pub(crate) fn take_stalls(&mut self) -> Vec<u64> {
+        self.stall_ns.iter_mut().map(std::mem::take).collect()
+    }
+
+    /// Gives every server, in random order, the next `requests` requests of its trace. `traces` are the traces of the
+    /// jobs; they are read between the slices. Returns false when the traces have ended. The measurements are returned
+    /// by [`InterleavedLoad::take_results`].
+    ///
+    /// # Errors
+    ///
+    /// See [`InterleavedLoad::play`]. Also when a trace cannot be read.
+    pub fn play_recorded(
+        &mut self,
+        traces: &[TraceReplay],
+        requests: usize,
+        interrupt: &StopFlag,
+    ) -> Result<bool, LoadError> {
+        if interrupt.is_stopped() {
+            return Err(LoadError::Cancelled);
+        }
+        let mut more = true;
+        for trace in traces {
+            more &= trace.distribute_next(requests);
+        }
+        self.round(None, interrupt)?;
+        match self
+            .sides
+            .iter()
+            .find_map(|side| side.engine.schedule.trace_error())
+        {
+            Some(why) => Err(LoadError::Trace(why)),
+            None => Ok(more),
+        }
+    }
+
+    /// Number of requests that each server got from its trace.
+    #[must_use]
+    pub fn taken(&self) -> u64 {
+        self.sides
+            .first()
+            .map_or(0, |side| side.engine.schedule.taken())
+    }
+
+    /// Applies the settings of the plan that the jobs of `phase` do not contain.
+    pub(crate) fn use_details(&mut self, phase: &PhaseTraffic<'_>, details: &PlanDetails) {
+        for side in &mut self.sides {
+            side.engine.source.classes = phase.classes(details.key_traffic.as_ref(), 0);
+            side.use_details(phase, details);
+        }
+    }
+
+    /// Gives each server one time slice. It lasts `length_ns` nanoseconds or, without a length, until all requests that the
+    /// schedule has were answered. Returns the length of the longest slice.
+    fn round(&mut self, length_ns: Option<u64>, interrupt: &StopFlag) -> Result<u64, LoadError> {
+        let mut order: Vec<usize> = (0..self.sides.len()).collect();
+        shuffle(&mut order, &mut self.draws);
+        let mut longest_ns = 0;
+        for index in order {
+            if let (Some(side), Some(active_ns), Some(stall_ns)) = (
+                self.sides.get_mut(index),
+                self.active_ns.get_mut(index),
+                self.stall_ns.get_mut(index),
+            ) {
+                let began_ns = side.now();
+                let mut silence = Silence::new(began_ns, side.engine.batches);
+                let end_ns = length_ns.map(|length_ns| began_ns + length_ns);
+                self.runtime.block_on(side.slice(
+                    end_ns,
+                    self.busy_polls,
+                    &mut silence,
+                    interrupt,
+                ))?;
+                let took_ns = silence.seen_ns - began_ns;
+                *active_ns += took_ns;
+                *stall_ns = silence.longest_ns.max(*stall_ns);
+                longest_ns = longest_ns.max(took_ns);
+            }
+        }
+        Ok(longest_ns)
+    }
+
+    /// Returns the measurements of each server since this method was last called, in the order of the jobs, and resets
+    /// them.
+    ///
+    /// # Errors
+    ///
+    /// When new histograms cannot be created.
+    pub fn take_results(&mut self) -> Result<Vec<SliceResult>, LoadError> {
+        let sides = self.sides.iter_mut().zip(&mut self.active_ns);
+        sides
+            .map(|(side, active_ns)| Ok(turn(side.reset_counters()?, std::mem::take(active_ns))))
+            .collect()
+    }
+}
+
+/// Measures for how long a server sends no reply. A pause of the whole machine is no stall of the server, so time in which this
+/// thread did not run does not count.
+struct Silence {
+    seen_ns: u64,
+    batches: u64,
+    current_ns: u64,
+    longest_ns: u64,
+}
+
+impl Silence {
+    fn new(now_ns: u64, batches: u64) -> Self {
+        Self {
+            seen_ns: now_ns,
+            batches,
+            current_ns: 0,
+            longest_ns: 0,
+        }
+    }
+
+    /// `batches` is the number of batches of replies so far.
+    fn look(&mut self, now_ns: u64, batches: u64) {
+        self.current_ns += (now_ns - self.seen_ns).min(2 * nanoseconds(TICK));
+        self.longest_ns = self.longest_ns.max(self.current_ns);
+        self.seen_ns = now_ns;
+        if std::mem::replace(&mut self.batches, batches) != batches {
+            self.current_ns = 0;
+        }
+    }
+}
+
+fn turn(measured: Measured, active_ns: u64) -> SliceResult {
+    SliceResult {
+        active_ns,
+        counts: measured.counts,
+        latency: measured.latency,
+        damaged_values: measured
+            .verified
+            .map_or(0, |values| values.corrupt + values.foreign),
+    }
+}
+
+async fn side(job: &Job<'_>) -> Result<State, LoadError> {
+    let connections = connect_all(job, job.traffic.load.clients.max(1) as usize).await?;
+    let began_ns = nanoseconds(job.origin.elapsed());
+    let mut side = State::new(job, connections, KeyHistory::default(), began_ns, 0)?;
+    side.engine.closing = true;
+    Ok(side)
+}
+
+impl State {
+    /// Resets the counters of one server and returns the results that they contained.
+    fn reset_counters(&mut self) -> Result<Measured, LoadError> {
+        let now_ns = self.now();
+        let fresh = self.engine.tally.new_like(now_ns);
+        let fresh = fresh.map_err(|_| LoadError::Panicked)?;
+        Ok(std::mem::replace(&mut self.engine.tally, fresh).finish(now_ns))
+    }
+
+    /// Runs one time slice of a server: sends requests until `end_ns`, or all requests that the schedule has, and waits for the
+    /// last reply.
+    async fn slice(
+        &mut self,
+        end_ns: Option<u64>,
+        busy_polls: bool,
+        silence: &mut Silence,
+        interrupt: &StopFlag,
+    ) -> Result<(), LoadError> {
+        self.engine.closing = false;
+        loop {
+            let over = async {
+                while !poll_fn(|cx| self.attend(cx, end_ns, busy_polls, silence)).await? {
+                    yield_now().await;
+                }
+                Ok::<_, LoadError>(())
+            };
+            if let Ok(over) = timeout(TICK, over).await {
+                return over;
+            }
+            // Requests that no allowance covers are never answered.
+            if interrupt.has_run_ended() {
+                return Err(LoadError::Cancelled);
+            }
+            if silence.current_ns > nanoseconds(self.limits.reply) {
+                return Err(LoadError::Timeout(self.limits.reply));
+            }
+        }
+    }
+
+    /// Reads replies and sends requests on all connections of a server once. Returns whether the time slice is over. If
+    /// `busy_polls` is set, the caller polls again at once instead of waiting for more data.
+    fn attend(
+        &mut self,
+        cx: &mut Context<'_>,
+        end_ns: Option<u64>,
+        busy_polls: bool,
+        silence: &mut Silence,
+    ) -> Poll<Result<bool, LoadError>> {
+        for index in 0..self.connections() {
+            self.serve(index, cx)?;
+        }
+        let now_ns = self.now();
+        silence.look(now_ns, self.engine.batches);
+        let is_done = match end_ns {
+            Some(end_ns) => {
+                self.engine.closing |= now_ns >= end_ns;
+                self.engine.is_done()
+            }
+            // Misses are still followed by writes, so that the cache has the same contents as after a normal run.
+            None => self.engine.in_flight == 0 && self.engine.schedule.sendable(now_ns) == 0,
+        };
+        match is_done {
+            false if !busy_polls => Poll::Pending,
+            is_done => Poll::Ready(Ok(is_done)),
+        }
+    }
+}
+
+/// Shuffles `order` (R. Durstenfeld, Algorithm 235: Random permutation, CACM 7:7, 1964).
+fn shuffle(order: &mut [usize], draws: &mut Stream) {
+    for last in (1..order.len()).rev() {
+        let (chosen, _) = below(draws.word(), last as u64 + 1);
+        order.swap(chosen as usize, last);
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn every_order_is_equally_likely() {
+        let mut draws = Stream::new(1, 0, 0, 0);
+        let mut order = [0, 1, 2];
+        let mut seen = std::collections::BTreeMap::new();
+        for _ in 0..6000 {
+            shuffle(&mut order, &mut draws);
+            *seen.entry(order).or_insert(0) += 1;
+        }
+        assert_eq!(seen.len(), 6);
+        assert!(
+            seen.values().all(|times| (850..1150).contains(times)),
+            "{seen:?}"
+        );
+    }
+
+    #[test]
+    fn a_pause_of_the_machine_is_no_stall() {
+        let longest_ms = |looks: &[(u64, u64)]| {
+            let mut silence = Silence::new(0, 0);
+            for (now_ms, batches) in looks {
+                silence.look(now_ms * 1_000_000, *batches);
+            }
+            silence.longest_ns / 1_000_000
+        };
+        assert_eq!(
+            longest_ms(&[(1, 1), (11, 1), (22, 1), (33, 1), (36, 2), (46, 2), (47, 3)]),
+            35
+        );
+        assert_eq!(longest_ms(&[(1, 1), (3000, 2)]), 20);
+    }
+}

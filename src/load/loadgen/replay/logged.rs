@@ -1,0 +1,296 @@
+//! Prepares the commands of a log for a server, on which the replay has one database and may have to share it.
+
+use std::collections::HashMap;
+
+use super::order::Lock;
+use crate::model::command_table::{Flag, Lookup, Miss};
+use crate::model::plan::{Effect, MemcachedRequest};
+use crate::requests::key_uses::number;
+use crate::requests::phase::encode::append_command;
+use crate::requests::trace::replayed::{
+    self, Fill, Reason, Replayed, WrittenLengths, shorten_ttls,
+};
+
+/// Maximum number of names of keys that are kept. They take about 1 GB.
+const NAMES_MAX: usize = 1 << 24;
+/// Number of keys in each DEL that stands for FLUSHDB. A longer command would stall the other clients of the server.
+const DELETED_AT_ONCE: usize = 512;
+
+/// What a worker must know about a command of a log besides its bytes.
+#[derive(Debug, Default)]
+pub(in crate::load::loadgen) struct Logged {
+    pub(in crate::load::loadgen) locks: Vec<Lock>,
+    /// Whether it must be executed after all earlier commands, and before all later ones.
+    pub(in crate::load::loadgen) is_barrier: bool,
+    /// Whether keys can have TTLs by now, so that it matters at which time the server executes it.
+    pub(in crate::load::loadgen) may_expire: bool,
+    /// Number of commands before the last one in its bytes. Their replies are not counted.
+    pub(in crate::load::loadgen) leading: usize,
+    /// Whether an error reply stands for a result of the recorded command that is no error.
+    pub(in crate::load::loadgen) may_fail: bool,
+    pub(in crate::load::loadgen) lookup: Option<Lookup>,
+    pub(in crate::load::loadgen) looked_up: Vec<LookedUp>,
+    /// Whether its keys must be probed before it, because it may change them and its reply says nothing about them.
+    pub(in crate::load::loadgen) probes_first: bool,
+}
+
+/// A key that the server counts as a hit or a miss.
+#[derive(Debug)]
+pub(in crate::load::loadgen) struct LookedUp {
+    /// Its name on the server.
+    pub(in crate::load::loadgen) name: Vec<u8>,
+    /// The number from which its value is generated.
+    pub(in crate::load::loadgen) number: u64,
+    pub(in crate::load::loadgen) fill: Option<Fill>,
+    /// Whether it can exist without being a string, so that a nil from MGET proves nothing.
+    pub(in crate::load::loadgen) may_be_collection: bool,
+    /// Whether it exists, as soon as a reply has shown that.
+    pub(in crate::load::loadgen) is_found: Option<bool>,
+}
+
+impl Logged {
+    /// Whether the reply can be followed by probes or writes of its keys.
+    pub(in crate::load::loadgen) fn may_follow(&self) -> bool {
+        let mut keys = self.looked_up.iter();
+        keys.any(|key| key.fill.is_some() || key.may_be_collection)
+            || self.lookup.is_some_and(Lookup::may_be_unclear)
+    }
+}
+
+/// The databases of a log on one server. They are all replayed in one, so a database becomes a part of the names of its keys.
+#[derive(Debug, Default)]
+pub(crate) struct Databases {
+    /// The database under whose name a database has its keys, if SWAPDB has changed that.
+    swapped: HashMap<u32, u32>,
+    /// For each of those, the keys that the replay may have written, and whether they may be collections.
+    written: HashMap<u32, HashMap<Box<[u8]>, bool>>,
+    names: usize,
+    /// Whether keys are missing in `written`, because there are too many.
+    is_incomplete: bool,
+    lengths: WrittenLengths,
+}
+
+impl Databases {
+    fn home(&self, database: u32) -> u32 {
+        self.swapped.get(&database).copied().unwrap_or(database)
+    }
+
+    fn add(&mut self, home: u32, name: &[u8], may_be_collection: bool) {
+        let written = self.written.entry(home).or_default();
+        if let Some(known) = written.get_mut(name) {
+            *known |= may_be_collection;
+        } else if self.names < NAMES_MAX {
+            written.insert(name.into(), may_be_collection);
+            self.names += 1;
+        } else {
+            self.is_incomplete = true;
+        }
+    }
+
+    fn remove(&mut self, home: u32, name: &[u8]) {
+        let removed = self.written.get_mut(&home).and_then(|all| all.remove(name));
+        self.names -= usize::from(removed.is_some());
+    }
+
+    fn may_be_collection(&self, home: u32, name: &[u8]) -> bool {
+        let known = self.written.get(&home).and_then(|all| all.get(name));
+        known.is_some_and(|may_be| *may_be)
+    }
+}
+
+/// How the commands of a log are sent.
+#[derive(Debug)]
+pub(super) struct Sending {
+    /// The text before the name of every key.
+    pub(super) prefix: Vec<u8>,
+    /// Whether cachebench has started the server, so that it has no keys of others.
+    pub(super) is_ours: bool,
+    pub(super) is_cluster: bool,
+    pub(super) is_memcached: bool,
+    /// Whether a read that misses is followed by a write.
+    pub(super) fills: bool,
+    /// Whether a read waits for the write after an earlier miss of its key, so that results are reproducible.
+    pub(super) awaits_fills: bool,
+    /// Factor by which TTLs are shortened: the speed of the replay relative to the recording. It is 1 if the server has a virtual
+    /// clock, or if requests are not sent at their recorded times.
+    pub(super) speedup: f64,
+}
+
+impl Sending {
+    /// Shortens a TTL according to the speed of the replay. 0 means no TTL and stays 0.
+    pub(super) fn shortened_ttl(&self, ttl_ms: u64) -> u64 {
+        match ttl_ms {
+            0 => 0,
+            _ => ((ttl_ms as f64 / self.speedup).round() as u64).max(1),
+        }
+    }
+
+    /// Appends the commands that have the effect of `one` to `out`. The error says why it is left out instead.
+    pub(super) fn encode(
+        &self,
+        one: &Replayed<'_>,
+        databases: &mut Databases,
+        out: &mut Vec<u8>,
+    ) -> Result<Logged, Reason> {
+        let has_counterpart =
+            || MemcachedRequest::of(one.words.iter().map(Vec::as_slice)).is_some();
+        if self.is_memcached && one.command.name != "swapdb" && !has_counterpart() {
+            return Err(Reason::NotMemcached);
+        }
+        if one.keys.is_empty() {
+            return self.without_keys(one, databases, out);
+        }
+        let home = databases.home(one.database);
+        let mut words = one.words.to_vec();
+        let mut keys: Vec<(usize, u32)> = one.keys.iter().map(|place| (*place, home)).collect();
+        if let Some(target) = take_database(one.command.name, &mut words)? {
+            keys = vec![(1, home), (2, databases.home(target))];
+        }
+        let mut logged = Logged {
+            may_fail: one.command.name == "move",
+            ..self.lookups(one, home, databases)
+        };
+        if self.fills {
+            databases.lengths.note(one);
+        }
+        let writes = one.command.has(Flag::Write);
+        let mut filled = logged.looked_up.iter();
+        let is_exclusive = writes || self.awaits_fills && filled.any(|key| key.fill.is_some());
+        for (place, home) in keys {
+            let Some(word) = words.get_mut(place) else {
+                continue;
+            };
+            match one.command.effect {
+                Some(Effect::Delete) if one.command.split.is_some() => databases.remove(home, word),
+                Some(Effect::Alter | Effect::Delete | Effect::Read) => {}
+                _ if writes => databases.add(home, word, !one.command.has(Flag::WholeValue)),
+                _ => {}
+            }
+            *word = self.name(home, word);
+            let key = number(word);
+            logged.locks.push(Lock { key, is_exclusive });
+        }
+        if self.speedup != 1.0 {
+            shorten_ttls(&mut words, |ttl_ms| self.shortened_ttl(ttl_ms));
+        }
+        append(&words, out);
+        Ok(logged)
+    }
+
+    fn lookups(&self, one: &Replayed<'_>, home: u32, databases: &mut Databases) -> Logged {
+        let lookup = one.lookup();
+        let is = |miss| lookup.is_some_and(|lookup| lookup.miss == miss);
+        let looked_up = one.looked_up().enumerate().map(|(index, name)| {
+            let fill = self.fills.then(|| one.fill(index)).flatten();
+            let fill = fill.map(|fill| databases.lengths.complete(name, fill));
+            if let Some(fill) = &fill {
+                databases.add(home, name, !fill.is_string());
+            }
+            LookedUp {
+                name: self.name(home, name),
+                number: number(name),
+                fill,
+                may_be_collection: is(Miss::EachNil) && databases.may_be_collection(home, name),
+                is_found: None,
+            }
+        });
+        Logged {
+            lookup,
+            looked_up: looked_up.collect(),
+            probes_first: is(Miss::Hidden) && one.command.has(Flag::Write),
+            ..Logged::default()
+        }
+    }
+
+    fn name(&self, home: u32, name: &[u8]) -> Vec<u8> {
+        match home {
+            0 => [&self.prefix, name].concat(),
+            _ => [&self.prefix, format!("db{home}:").as_bytes(), name].concat(),
+        }
+    }
+
+    fn without_keys(
+        &self,
+        one: &Replayed<'_>,
+        databases: &mut Databases,
+        out: &mut Vec<u8>,
+    ) -> Result<Logged, Reason> {
+        let home = databases.home(one.database);
+        match (one.command.name, one.words) {
+            ("flushall", _) => return self.flush(None, databases, out),
+            ("flushdb", _) => return self.flush(Some(home), databases, out),
+            ("swapdb", [_, first, second]) => {
+                let both = replayed::number(first).zip(replayed::number(second));
+                let (first, second) = both.ok_or(Reason::Invalid)?;
+                let swapped = [
+                    (first, databases.home(second)),
+                    (second, databases.home(first)),
+                ];
+                databases.swapped.extend(swapped);
+                // It stays a request, so that `limit` counts alike in a simulation.
+                append(&[b"PING"], out);
+            }
+            _ if self.is_ours && !one.command.has(Flag::Write) => append(one.words, out),
+            _ => return Err(Reason::OtherKeys),
+        }
+        Ok(Logged::default())
+    }
+
+    /// Deletes the keys of one database of the log, or of all.
+    fn flush(
+        &self,
+        only: Option<u32>,
+        databases: &mut Databases,
+        out: &mut Vec<u8>,
+    ) -> Result<Logged, Reason> {
+        let is_flushed = |home: &u32| only.is_none_or(|only| only == *home);
+        let is_whole = self.is_ours && !self.is_cluster && databases.written.keys().all(is_flushed);
+        if databases.is_incomplete && !is_whole {
+            return Err(Reason::OtherKeys);
+        }
+        let mut names = Vec::new();
+        for (home, written) in databases.written.extract_if(|home, _| is_flushed(home)) {
+            databases.names -= written.len();
+            let written = written.keys().filter(|_| !is_whole);
+            names.extend(written.map(|name| self.name(home, name)));
+        }
+        // The order of deletions can affect which keys a server samples for eviction.
+        names.sort_unstable();
+        let batches = names.chunks(DELETED_AT_ONCE);
+        let leading = batches.len().saturating_sub(1);
+        batches.for_each(|names| append(&[&[b"DEL".to_vec()], names].concat(), out));
+        if is_whole {
+            databases.is_incomplete = false;
+            append(&[b"FLUSHDB"], out);
+        } else if names.is_empty() {
+            append(&[b"PING"], out);
+        }
+        Ok(Logged {
+            is_barrier: true,
+            leading,
+            ..Logged::default()
+        })
+    }
+}
+
+/// Turns MOVE, or COPY with the option DB, into a command within one database. Returns the database of its second key.
+fn take_database(command: &str, words: &mut Vec<Vec<u8>>) -> Result<Option<u32>, Reason> {
+    let is_option = |word: &Vec<u8>| word.eq_ignore_ascii_case(b"db");
+    let mut target = None;
+    if let ("move", [name, key, database]) = (command, &mut words[..]) {
+        *name = b"RENAMENX".to_vec();
+        target = Some(std::mem::replace(database, key.clone()));
+    }
+    while command == "copy"
+        && let Some(place) = words.iter().skip(3).position(is_option)
+    {
+        let option = 3 + place..words.len().min(5 + place);
+        target = words.drain(option).next_back();
+    }
+    let parsed = target.map(|target| replayed::number(&target).ok_or(Reason::Invalid));
+    parsed.transpose()
+}
+
+fn append(words: &[impl AsRef<[u8]>], out: &mut Vec<u8>) {
+    append_command(&words.iter().map(AsRef::as_ref).collect::<Vec<_>>(), out);
+}

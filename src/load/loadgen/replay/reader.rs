@@ -1,0 +1,499 @@
+//! The thread that reads a trace and distributes its requests to the workers.
+
+use std::collections::BTreeMap;
+use std::hash::{BuildHasher, BuildHasherDefault, DefaultHasher};
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::mpsc::{Receiver, Sender, SyncSender, channel, sync_channel};
+use std::sync::{Arc, Mutex, OnceLock, PoisonError};
+
+use super::chunk::{Chunk, Condition, End, Recorded};
+use super::logged::{Databases, Sending};
+use super::{Asked, DELETE, INCREMENT, READ, READ_ALIVE, Replay, WRITE, place_of};
+use crate::load::loadgen::job::Job;
+use crate::model::plan::{Effect, Load, RecordedTrace, Speed, Ttl};
+use crate::requests::phase::encode::append_command;
+use crate::requests::trace::replayed::{Commands, Coverage, Reason, Replayed, recorded_ttl_ms};
+use crate::requests::trace::timestamps::spread;
+use crate::requests::trace::{Access, Action, Format, Key, Kind, Trace};
+use crate::requests::traffic::{NumberedText, ValueGenerator};
+
+/// Maximum number of chunks of requests that are read in advance for each worker.
+const CHUNKS: usize = 3;
+/// Minimum and maximum number of requests in a group. All requests of a group are read from the trace before they are
+/// distributed to the workers. The last group may be smaller.
+const ROUND: std::ops::Range<usize> = 2048..65_536;
+
+/// A trace that is being replayed, with the Rust channels to the workers.
+#[derive(Debug)]
+pub struct TraceReplay {
+    reader: Mutex<Option<Reader>>,
+    workers: Mutex<Vec<Option<Replay>>>,
+    coverage: Mutex<Coverage>,
+    /// The warning about commands that `cachebench record` could not store.
+    gaps: OnceLock<String>,
+    clock: Clock,
+    /// Whether keys got TTLs that are too long for the speed of the replay.
+    has_unscaled_ttls: AtomicBool,
+}
+
+#[derive(Debug)]
+struct Reader {
+    trace: Trace,
+    commands: Commands,
+    databases: Arc<Mutex<Databases>>,
+    round: Round,
+    clock: Clock,
+    /// Minimum number of requests in a group, except for the last group.
+    round_min: usize,
+    empty: Receiver<Chunk>,
+    times: Vec<u64>,
+    floor_ns: u64,
+    /// Number of requests that were read in earlier groups.
+    read: u64,
+}
+
+/// Converts recorded requests to those of the replay, and collects a group of them.
+#[derive(Debug)]
+struct Round {
+    /// Number of requests that the phase still needs from the trace.
+    left: u64,
+    names: NumberedText,
+    sending: Sending,
+    ttl_ms: u64,
+    queues: Vec<WorkerQueue>,
+    /// The requests of the group: for each its recorded time, the index of its worker, and its index in that worker's chunk.
+    requests: Vec<(u64, usize, usize)>,
+    /// Whether a request so far can have given a key a TTL.
+    has_ttls: bool,
+    encoded: Vec<u8>,
+}
+
+/// How the replay uses the recorded times of requests.
+#[derive(Debug, Clone, Copy, PartialEq)]
+enum Clock {
+    /// The recorded times are not used, and requests are sent as fast as possible.
+    Unread,
+    /// Requests are scheduled at their recorded times. Requests whose times are whole seconds are distributed over the
+    /// second.
+    Spread,
+    /// The server's virtual clock follows the recorded times.
+    Recorded,
+    /// The trace has no times, so the virtual clock advances by this many nanoseconds per request.
+    Counted(f64),
+}
+
+impl Clock {
+    fn of(job: &Job<'_>, recording: &RecordedTrace, has_times: bool) -> Self {
+        match (recording.speed, job.virtual_time) {
+            (Speed::Times(_), _) => Self::Spread,
+            (Speed::Unpaced, None) => Self::Unread,
+            (Speed::Unpaced, Some(_)) if has_times => Self::Recorded,
+            (Speed::Unpaced, Some(time)) => Self::Counted(1e9 / time.nominal_rate),
+        }
+    }
+}
+
+/// The Rust channel to one worker, and the chunk of requests that is sent through it next.
+#[derive(Debug)]
+struct WorkerQueue {
+    chunk: Chunk,
+    feed: Option<SyncSender<Chunk>>,
+}
+
+impl TraceReplay {
+    /// Creates a replay of `trace` for `job`. `has_times` tells whether the trace has different timestamps; it is only
+    /// used with a virtual clock.
+    #[must_use]
+    pub fn new(trace: Trace, recording: &RecordedTrace, job: &Job<'_>, has_times: bool) -> Self {
+        let load = job.traffic.load;
+        let (back, empty) = channel();
+        let (mut queues, mut workers) = (Vec::new(), Vec::new());
+        for _ in 0..job.traffic.worker_count() {
+            let (feed, fed) = sync_channel(CHUNKS);
+            queues.push(WorkerQueue {
+                chunk: Chunk::default(),
+                feed: Some(feed),
+            });
+            let values = ValueGenerator::new(job.traffic.values, job.traffic.seed);
+            workers.push(Some(worker(fed, back.clone(), recording, load, values)));
+        }
+        let round = Round {
+            left: load.until.count().unwrap_or(u64::MAX),
+            names: NumberedText::new(&job.traffic.keys.name),
+            sending: Sending {
+                prefix: recording.prefix.clone().into_bytes(),
+                is_ours: job.access.is_ours && recording.prefix.is_empty(),
+                is_cluster: job.access.cluster.is_some(),
+                is_memcached: job.access.wire().is_memcached(),
+                fills: fills(load),
+                awaits_fills: job.virtual_time.is_some(),
+                speedup: match (recording.speed, job.virtual_time) {
+                    (Speed::Times(speed), None) => speed,
+                    _ => 1.0,
+                },
+            },
+            ttl_ms: match load.ttl {
+                Ttl::After(time) => u64::try_from(time.as_millis()).unwrap_or(u64::MAX).max(1),
+                _ => 0,
+            },
+            queues,
+            requests: Vec::new(),
+            has_ttls: matches!(load.ttl, Ttl::After(_)),
+            encoded: Vec::new(),
+        };
+        let reader = Reader {
+            trace,
+            commands: Commands::default(),
+            databases: Arc::default(),
+            round,
+            clock: Clock::of(job, recording, has_times),
+            round_min: ROUND.start,
+            empty,
+            times: Vec::new(),
+            floor_ns: 0,
+            read: 0,
+        };
+        let clock = reader.clock;
+        Self {
+            reader: Mutex::new(Some(reader)),
+            workers: Mutex::new(workers),
+            coverage: Mutex::default(),
+            gaps: OnceLock::new(),
+            clock,
+            has_unscaled_ttls: AtomicBool::new(false),
+        }
+    }
+
+    /// Lets a FLUSHDB in the log also delete the keys that other replays with these `databases` have written.
+    pub(crate) fn share(&self, databases: &Arc<Mutex<Databases>>) {
+        let mut reader = self.reader.lock().unwrap_or_else(PoisonError::into_inner);
+        if let Some(reader) = reader.as_mut() {
+            reader.databases = Arc::clone(databases);
+        }
+    }
+
+    /// Whether the virtual clock advances by a fixed time per request, because the trace has no times.
+    #[must_use]
+    pub fn counts_time(&self) -> bool {
+        matches!(self.clock, Clock::Counted(_))
+    }
+
+    /// Whether keys live longer than in the recorded traffic, because the replay is faster and the server has a real
+    /// clock.
+    #[must_use]
+    pub fn has_unscaled_ttls(&self) -> bool {
+        self.has_unscaled_ttls.load(Ordering::Relaxed)
+    }
+
+    /// Reads the first requests of the trace, so that they are available when the phase starts.
+    pub fn read_ahead(&self) {
+        self.distribute_next(ROUND.start);
+    }
+
+    /// Reads up to `requests` requests and distributes them to the workers. Returns false at the end of the trace.
+    ///
+    /// If a worker still has three earlier groups that it has not started, waits for this worker.
+    pub(in crate::load::loadgen) fn distribute_next(&self, requests: usize) -> bool {
+        let mut place = self.reader.lock().unwrap_or_else(PoisonError::into_inner);
+        let Some(reader) = place.as_mut() else {
+            return false;
+        };
+        reader.round_min = requests.clamp(1, ROUND.end);
+        let more = reader.distribute_group();
+        self.note(reader);
+        if !more {
+            *place = None;
+        }
+        more
+    }
+
+    /// Returns the requests that worker `number` has to replay. Returns `None` if they were already returned.
+    pub(in crate::load::loadgen) fn worker(&self, number: u64) -> Option<Replay> {
+        let mut workers = self.workers.lock().unwrap_or_else(PoisonError::into_inner);
+        workers.get_mut(usize::try_from(number).ok()?)?.take()
+    }
+
+    /// Drops the channels of all workers except `own`, because the others run in other processes. Their requests are read
+    /// and skipped.
+    pub(in crate::load::loadgen) fn keep_workers(&self, own: &[u64]) {
+        let mut workers = self.workers.lock().unwrap_or_else(PoisonError::into_inner);
+        for (number, worker) in (0..).zip(workers.iter_mut()) {
+            if !own.contains(&number) {
+                *worker = None;
+            }
+        }
+    }
+
+    /// Drops the channels of workers that have not started, so that the thread that reads the trace does not wait for
+    /// these workers.
+    pub(in crate::load::loadgen) fn release_workers(&self) {
+        let mut workers = self.workers.lock().unwrap_or_else(PoisonError::into_inner);
+        workers.clear();
+    }
+
+    /// Reads requests and distributes them to the workers, until the trace ends or all workers have ended.
+    pub(in crate::load::loadgen) fn read(&self) {
+        let reader = self
+            .reader
+            .lock()
+            .unwrap_or_else(PoisonError::into_inner)
+            .take();
+        if let Some(mut reader) = reader {
+            reader.round_min = ROUND.start;
+            while reader.distribute_group() {}
+            self.note(&reader);
+        }
+    }
+
+    fn note(&self, reader: &Reader) {
+        let is_unscaled = reader.clock == Clock::Unread && reader.round.has_ttls;
+        (self.has_unscaled_ttls).fetch_or(is_unscaled, Ordering::Relaxed);
+        let mut coverage = self.coverage.lock().unwrap_or_else(PoisonError::into_inner);
+        coverage.clone_from(reader.commands.coverage());
+        if let Some(gaps) = reader.trace.gaps() {
+            self.gaps.get_or_init(|| gaps);
+        }
+    }
+
+    pub(crate) fn gaps(&self) -> Option<String> {
+        self.gaps.get().cloned()
+    }
+
+    /// Returns what was done with the records that were read so far.
+    pub(crate) fn coverage(&self) -> Coverage {
+        let coverage = self.coverage.lock();
+        coverage.unwrap_or_else(PoisonError::into_inner).clone()
+    }
+
+    /// Returns for each name of a command that cannot be replayed how often the command was skipped.
+    #[must_use]
+    pub fn left_out(&self) -> BTreeMap<String, u64> {
+        self.coverage().left_out()
+    }
+}
+
+fn worker(
+    feed: Receiver<Chunk>,
+    empty: Sender<Chunk>,
+    recording: &RecordedTrace,
+    load: &Load,
+    values: ValueGenerator,
+) -> Replay {
+    Replay {
+        feed,
+        empty,
+        chunk: Chunk::default(),
+        next: 0,
+        end: None,
+        began_ns: 0,
+        speed: match recording.speed {
+            Speed::Times(speed) => Some(speed),
+            Speed::Unpaced => None,
+        },
+        values,
+        fills: fills(load),
+        is_log: recording.format == Format::Monitor,
+        asked: Asked {
+            request: Recorded {
+                at_ns: 0,
+                operation: READ,
+                condition: Condition::None,
+                size: None,
+                ttl_ms: 0,
+            },
+            key: Vec::new(),
+        },
+    }
+}
+
+/// Whether a recorded read that finds no key is followed by a write of that key.
+pub(super) fn fills(load: &Load) -> bool {
+    let read = load.operations.first();
+    read.is_some_and(|read| read.follow.is_some())
+}
+
+impl Reader {
+    /// Reads one group of requests and distributes them to the workers. Returns false after the last group.
+    fn distribute_group(&mut self) -> bool {
+        let end = self.read_round();
+        let Round {
+            requests, queues, ..
+        } = &mut self.round;
+        self.times.clear();
+        self.times.extend(requests.iter().map(|(at_ns, ..)| *at_ns));
+        match self.clock {
+            Clock::Spread => spread(&mut self.times, self.floor_ns),
+            Clock::Counted(interval_ns) => {
+                for (number, time) in (self.read..).zip(&mut self.times) {
+                    *time = (number as f64 * interval_ns) as u64;
+                }
+            }
+            Clock::Recorded | Clock::Unread => {}
+        }
+        self.read += self.times.len() as u64;
+        self.floor_ns = self.times.last().copied().unwrap_or(self.floor_ns);
+        for ((_, queue, place), at_ns) in requests.drain(..).zip(&self.times) {
+            if let Some(queue) = queues.get_mut(queue) {
+                queue.chunk.set_time(place, *at_ns);
+            }
+        }
+        for queue in queues.iter_mut() {
+            queue.chunk.end.clone_from(&end);
+            if queue.chunk.len() > 0 || end.is_some() {
+                queue.send(self.empty.try_recv().unwrap_or_default());
+            }
+        }
+        end.is_none() && queues.iter().any(|queue| queue.feed.is_some())
+    }
+
+    /// Reads a group of requests from the trace. If requests are scheduled at their recorded times, a group ends with a
+    /// complete second, unless it becomes too large. If the trace ends, returns the reason.
+    fn read_round(&mut self) -> Option<End> {
+        let mut databases = (self.databases.lock()).unwrap_or_else(PoisonError::into_inner);
+        let (round, mut left_out) = (&mut self.round, Vec::new());
+        while round.left > 0 {
+            let before = round.requests.last().map(|(at_ns, ..)| *at_ns);
+            let next = match self.trace.next_exchange() {
+                Ok(next) => next,
+                Err(error) => return Some(End::Damaged(error.to_string())),
+            };
+            if let Some((request, _)) = next
+                && let Action::Access(access) = request.action
+            {
+                round.access(request.at_ns, access);
+            } else {
+                let mut execute = |one: &Replayed<'_>| {
+                    if let Err(reason) = round.command(one, &mut databases) {
+                        left_out.push((one.command.name, reason));
+                    }
+                };
+                match &next {
+                    Some((request, exchange)) => {
+                        self.commands.accept(request, exchange, &mut execute)
+                    }
+                    None => self.commands.finish(&mut execute),
+                }
+                for (name, reason) in left_out.drain(..) {
+                    self.commands.leave_out(name.as_bytes(), reason);
+                }
+            }
+            let Some((request, _)) = next else { break };
+            let is_complete = self.clock != Clock::Spread || before != Some(request.at_ns);
+            let is_full = round.queues.iter().any(|queue| queue.chunk.is_full());
+            let read = round.requests.len();
+            if is_full || read >= ROUND.end || (is_complete && read >= self.round_min) {
+                return None;
+            }
+        }
+        Some(End::Reached)
+    }
+}
+
+impl WorkerQueue {
+    /// Sends the current chunk of requests to the worker, and continues with the empty chunk `next`.
+    fn send(&mut self, next: Chunk) {
+        let full = std::mem::replace(&mut self.chunk, next);
+        let sent = self
+            .feed
+            .as_ref()
+            .is_some_and(|feed| feed.send(full).is_ok());
+        if !sent {
+            self.feed = None;
+        }
+    }
+}
+
+impl Round {
+    /// Adds an operation on a single key to the chunk of the worker that is responsible for the key.
+    fn access(&mut self, at_ns: u64, access: Access<'_>) {
+        self.has_ttls |= access.ttl_s.is_some_and(|ttl_s| ttl_s > 0);
+        let queue = queue_of(&access.key, self.queues.len());
+        let recorded = self.recorded(at_ns, access);
+        self.encoded.clear();
+        match access.key {
+            Key::Id(number) => self.names.append(number, &mut self.encoded),
+            Key::Name(name) => {
+                self.encoded.extend_from_slice(&self.sending.prefix);
+                self.encoded.extend_from_slice(name);
+            }
+        }
+        if access.kind == Kind::Expire {
+            let (key, ttl_ms) = (
+                std::mem::take(&mut self.encoded),
+                recorded.ttl_ms.to_string(),
+            );
+            append_command(&[b"PEXPIRE", &key, ttl_ms.as_bytes()], &mut self.encoded);
+        }
+        self.put(queue, recorded);
+    }
+
+    /// Adds a command of a log to the chunk of the worker that is responsible for its first key.
+    fn command(&mut self, one: &Replayed<'_>, databases: &mut Databases) -> Result<(), Reason> {
+        if self.left == 0 {
+            return Ok(());
+        }
+        self.encoded.clear();
+        let mut logged = self.sending.encode(one, databases, &mut self.encoded)?;
+        self.has_ttls = self.has_ttls || recorded_ttl_ms(one.words).is_some();
+        logged.may_expire = self.has_ttls;
+        let first_key = one.keys.first().and_then(|place| one.words.get(*place));
+        let queue = queue_of(&first_key, self.queues.len());
+        let recorded = Recorded {
+            at_ns: one.at_ns,
+            operation: match one.command.name {
+                "get" if self.sending.fills => READ,
+                "getex" if self.sending.fills => READ_ALIVE,
+                _ => place_of(one.command.effect.unwrap_or(Effect::Other)),
+            },
+            condition: Condition::None,
+            size: None,
+            ttl_ms: self.sending.shortened_ttl(self.ttl_ms),
+        };
+        if let Some(chunk) = self.put(queue, recorded) {
+            chunk.logged.push(logged);
+        }
+        Ok(())
+    }
+
+    /// Adds the request in `encoded` to the chunk of the worker with the index `queue`, and returns that chunk.
+    fn put(&mut self, queue: usize, recorded: Recorded) -> Option<&mut Chunk> {
+        let chunk = &mut self.queues.get_mut(queue)?.chunk;
+        self.left -= 1;
+        self.requests.push((recorded.at_ns, queue, chunk.len()));
+        chunk.push(recorded, |out| out.extend_from_slice(&self.encoded));
+        Some(chunk)
+    }
+
+    fn recorded(&self, at_ns: u64, access: Access<'_>) -> Recorded {
+        let (operation, condition) = match access.kind {
+            Kind::Get => (READ, Condition::None),
+            Kind::Set => (WRITE, Condition::None),
+            Kind::Add => (WRITE, Condition::Absent),
+            Kind::Replace => (WRITE, Condition::Present),
+            Kind::Append => (WRITE, Condition::Keeps),
+            Kind::Update => (WRITE, Condition::PresentKeeps),
+            Kind::Delete => (DELETE, Condition::None),
+            Kind::Incr => (INCREMENT, Condition::None),
+            Kind::Expire => (place_of(Effect::Alter), Condition::None),
+        };
+        Recorded {
+            at_ns,
+            operation,
+            condition,
+            size: access.size,
+            ttl_ms: self.sending.shortened_ttl(
+                access
+                    .ttl_s
+                    .map_or(self.ttl_ms, |ttl_s| u64::from(ttl_s) * 1000),
+            ),
+        }
+    }
+}
+
+fn queue_of(key: &impl std::hash::Hash, queues: usize) -> usize {
+    if queues <= 1 {
+        return 0;
+    }
+    let hash = BuildHasherDefault::<DefaultHasher>::new().hash_one(key);
+    (hash % queues as u64) as usize
+}

@@ -1,0 +1,179 @@
+//! Lists what the replay of a trace may write, without a server: for the size of its keys, and to delete its keys by name.
+
+use std::ops::ControlFlow;
+
+use super::logged::{Databases, Sending};
+use super::reader::fills;
+use crate::load::loadgen::resp::value::Value;
+use crate::model::command_table::{Command, Flag, Growth};
+use crate::model::plan::Effect;
+use crate::requests::key_uses::number;
+use crate::requests::phase::phase_traffic::PhaseTraffic;
+use crate::requests::trace::replayed::{Commands, Replayed};
+use crate::requests::trace::{Access, Action, Key, Kind, Trace, TraceError};
+use crate::requests::traffic::{NumberedText, ValueGenerator};
+
+/// What a request stores under a key.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct Stored {
+    /// The length of its data, or `u64::MAX` if the request does not show it.
+    pub(crate) bytes: u64,
+    /// Whether it takes the place of the old value.
+    pub(crate) replaces: bool,
+}
+
+impl Stored {
+    fn whole(bytes: u64) -> Self {
+        Self {
+            bytes,
+            replaces: true,
+        }
+    }
+
+    fn by(command: &Command, words: &[Vec<u8>]) -> Self {
+        let has_option =
+            |option: &str| (words.iter()).any(|word| word.eq_ignore_ascii_case(option.as_bytes()));
+        let bytes = match command.growth(has_option) {
+            Some(Growth::Unknown | Growth::ToOffset(_)) => u64::MAX,
+            _ => words.iter().skip(2).map(|word| word.len() as u64).sum(),
+        };
+        Self {
+            bytes,
+            replaces: false,
+        }
+    }
+}
+
+/// Receives the name of a key on the server, and what is stored there.
+pub(crate) type Tell<'t> = dyn FnMut(&[u8], Stored) -> ControlFlow<()> + 't;
+
+/// Calls `tell` for every write of the phase `traffic`, as if all reads missed. `databases` is shared by the phases of a run.
+pub(crate) fn for_each_write(
+    mut trace: Trace,
+    traffic: &PhaseTraffic<'_>,
+    databases: &mut Databases,
+    tell: &mut Tell<'_>,
+) -> Result<ControlFlow<()>, TraceError> {
+    let prefix = traffic.load.recorded.as_ref().map(|one| one.prefix.clone());
+    let mut writes = Writes {
+        sending: Sending {
+            prefix: prefix.unwrap_or_default().into_bytes(),
+            is_ours: false,
+            is_cluster: false,
+            is_memcached: false,
+            fills: fills(traffic.load),
+            awaits_fills: false,
+            speedup: 1.0,
+        },
+        names: NumberedText::new(&traffic.keys.name),
+        values: ValueGenerator::new(traffic.values, traffic.seed),
+        left: traffic.load.until.count().unwrap_or(u64::MAX),
+        buffer: Vec::new(),
+    };
+    let (mut commands, mut flow) = (Commands::default(), ControlFlow::Continue(()));
+    while writes.left > 0 && flow.is_continue() {
+        let next = trace.next_exchange()?;
+        if let Some((request, _)) = next
+            && let Action::Access(access) = request.action
+        {
+            flow = writes.of_access(access, tell);
+            continue;
+        }
+        let mut execute = |one: &Replayed<'_>| {
+            if flow.is_continue() {
+                flow = writes.of_command(one, databases, tell);
+            }
+        };
+        let Some((request, exchange)) = &next else {
+            commands.finish(&mut execute);
+            break;
+        };
+        commands.accept(request, exchange, &mut execute);
+    }
+    Ok(flow)
+}
+
+struct Writes {
+    sending: Sending,
+    names: NumberedText,
+    values: ValueGenerator,
+    /// Number of requests that the phase still takes from the trace.
+    left: u64,
+    buffer: Vec<u8>,
+}
+
+impl Writes {
+    fn of_access(&mut self, access: Access<'_>, tell: &mut Tell<'_>) -> ControlFlow<()> {
+        self.left -= 1;
+        let is_read_only = access.kind == Kind::Get && !self.sending.fills;
+        if is_read_only || matches!(access.kind, Kind::Delete | Kind::Expire) {
+            return ControlFlow::Continue(());
+        }
+        let name = &mut self.buffer;
+        name.clear();
+        match access.key {
+            Key::Id(number) => self.names.append(number, name),
+            Key::Name(own) => name.extend(self.sending.prefix.iter().chain(own)),
+        }
+        let generated = || self.values.length(number(name)) as u64;
+        let bytes = access.size.map_or_else(generated, u64::from);
+        tell(name, Stored::whole(bytes))
+    }
+
+    fn of_command(
+        &mut self,
+        one: &Replayed<'_>,
+        databases: &mut Databases,
+        tell: &mut Tell<'_>,
+    ) -> ControlFlow<()> {
+        self.buffer.clear();
+        let Ok(logged) = self.sending.encode(one, databases, &mut self.buffer) else {
+            return ControlFlow::Continue(());
+        };
+        self.left = self.left.saturating_sub(1);
+        for key in &logged.looked_up {
+            let Some(fill) = &key.fill else { continue };
+            let mut bytes = 0;
+            let mut count = |words: &[&[u8]]| {
+                bytes += words
+                    .iter()
+                    .skip(2)
+                    .map(|word| word.len() as u64)
+                    .sum::<u64>()
+            };
+            let length = self.values.length(key.number);
+            fill.commands(&key.name, (length, 0), |length| vec![0; length], &mut count);
+            tell(&key.name, Stored::whole(bytes))?;
+        }
+        let command = one.command;
+        let deletes = command.effect == Some(Effect::Delete) && one.keys.len() < 2
+            || matches!(command.name, "del" | "unlink");
+        if !command.has(Flag::Write) || deletes || one.keys.is_empty() {
+            return ControlFlow::Continue(());
+        }
+        // The command as it is sent has the names of the keys on the server. MOVE has become RENAMENX there.
+        let Ok(Value::List(sent)) = Value::parse(&self.buffer) else {
+            return ControlFlow::Continue(());
+        };
+        let places = if command.name == "move" {
+            &[1, 2]
+        } else {
+            one.keys
+        };
+        for place in places {
+            let Some(Value::Text(name)) = sent.get(*place) else {
+                continue;
+            };
+            // SETEX has its TTL between the key and the value.
+            let value = one
+                .words
+                .get(place + 1 + usize::from(command.in_ms.is_some()));
+            let stored = match value.filter(|_| command.has(Flag::WholeValue)) {
+                Some(value) => Stored::whole(value.len() as u64),
+                None => Stored::by(command, one.words),
+            };
+            tell(name, stored)?;
+        }
+        ControlFlow::Continue(())
+    }
+}

@@ -1,0 +1,118 @@
+//! Advances the virtual clock of the embedded server with the requests.
+//!
+//! If the clock stood still during a phase, LRU could not distinguish keys and nothing would expire. The server must
+//! see the same time at the same request in every run, no matter how requests are grouped. So the time is sent between
+//! the requests, with a command that has no reply.
+
+use crate::requests::phase::encode::{append_command, append_number};
+
+/// The command `CLIENT REPLY SKIP`, which suppresses the reply to the next command. That is `DEBUG ADVANCE-TO`, which
+/// sets the clock to a time in microseconds with 16 digits (until the year 2286).
+const TELL: &[&[u8]] = &[b"CLIENT", b"REPLY", b"SKIP"];
+const TIME_DIGITS: u64 = 16;
+/// Step in which the virtual time advances if requests have no scheduled times. Sending the time more often would cost
+/// more than the requests.
+const STEP_US: u64 = 10_000;
+/// Step in which the virtual time advances if requests have scheduled or recorded times. It equals the resolution of
+/// expire times.
+const KNOWN_STEP_US: u64 = 1_000;
+
+/// How the server's virtual clock advances during a phase.
+#[derive(Debug, Clone, Copy, PartialEq)]
+pub struct VirtualTime {
+    /// Virtual time at the start of the phase, in microseconds since the Unix epoch.
+    pub began_us: u64,
+    /// Requests per second of virtual time, if requests have no scheduled times.
+    pub nominal_rate: f64,
+}
+
+/// Advances the server's virtual clock with the requests of one worker.
+#[derive(Debug, Clone)]
+pub(super) struct TimeTeller {
+    began_us: u64,
+    told_us: u64,
+    /// Number of requests that this worker has sent so far. `interval_us` is the virtual time between two of them.
+    requests: u64,
+    interval_us: f64,
+    command: Vec<u8>,
+    /// The length of all commands so far, which are no part of the workload.
+    pub(super) sent_bytes: u64,
+}
+
+impl TimeTeller {
+    /// Creates the state for sending the virtual time from one of `workers` workers, which share the nominal request
+    /// rate.
+    pub(super) fn new(time: VirtualTime, workers: u64) -> Self {
+        let mut command = Vec::new();
+        append_command(TELL, &mut command);
+        command.extend_from_slice(b"*3\r\n$5\r\nDEBUG\r\n$10\r\nADVANCE-TO\r\n$");
+        append_number(TIME_DIGITS, &mut command);
+        command.extend_from_slice(b"\r\n");
+        Self {
+            began_us: time.began_us,
+            told_us: 0,
+            requests: 0,
+            interval_us: workers.max(1) as f64 * 1e6 / time.nominal_rate,
+            command,
+            sent_bytes: 0,
+        }
+    }
+
+    /// Sets the server's virtual clock for a request that is scheduled `since_ns` nanoseconds after the start of the
+    /// phase.
+    pub(super) fn pass_to(&mut self, since_ns: u64, out: &mut Vec<u8>) {
+        self.tell(since_ns / 1000 / KNOWN_STEP_US * KNOWN_STEP_US, out);
+    }
+
+    /// Sets the server's virtual clock for the next request, if requests are sent at the nominal rate.
+    pub(super) fn pass(&mut self, out: &mut Vec<u8>) {
+        let since_us = (self.requests as f64 * self.interval_us) as u64;
+        self.requests += 1;
+        self.tell(since_us / STEP_US * STEP_US, out);
+    }
+
+    /// Appends the command that sets the server's virtual clock to `out`, unless the server already has that time.
+    fn tell(&mut self, since_us: u64, out: &mut Vec<u8>) {
+        if since_us <= self.told_us {
+            return;
+        }
+        self.told_us = since_us;
+        self.sent_bytes += self.command.len() as u64 + TIME_DIGITS + 2;
+        out.extend_from_slice(&self.command);
+        append_number(self.began_us.saturating_add(since_us), out);
+        out.extend_from_slice(b"\r\n");
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const SOME_TIME: VirtualTime = VirtualTime {
+        began_us: 1_767_225_600_000_000,
+        nominal_rate: 1000.0,
+    };
+
+    #[test]
+    fn the_virtual_time_is_sent_without_expecting_a_reply() {
+        let (mut teller, mut out) = (TimeTeller::new(SOME_TIME, 1), Vec::new());
+        teller.pass_to(999_999, &mut out);
+        assert!(out.is_empty(), "less than a millisecond");
+        teller.pass_to(2_500_000_000, &mut out);
+        let told = "*3\r\n$6\r\nCLIENT\r\n$5\r\nREPLY\r\n$4\r\nSKIP\r\n\
+                    *3\r\n$5\r\nDEBUG\r\n$10\r\nADVANCE-TO\r\n$16\r\n1767225602500000\r\n";
+        assert_eq!(String::from_utf8_lossy(&out), told);
+        out.clear();
+        teller.pass_to(1_000_000_000, &mut out);
+        assert!(out.is_empty(), "time does not run backwards");
+    }
+
+    #[test]
+    fn two_workers_at_a_thousand_a_second_take_a_second_for_five_hundred_each() {
+        let (mut teller, mut out) = (TimeTeller::new(SOME_TIME, 2), Vec::new());
+        (0..500).for_each(|_| teller.pass(&mut out));
+        assert_eq!(teller.told_us, 990_000);
+        teller.pass(&mut out);
+        assert_eq!(teller.told_us, 1_000_000);
+    }
+}

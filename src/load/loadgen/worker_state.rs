@@ -1,0 +1,466 @@
+//! The state shared by the tasks of a worker. They run on one thread, so no locks are needed, but no task may keep a
+//! borrow across an `await`.
+
+use std::task::{Context, Poll};
+use std::time::{Duration, Instant};
+
+use super::backoff::LONGEST;
+use super::connection::Connection;
+use super::counters::WorkerCounters;
+use super::cpu_time::ThreadUsage;
+use super::engine::{Engine, LogInFlight, Sequences};
+use super::error::LoadError;
+use super::job::{Job, Limits};
+use super::key_history::KeyHistory;
+use super::plan_details::PlanDetails;
+use super::progress::PhaseProgress;
+use super::pubsub::publisher::Publisher;
+use super::schedule::nanoseconds;
+use super::socket_counters;
+use super::value_bytes::ValueBytes;
+use super::worker::WorkerResult;
+use crate::requests::phase::phase_traffic::PhaseTraffic;
+
+/// Size in bytes of the buffer for received data, which all connections of a worker share.
+const INPUT_BYTES: usize = 256 * 1024;
+
+/// The connections, the engine and the last errors of one worker.
+pub(super) struct State {
+    origin: Instant,
+    began_ns: u64,
+    /// The connections to the server. An element is `None` while a lost connection is being re-established.
+    connections: Vec<Option<Connection>>,
+    pub(super) engine: Engine,
+    input: Vec<u8>,
+    output: Vec<u8>,
+    /// Index of the connection on which the pacer sends the next scheduled requests.
+    turn: usize,
+    pub(super) limits: Limits,
+    /// Number of connections that were lost and established again.
+    reconnects: u64,
+    /// Time since which connections have been lost and no connection has received a reply.
+    lost_since_ns: Option<u64>,
+    /// The last error that occurred on any connection.
+    last_failure: Option<LoadError>,
+    /// The error that ended the phase.
+    fault: Option<LoadError>,
+    pub(super) interrupted: bool,
+    spin_ns: u64,
+    value_bytes: ValueBytes,
+}
+
+/// Why a connection was closed.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Closed {
+    Lost,
+    /// It has had the number of requests in `reconnect_every`.
+    UsedUp,
+}
+
+impl State {
+    pub(super) fn new(
+        job: &Job<'_>,
+        connections: Vec<Connection>,
+        mut known: KeyHistory,
+        began_ns: u64,
+        number: u64,
+    ) -> Result<Self, LoadError> {
+        if let Some(applied_writes) = &mut known.applied_writes {
+            applied_writes.begin_phase(job.traffic.phase);
+        }
+        let schedule = job.schedule(began_ns, number);
+        let operations = &job.traffic.load.operations;
+        let mut tally = WorkerCounters::new(operations, schedule.is_open_loop(), began_ns)
+            .map_err(|error| LoadError::System(std::io::Error::other(error.to_string())))?;
+        tally.count_by_key_space(job.traffic.keys);
+        // The values that a replayed trace writes have no checksum.
+        let verifies = job.traffic.values.are_verified() && job.traffic.load.recorded.is_none();
+        if verifies {
+            tally.verify();
+        }
+        let publisher = Publisher::new(job, number);
+        if let Some(fan_out) = &job.traffic.load.fan_out {
+            tally.publish(fan_out);
+        }
+        let engine = Engine {
+            reads_contents: verifies || publisher.is_some(),
+            publisher,
+            source: job.traffic.source(number),
+            schedule,
+            time: job.time_teller(),
+            tally,
+            known,
+            pipeline: job.traffic.load.pipeline.max(1) as usize,
+            verifies,
+            number: 0,
+            rules: job.traffic.rules(),
+            is_counted: None,
+            log: LogInFlight::default(),
+            sequences: None,
+            wanted: None,
+            batch: Vec::new(),
+            drawn: Vec::new(),
+            follow_ups: 0,
+            in_flight: 0,
+            full_since_ns: None,
+            has_room: false,
+            ended: false,
+            closing: false,
+            batches: 0,
+        };
+        Ok(Self {
+            origin: job.origin,
+            began_ns,
+            connections: connections.into_iter().map(Some).collect(),
+            engine,
+            input: vec![0; INPUT_BYTES],
+            output: Vec::new(),
+            turn: 0,
+            limits: job.limits,
+            reconnects: 0,
+            lost_since_ns: None,
+            last_failure: None,
+            fault: None,
+            interrupted: false,
+            spin_ns: 0,
+            value_bytes: ValueBytes::Unknown,
+        })
+    }
+
+    /// Applies what the plan says about the requests of `traffic` beyond their job. It must be called before the first request.
+    pub(super) fn use_details(&mut self, traffic: &PhaseTraffic<'_>, details: &PlanDetails) {
+        let (operations, options) = (&traffic.load.operations, details.phase(traffic.phase));
+        let is_cluster = self
+            .connections
+            .iter_mut()
+            .flatten()
+            .any(|one| one.cluster().is_some());
+        let engine = &mut self.engine;
+        if traffic.load.recorded.is_none() && traffic.load.fan_out.is_none() {
+            engine
+                .source
+                .encoder
+                .use_details(operations, &options, &details.data);
+            let cycle = details.cycles.get(traffic.phase as usize);
+            engine
+                .source
+                .follow(cycle.and_then(Option::as_ref), traffic);
+            engine.sequences = Sequences::new(operations, &options, is_cluster, &mut engine.rules);
+            engine.wanted = engine.sequences.as_ref().map(|_| Vec::new());
+        }
+        self.value_bytes = match details.reads_existing_keys {
+            true => ValueBytes::Unknown,
+            false => ValueBytes::of(traffic, &details.data),
+        };
+        for (rule, operation) in engine.rules.iter_mut().zip(operations) {
+            rule.weighs = self.value_bytes == ValueBytes::Added && operation.reads_whole_values();
+        }
+    }
+
+    pub(super) fn now(&self) -> u64 {
+        nanoseconds(self.origin.elapsed())
+    }
+
+    pub(super) fn advance(&mut self) -> PhaseProgress {
+        let now_ns = self.now();
+        let engine = &mut self.engine;
+        let (taken, owed) = (engine.schedule.taken(), engine.schedule.owed(now_ns));
+        PhaseProgress {
+            elapsed_ns: now_ns.saturating_sub(self.began_ns),
+            due: taken + owed + engine.follow_ups,
+            requests: taken.saturating_sub(engine.in_flight),
+            in_flight: engine.in_flight,
+            owed,
+            ..engine.tally.so_far()
+        }
+    }
+
+    /// Returns the number of connections, including lost ones.
+    pub(super) fn connections(&self) -> usize {
+        self.connections.len()
+    }
+
+    /// Whether the phase has failed, or all requests have been sent and answered.
+    pub(super) fn is_over(&mut self) -> bool {
+        self.fault.is_some() || self.engine.is_done()
+    }
+
+    /// Ends the phase with an error, unless there already is one.
+    pub(super) fn fail(&mut self, fault: LoadError) {
+        self.fault.get_or_insert(fault);
+    }
+
+    /// Reads and sends on the connection with this `index` as far as possible without waiting. Returns `Ready` when the
+    /// connection is closed.
+    pub(super) fn poll(&mut self, index: usize, cx: &mut Context<'_>) -> Poll<Closed> {
+        if let Err(fault) = self.serve(index, cx) {
+            self.fail_pending(index, fault);
+        }
+        if let Some(Some(connection)) = self.connections.get_mut(index)
+            && connection.pending.is_empty()
+            && let Some(successor) = connection.successor.take()
+        {
+            *connection = *successor;
+            cx.waker().wake_by_ref();
+            if self.engine.schedule.is_open_loop() {
+                self.send_due(self.now());
+            }
+        }
+        let Some(place) = self.connections.get_mut(index).filter(|one| one.is_some()) else {
+            return Poll::Ready(Closed::Lost);
+        };
+        match place.take_if(|connection| self.engine.is_used_up(connection)) {
+            Some(_) => Poll::Ready(Closed::UsedUp),
+            None => Poll::Pending,
+        }
+    }
+
+    /// Reads replies from the connection with this `index` and sends further requests, until no more replies are
+    /// available.
+    pub(super) fn serve(&mut self, index: usize, cx: &mut Context<'_>) -> Result<(), LoadError> {
+        let Some(Some(connection)) = self.connections.get_mut(index) else {
+            return Ok(());
+        };
+        connection.poll_flush(cx).map_err(LoadError::Disconnected)?;
+        if !self.engine.schedule.is_open_loop() && connection.pending.is_empty() {
+            let now_ns = nanoseconds(self.origin.elapsed());
+            self.engine.fill_pipeline(
+                connection,
+                connection.accepted(usize::MAX),
+                now_ns,
+                &mut self.output,
+            );
+            send(connection, &mut self.output)?;
+        }
+        while let Poll::Ready(come) = connection.poll_receive(cx, &mut self.input) {
+            let come = come.and_then(closed).map_err(LoadError::Disconnected)?;
+            let now_ns = nanoseconds(self.origin.elapsed());
+            let bytes = self.input.get(..come).unwrap_or_default();
+            self.engine
+                .handle_replies(connection, bytes, now_ns, &mut self.output)?;
+            self.lost_since_ns = None;
+            self.engine.fill_pipeline(
+                connection,
+                connection.accepted(usize::MAX),
+                now_ns,
+                &mut self.output,
+            );
+            send(connection, &mut self.output)?;
+        }
+        Ok(())
+    }
+
+    /// Distributes scheduled requests evenly over the connections, with one write for each. Returns false if some could
+    /// not be sent, because all pipelines are full or connections are lost.
+    pub(super) fn send_due(&mut self, now_ns: u64) -> bool {
+        let mut left = self.engine.schedule.sendable(now_ns);
+        let count = self.connections.len();
+        let each = usize::try_from(left.div_ceil(count.max(1) as u64)).unwrap_or(usize::MAX);
+        for step in 0..count {
+            if left == 0 {
+                break;
+            }
+            let at = (self.turn + step) % count;
+            let Some(Some(connection)) = self.connections.get_mut(at) else {
+                continue;
+            };
+            self.engine.fill_pipeline(
+                connection,
+                connection.accepted(each),
+                now_ns,
+                &mut self.output,
+            );
+            left = self.engine.schedule.sendable(now_ns);
+            if let Err(fault) = send(connection, &mut self.output) {
+                self.fail_pending(at, fault);
+            }
+            if left == 0 {
+                self.turn = (at + 1) % count;
+            }
+        }
+        if left > 0 {
+            self.engine.note_backlog(now_ns);
+        }
+        left == 0
+    }
+
+    /// Closes connections on which a reply has taken longer than the time limit.
+    pub(super) fn drop_stalled(&mut self) {
+        let (now_ns, limit_ns) = (self.now(), nanoseconds(self.limits.reply));
+        for index in 0..self.connections.len() {
+            let waits = self
+                .connections
+                .get(index)
+                .and_then(Option::as_ref)
+                .and_then(|connection| connection.pending.front())
+                .is_some_and(|sent| now_ns.saturating_sub(sent.sent_ns) >= limit_ns);
+            if waits {
+                self.fail_pending(index, LoadError::Timeout(self.limits.reply));
+            }
+        }
+    }
+
+    /// Closes a connection and counts its pending requests as failed.
+    fn fail_pending(&mut self, index: usize, fault: LoadError) {
+        let Some(connection) = self.connections.get_mut(index).and_then(Option::take) else {
+            return;
+        };
+        connection.wake();
+        // The requests in `output` are not sent any more. They are already counted as pending on this connection.
+        self.output.clear();
+        let now_ns = self.now();
+        let timed_out_ns = match fault {
+            LoadError::Timeout(limit) => nanoseconds(limit),
+            _ => u64::MAX,
+        };
+        self.engine.fail_pending(&connection, timed_out_ns, now_ns);
+        // A server may close an idle connection; this is not an error.
+        if !connection.pending.is_empty() || !fault.is_transient() {
+            self.record_connection_error(fault);
+        }
+    }
+
+    /// Records a connection error. The error ends the phase if reconnecting cannot help or has failed for too long.
+    pub(super) fn record_connection_error(&mut self, fault: LoadError) {
+        let now_ns = self.now();
+        let since_ns = *self.lost_since_ns.get_or_insert(now_ns);
+        if !fault.is_transient() {
+            self.fail(fault);
+        } else if now_ns.saturating_sub(since_ns) > nanoseconds(self.limits.unreachable) {
+            self.fail(LoadError::Unreachable {
+                within: self.limits.unreachable,
+                last: Box::new(fault),
+            });
+        } else {
+            self.last_failure = Some(fault);
+        }
+    }
+
+    /// Returns the last connection error if the server was unreachable at the end of the phase, and had been for so
+    /// long that clients must have tried to reconnect.
+    fn still_gone(&mut self, now_ns: u64) -> Option<LoadError> {
+        let gone_ns = now_ns.saturating_sub(self.lost_since_ns?);
+        let is_told = self.interrupted || gone_ns < nanoseconds(LONGEST);
+        let last = self.last_failure.take().filter(|_| !is_told)?;
+        Some(LoadError::Unreachable {
+            within: Duration::from_millis(gone_ns / 1_000_000),
+            last: Box::new(last),
+        })
+    }
+
+    /// Replaces a closed connection and sends waiting requests. `is_heard` tells whether the server has already sent a reply
+    /// on the new connection.
+    pub(super) fn restore(
+        &mut self,
+        index: usize,
+        connection: Connection,
+        closed: Closed,
+        is_heard: bool,
+    ) {
+        if let Some(place) = self.connections.get_mut(index) {
+            *place = Some(connection);
+            self.reconnects += u64::from(closed == Closed::Lost);
+        }
+        if is_heard {
+            self.lost_since_ns = None;
+        }
+        // The pacer ends after the last scheduled time, even if requests are still waiting for a connection.
+        if closed == Closed::Lost || self.engine.schedule.is_open_loop() {
+            let now_ns = self.now();
+            self.send_due(now_ns);
+        }
+    }
+
+    /// Lets `successor` take the place of a connection as soon as that loses no request.
+    pub(super) fn replace(&mut self, index: usize, successor: Connection) {
+        if let Some(Some(connection)) = self.connections.get_mut(index) {
+            connection.successor = Some(Box::new(successor));
+            connection.wake();
+        }
+    }
+
+    /// Counts the time since `before` (a time and a number of batches) as busy-waiting, if no reply has arrived since.
+    pub(super) fn note_spin(&mut self, before: (u64, u64)) {
+        if self.engine.batches == before.1 {
+            self.spin_ns += self.now().saturating_sub(before.0);
+        }
+    }
+
+    /// Records the latencies of requests that got no reply or were never sent, and returns the results of the phase.
+    pub(super) fn finish(&mut self) -> Result<WorkerResult, LoadError> {
+        let now_ns = self.now();
+        for connection in self.connections.iter().flatten() {
+            self.engine.mark_uncertain(connection);
+        }
+        let engine = &mut self.engine;
+        let end_ns = now_ns.min(engine.schedule.end_ns());
+        let (mut in_flight, taken) = (0, engine.schedule.taken());
+        let mut tally = std::mem::replace(
+            &mut engine.tally,
+            WorkerCounters::new(&[], false, now_ns).map_err(|_| LoadError::Panicked)?,
+        );
+        tally.begin_batch(now_ns);
+        for sent in self
+            .connections
+            .iter()
+            .flatten()
+            .flat_map(Connection::pending_requests)
+        {
+            tally.unanswered(*sent, now_ns);
+            in_flight += 1;
+        }
+        while engine.schedule.is_open_loop()
+            && let Some(due_ns) = engine.schedule.take_unsent(end_ns)
+        {
+            tally.never_sent(due_ns, now_ns);
+            in_flight += 1;
+        }
+        let due = engine.schedule.taken() + engine.follow_ups;
+        let damage = engine.schedule.trace_error().map(LoadError::Trace);
+        let gone = self.still_gone(now_ns);
+        let engine = &mut self.engine;
+        let mut measured = tally.finish(now_ns);
+        if let ValueBytes::Each(size) = self.value_bytes {
+            measured.totals.value_bytes.hits = measured.counts.hits.saturating_mul(size);
+            measured.totals.value_bytes.misses = measured.counts.misses.saturating_mul(size);
+        }
+        let mut sockets = socket_counters::take();
+        let of_clock = engine.time.as_ref().map_or(0, |time| time.sent_bytes);
+        sockets.sent = sockets.sent.saturating_sub(of_clock);
+        measured.totals.sockets = Some(sockets);
+        Ok(WorkerResult {
+            measured,
+            known: std::mem::take(&mut engine.known),
+            taken,
+            due,
+            in_flight,
+            ended_ns: now_ns,
+            usage: ThreadUsage::default(),
+            spin_s: self.spin_ns as f64 * 1e-9,
+            reconnects: self.reconnects,
+            fault: self.fault.take().or(gone).or(damage),
+            interrupted: self.interrupted,
+        })
+    }
+}
+
+/// Sends the requests in `output` and clears it.
+#[inline]
+fn send(connection: &mut Connection, output: &mut Vec<u8>) -> Result<(), LoadError> {
+    if output.is_empty() {
+        return Ok(());
+    }
+    let result = connection.send(output).map_err(LoadError::Disconnected);
+    output.clear();
+    result
+}
+
+/// Converts the result of a read that returned 0 bytes to an error, because it means that the server has closed the
+/// connection.
+fn closed(come: usize) -> std::io::Result<usize> {
+    if come == 0 {
+        Err(std::io::ErrorKind::UnexpectedEof.into())
+    } else {
+        Ok(come)
+    }
+}

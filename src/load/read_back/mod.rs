@@ -1,0 +1,4 @@
+//! Compares what a server holds after a run with the writes that it has acknowledged.
+
+pub(crate) mod applied_writes;
+pub(crate) mod lost_writes;

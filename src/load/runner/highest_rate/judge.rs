@@ -1,0 +1,211 @@
+//! Judges one trial of a search: whether it has met the objective, and if not, whose fault that was.
+
+use std::time::Duration;
+
+use super::Conclusion;
+use crate::load::runner::warnings::{BUSY, CROWDED, OFF, Warning};
+use crate::model::plan::metric::{AnyMetric, PhaseMeasure};
+use crate::model::plan::{Expectation, Plan, Unit, search::Search};
+use crate::model::recording::metric::{Scope, Selector};
+use crate::model::recording::pauses::has_backlog;
+use crate::model::recording::records::{
+    Doubt, FigureKind, Interval, Latency, PhaseRecord, Repetition, VariantRecord,
+};
+use crate::model::recording::search::{Limit, Purpose, SearchRecord, Trial};
+use crate::model::stats::format;
+use crate::requests::workload::expression::Side;
+use crate::verdicts::gate::expectations::verdict;
+
+/// A server that answers less than this share of the rate has not kept up, whatever the timeline says.
+const ANSWERED_MIN: f64 = 0.75;
+/// With less CPU time than this share, the load generator catches up after each wait for a core.
+const WORKING: f64 = 0.25;
+/// If it waits for a core for more than this share of the time, it also reads the replies late.
+const STARVED: f64 = 0.2;
+/// Such waits can look like a queue, but rarely lower the answered rate to this share.
+const CLEARLY_LESS: f64 = 0.9;
+
+pub(in crate::load::runner) struct Judge<'a> {
+    plan: &'a Plan,
+    search: &'a Search,
+    conditions: Vec<Expectation>,
+    /// The first time that the objective limits, with this limit.
+    latency: Option<(AnyMetric, f64)>,
+}
+
+impl<'a> Judge<'a> {
+    pub(in crate::load::runner) fn new(plan: &'a Plan, search: &'a Search) -> Self {
+        let conditions = plan.conditions_of(search);
+        let limited = conditions.iter().filter_map(|one| match one.sides(plan) {
+            [Side::Metric(metric), Side::Number(limit)]
+            | [Side::Number(limit), Side::Metric(metric)] => Some((metric, limit)),
+            _ => None,
+        });
+        let latency = limited
+            .into_iter()
+            .find(|(metric, _)| metric.definition().unit == Unit::Seconds);
+        Self {
+            plan,
+            search,
+            conditions,
+            latency,
+        }
+    }
+
+    /// `record` and `timeline` are the results of a trial whose requests were scheduled for `length`.
+    pub(in crate::load::runner) fn trial(
+        &self,
+        (purpose, rate): (Purpose, f64),
+        length: Duration,
+        record: PhaseRecord,
+        timeline: &[Interval],
+    ) -> Trial {
+        let length_s = length.as_secs_f64();
+        let backlog = has_backlog(
+            timeline.iter(),
+            record.started_s..record.started_s + length_s,
+        );
+        let answered = record.operations as f64 / record.due.max(1) as f64;
+        let round_trip_s = record.latency.min_s;
+        let answered_rate =
+            rate * answered * length_s / (record.elapsed_s - round_trip_s).max(length_s);
+        // At a very low rate, the last third of a trial can be without a request.
+        let has_backlog = backlog.unwrap_or(rate * length_s >= 10.0);
+        let kept_up = record.in_flight == 0 && !has_backlog && answered_rate >= ANSWERED_MIN * rate;
+        let queued = record.queued as f64 > OFF * record.due as f64;
+        let variant = alone(record.clone());
+        let is_met = kept_up && self.holds(&variant);
+        Trial {
+            purpose,
+            rate,
+            answered_rate,
+            latency_s: self
+                .selector()
+                .value(&variant)
+                .filter(|seconds| seconds.is_finite()),
+            kept_up,
+            queued,
+            missed: (!is_met).then(|| self.cause(record, answered_rate / rate, kept_up, queued)),
+        }
+    }
+
+    /// The record of a search; without a `conclusion`, it has ended early.
+    pub(in crate::load::runner) fn record(
+        &self,
+        trials: Vec<Trial>,
+        conclusion: Option<Conclusion>,
+    ) -> SearchRecord {
+        SearchRecord {
+            objective: self.search.objective_text(),
+            highest_rate: conclusion.map(|one| one.highest_rate),
+            missed_rate: conclusion.and_then(|one| one.missed_rate),
+            limit: conclusion.map(|one| one.limit),
+            latency: match self.selector() {
+                Selector::Requests(_, measure) => measure.title(),
+                Selector::Run(_) => String::new(),
+            },
+            latency_limit_s: self.latency.map(|(_, limit)| limit),
+            trials,
+        }
+    }
+
+    fn selector(&self) -> Selector<'_> {
+        let own = self
+            .latency
+            .and_then(|(metric, _)| Selector::of(self.plan, metric));
+        own.unwrap_or_else(|| {
+            Scope::phase(&self.search.phase).metric(PhaseMeasure::LatencyPercentile(99.0))
+        })
+    }
+
+    fn holds(&self, variant: &VariantRecord) -> bool {
+        self.conditions
+            .iter()
+            .all(|one| verdict(self.plan, one, variant).held)
+    }
+
+    /// `answered` is the share of the rate that was answered. Requests also wait for connections if the server is too slow, so only another trial can blame these.
+    fn cause(&self, mut record: PhaseRecord, answered: f64, kept_up: bool, queued: bool) -> Limit {
+        let thread_s = record.elapsed_s * record.client_threads.max(1) as f64;
+        let working = (record.client_cpu_s - record.client_spin_s) / thread_s;
+        let delayed = record.client_delayed_s / thread_s;
+        if working > BUSY {
+            return Limit::Generator;
+        }
+        if working > WORKING && working + delayed > BUSY {
+            return if delayed > STARVED {
+                Limit::Machine
+            } else {
+                Limit::Generator
+            };
+        }
+        if !kept_up && delayed > STARVED && answered > CLEARLY_LESS {
+            return Limit::Machine;
+        }
+        if !kept_up || record.failed() > 0 || self.latency.is_none() {
+            return Limit::Server;
+        }
+        let is_out_of_reach =
+            |service: &Latency| self.latency.is_some_and(|(_, limit)| service.min_s > limit);
+        let Some(service_time) = record
+            .service_time
+            .take()
+            .filter(|times| !is_out_of_reach(times))
+        else {
+            return Limit::Server;
+        };
+        record.latency = service_time;
+        let is_late = !queued && self.holds(&alone(record));
+        match is_late {
+            _ if delayed > STARVED => Limit::Machine,
+            true if delayed > CROWDED => Limit::Machine,
+            true => Limit::Generator,
+            false => Limit::Server,
+        }
+    }
+}
+
+fn alone(record: PhaseRecord) -> VariantRecord {
+    let repetition = Repetition {
+        phases: vec![record],
+        ..Repetition::default()
+    };
+    VariantRecord {
+        label: String::new(),
+        directives: Vec::new(),
+        repetitions: vec![repetition],
+    }
+}
+
+/// Says what to change if the server was not the limit of the search in `phase`.
+pub(in crate::load::runner) fn warning(
+    variant: &str,
+    phase: &str,
+    conclusion: Conclusion,
+) -> Option<Warning> {
+    let rate = format::short(conclusion.missed_rate?);
+    let why = match conclusion.limit {
+        Limit::Server | Limit::Maximum => return None,
+        Limit::Connections => {
+            "requests waited for a free connection, and a higher rate met it with four times as many of them in flight. \
+            Unless your real clients are as few, raise `clients` or `pipeline`"
+        }
+        Limit::Generator => {
+            "cachebench could not send the requests in time. Use more `threads`, a larger `pipeline`, or a faster machine"
+        }
+        Limit::Machine => {
+            "cachebench had to wait for a CPU core. Stop other programs, or run the server on another machine"
+        }
+    };
+    Some(Warning {
+        text: format!(
+            "phase `{phase}` of `{variant}`: the server may allow a higher rate. {rate} requests/s missed the objective because {why}"
+        ),
+        doubt: Doubt {
+            warning: 0,
+            variant: Some(variant.to_owned()),
+            phase: Some(phase.to_owned()),
+            figures: vec![FigureKind::Speed],
+        },
+    })
+}

@@ -1,0 +1,147 @@
+//! Finds the `maxmemory` setting with which a given number of keys fits.
+
+use std::collections::HashSet;
+use std::ops::ControlFlow;
+
+use super::{repetition, warnings};
+use crate::load::loadgen::StopFlag;
+use crate::load::targets::TargetError;
+use crate::load::targets::calibrate_maxmemory;
+use crate::load::targets::calibrate_maxmemory::{Calibration, TraceKeys};
+use crate::model::plan::{Action, Load, Plan};
+use crate::requests::key_uses::key_uses;
+use crate::requests::traces;
+use crate::requests::traffic::belady::Use;
+
+/// Maximum number of requests that are read from a trace to find its keys. This takes up to 150 MiB of memory.
+const SCANNED_MAX: u64 = 1 << 23;
+
+/// Finds the `maxmemory` setting with which `wanted` keys fit. If the plan replays a trace that writes keys, the keys
+/// of the trace are used.
+///
+/// # Errors
+///
+/// When a server cannot be started, or when the best limit differs from `wanted` by more than the plan allows.
+pub(super) fn calibrate(
+    plan: &Plan,
+    wanted: u64,
+    interrupt: &StopFlag,
+) -> Result<Calibration, TargetError> {
+    let mut loads = plan.phases.iter().filter_map(|phase| match &phase.action {
+        Action::Load(load) => Some(load),
+        Action::Pause(_) => None,
+    });
+    let trace = loads.find_map(|load| {
+        let stored = stored_keys(load, wanted)?;
+        Some(TraceKeys {
+            load,
+            count: stored.keys,
+            requests: (stored.requests_for_wanted, stored.requests),
+            open: &repetition::replaying,
+        })
+    });
+    let found = calibrate_maxmemory::calibrate(plan, wanted, trace, interrupt)?;
+    allowed(wanted, found, plan.capacity_tolerance, explanation(plan))
+}
+
+/// Returns the function that explains why a server has no limit for exactly the wanted number of keys.
+pub(super) fn explanation(plan: &Plan) -> fn(u64, Calibration) -> String {
+    match plan.is_on_memcached() {
+        true => warnings::missed_by_pages,
+        false => warnings::missed_capacity,
+    }
+}
+
+/// Returns an error if the number of keys that fit differs from the wanted one by more than `tolerance`.
+fn allowed(
+    wanted: u64,
+    found: Calibration,
+    tolerance: f64,
+    explain: fn(u64, Calibration) -> String,
+) -> Result<Calibration, TargetError> {
+    if missed(wanted, found) > tolerance {
+        let percent = (missed(wanted, found) * 100.0).ceil();
+        // A tolerance of more than 100 % is not possible.
+        let cure = if percent <= 100.0 {
+            format!(
+                ". To accept this difference, write `capacity: {{ keys: {wanted}, tolerance: {percent}% }}`"
+            )
+        } else {
+            String::new()
+        };
+        return Err(TargetError::Capacity(explain(wanted, found) + &cure));
+    }
+    Ok(found)
+}
+
+/// Returns the relative difference between the wanted number of keys and the number that fits.
+pub(super) fn missed(wanted: u64, found: Calibration) -> f64 {
+    found.off(wanted) as f64 / wanted.max(1) as f64
+}
+
+/// How many keys the start of a trace writes, and with how many requests.
+struct Stored {
+    keys: u64,
+    requests: u64,
+    /// Number of requests until the wanted number of keys is stored, or all requests if there are fewer keys.
+    requests_for_wanted: u64,
+}
+
+/// Reads the trace until it has written twice the wanted number of keys. Returns `None` if the phase replays no trace,
+/// or if the trace writes no keys.
+fn stored_keys(load: &Load, wanted: u64) -> Option<Stored> {
+    let recorded = load.recorded.as_deref()?;
+    let fills = load.operations.first()?.follow.is_some();
+    let most = load.until.count().unwrap_or(u64::MAX).min(SCANNED_MAX);
+    let mut trace = traces::open(recorded).ok()?;
+    let (mut keys, mut requests, mut enough) = (HashSet::new(), 0, None);
+    // If the trace is damaged, the run says so.
+    let _ = trace.for_each_replayed(|request| {
+        if requests >= most || keys.len() as u64 >= wanted.saturating_mul(2) {
+            return ControlFlow::Break(());
+        }
+        key_uses(request, &mut |one| {
+            if one.used == Some(Use::Write) || one.used == Some(Use::Read) && fills {
+                keys.insert(one.id);
+            }
+        });
+        requests += 1;
+        if keys.len() as u64 >= wanted {
+            enough.get_or_insert(requests);
+        }
+        ControlFlow::Continue(())
+    });
+    (!keys.is_empty()).then(|| Stored {
+        keys: keys.len() as u64,
+        requests,
+        requests_for_wanted: enough.unwrap_or(requests),
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::load::targets::memory_overhead::MemoryOverhead;
+
+    #[test]
+    fn a_limit_with_too_many_keys_is_rejected_with_the_causes() {
+        let found = Calibration {
+            maxmemory_bytes: 18 << 20,
+            fitting_keys: 9391,
+            is_full: true,
+            besides: MemoryOverhead {
+                backlog: 10 << 20,
+                slots: 0,
+                clients: 20 << 10,
+            },
+        };
+        let allowed =
+            |wanted, found, tolerance| allowed(wanted, found, tolerance, warnings::missed_capacity);
+        let refused = allowed(6000, found, 0.05).unwrap_err().to_string();
+        let causes = "10 MiB for the replication backlog, 20 KiB for connection buffers";
+        assert!(refused.contains(causes), "{refused}");
+        assert!(refused.contains("9,391 keys") && refused.contains("tolerance"));
+        assert!(allowed(6000, found, 0.6).is_ok());
+        assert!(allowed(9000, found, 0.05).is_ok());
+    }
+}

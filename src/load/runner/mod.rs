@@ -1,0 +1,397 @@
+//! Runs a plan with all variants, repetitions and phases, and returns the recording.
+//!
+//! Nothing here prints. An [`Observer`] receives the progress, and a [`StopFlag`] stops the run early. If a server
+//! crashes or the user stops the run, the results so far are kept, and [`Outcome`] contains the reason.
+
+pub(crate) mod ab_test;
+mod application;
+mod detect_cluster;
+mod events;
+mod evictions;
+mod free_memory;
+mod highest_rate;
+mod key_memory;
+mod key_names;
+mod key_statistics;
+mod last_second;
+mod maxmemory;
+mod moved_keys;
+pub(crate) mod needs;
+mod node_figures;
+mod observer;
+mod own_count;
+pub(crate) mod own_data;
+mod own_plans;
+mod pages;
+mod reconcile;
+mod recovery;
+mod repetition;
+mod scale;
+mod slot_load;
+mod threads;
+mod to_recording;
+pub(crate) mod trace_summary;
+mod unclear_reads;
+mod unplanned_failovers;
+mod warm_up;
+mod warnings;
+mod written_keys;
+
+use crate::model::host;
+use crate::requests::check_traces::{Look, look};
+use std::borrow::Cow;
+use std::time::Instant;
+
+pub(crate) use crate::load::loadgen::latency_buckets::LatencyBuckets;
+pub(crate) use crate::load::loadgen::{PhaseProgress, StopFlag};
+pub use observer::{Event, NoObserver, Observer, PhaseLength, Progress};
+pub use threads::threads;
+
+use crate::load::origin::Origin;
+use crate::load::parts::Meeting;
+use crate::load::targets;
+use crate::load::targets::{Reservation, TargetError};
+use crate::model::plan::{Capacity, Plan};
+use crate::model::recording::records::{
+    Doubt, Outcome, Recording, Repetition, SCHEMA, Server, VariantRecord,
+};
+use crate::requests::workload;
+use crate::verdicts::gate::expectations;
+use own_plans::OwnPlans;
+use repetition::End;
+use warnings::Warning;
+
+/// Why a run gives no recording. Each message says what the user can do.
+#[derive(Debug, thiserror::Error)]
+pub enum RunError {
+    /// The workload does not give the external server a permission that the plan needs.
+    #[error("{0}")]
+    NotAllowed(String),
+    /// The server could not be started, reached or configured.
+    #[error("{0}")]
+    Target(String),
+    /// A trace is missing or invalid.
+    #[error("{0}")]
+    Trace(String),
+    /// Another part of the run is lost or has failed. The text names it.
+    #[error("{0}")]
+    Parts(String),
+    /// The user stopped the run before the first measurement.
+    #[error("interrupted before anything was measured; nothing was recorded")]
+    Interrupted,
+}
+
+/// Runs `plan` and returns the recording.
+///
+/// `command` is recorded as the command line of the run. It must not contain passwords.
+///
+/// # Errors
+///
+/// Only before the first measurement. Later errors and interrupts end the run, and the recording says so with
+/// `Outcome::Failed` or `Outcome::Interrupted`.
+pub fn run(
+    plan: &Plan,
+    command: Vec<String>,
+    observer: &mut dyn Observer,
+    interrupt: &StopFlag,
+) -> Result<Recording, RunError> {
+    run_part(plan, command, observer, interrupt, None)
+}
+
+/// Like [`run`], but together with the other `parts`, if there are any. Part 1 returns the results of all parts, and every
+/// other part its own.
+///
+/// # Errors
+///
+/// See [`run`].
+pub fn run_part(
+    plan: &Plan,
+    command: Vec<String>,
+    observer: &mut dyn Observer,
+    interrupt: &StopFlag,
+    mut parts: Option<&mut Meeting>,
+) -> Result<Recording, RunError> {
+    let interrupt = &interrupt.for_one_run();
+    let look = look(plan).map_err(RunError::Trace)?;
+    let plan = &resolve(plan, &look, interrupt).inspect_err(|error| {
+        if let Some(parts) = parts.as_mut() {
+            parts.fail(&format!("{}: {error}", parts.own_name()));
+        }
+    })?;
+    if parts.is_some() {
+        scale::refuse(plan, "a run in parts")?;
+    }
+    let (plan, scaled) = &scale::to_server(plan.clone(), observer, interrupt)?;
+    let plans: Vec<Plan> = plan.own_plans().into_iter().map(Cow::into_owned).collect();
+    let started_at = jiff::Timestamp::now().to_string();
+    let mut run = Run::new(plan, observer, interrupt);
+    run.own_plans = OwnPlans::new(plan.matrix(), &plans);
+    run.parts = parts;
+    run.warn(look.remarks);
+    run.warn(scaled.iter().map(|text| warnings::remark(text)));
+    let outcome = run.run_all_variants();
+    run.warn(targets::take_unrestored());
+    run.tell_pages();
+    let servers = run.take_servers();
+    let outcome = run.part(outcome);
+    let expectations = match run.is_first() {
+        true => expectations::verdicts(plan, &run.variants),
+        false => Vec::new(),
+    };
+    let parts = run.parts.as_ref().map(|parts| parts.records());
+    let measured = run
+        .variants
+        .iter()
+        .flat_map(|variant| &variant.repetitions)
+        .any(|repetition| !repetition.phases.is_empty());
+    let (outcome, server) = match (outcome, run.server) {
+        (outcome, Some(server)) if measured => (outcome, server),
+        (Err(RunEnd::Failed(error)), _) => return Err(error),
+        _ => return Err(RunError::Interrupted),
+    };
+    let outcome = match outcome {
+        Ok(()) => Outcome::Complete,
+        Err(RunEnd::Interrupted) => Outcome::Interrupted,
+        Err(RunEnd::Failed(error)) => Outcome::Failed(error.to_string()),
+    };
+    let mut recording = Recording {
+        schema: SCHEMA.to_owned(),
+        cachebench: env!("CARGO_PKG_VERSION").to_owned(),
+        started_at,
+        command,
+        outcome,
+        plan: plan.clone(),
+        server,
+        machine: host::machine(),
+        expectations,
+        parts: parts.unwrap_or_default(),
+        variants: run.variants,
+        warnings: run.warnings,
+        doubts: run.doubts,
+        merged: Vec::new(),
+    };
+    recording.set_servers(&servers);
+    recording.sum_up_warnings(&run.warned_in);
+    Ok(recording.masked())
+}
+
+/// Adds to the plans of all variants what their traces and their servers tell.
+fn resolve(plan: &Plan, look: &Look, interrupt: &StopFlag) -> Result<Plan, RunError> {
+    let mut plan = plan.clone();
+    plan.try_change_all(|own| {
+        let resolved = own_data::resolve(detect_cluster::resolve(own, interrupt)?, interrupt)?;
+        *own = look.clone().within(resolved.into_owned());
+        Ok(())
+    })?;
+    Ok(plan)
+}
+
+/// Why a run ended early.
+#[derive(Debug)]
+enum RunEnd {
+    Interrupted,
+    Failed(RunError),
+}
+
+/// Tells the other parts if this one has failed, so that they end too.
+fn tell_failure(parts: &mut Meeting, outcome: &Result<(), RunEnd>) {
+    match outcome {
+        Err(RunEnd::Failed(RunError::Parts(text))) => parts.fail(text),
+        Err(RunEnd::Failed(error)) => parts.fail(&format!("{}: {error}", parts.own_name())),
+        _ => {}
+    }
+}
+
+struct Run<'a> {
+    /// The plan of the current variant.
+    plan: &'a Plan,
+    own_plans: OwnPlans<'a>,
+    observer: &'a mut dyn Observer,
+    interrupt: &'a StopFlag,
+    began: Instant,
+    /// The other processes that run the same plan; `None` if this one runs it alone.
+    parts: Option<&'a mut Meeting>,
+    /// Number of repetitions that have begun, over all variants.
+    begun: u64,
+    /// The database behind the application; `None` without an application.
+    origin: Option<Origin>,
+    /// The name, version and configuration of the first server of the current target.
+    server: Option<Server>,
+    /// The `maxmemory` setting for all variants of the current plan in bytes; `None` if the plan sets no capacity.
+    maxmemory_bytes: Option<u64>,
+    variants: Vec<VariantRecord>,
+    warnings: Vec<String>,
+    /// The metrics that each warning makes unreliable.
+    doubts: Vec<Doubt>,
+    /// The index of a warning with each repetition in which it arose.
+    warned_in: Vec<(usize, usize)>,
+    pages: pages::PageLog,
+}
+
+impl<'a> Run<'a> {
+    fn new(plan: &'a Plan, observer: &'a mut dyn Observer, interrupt: &'a StopFlag) -> Self {
+        let variants = plan.variants.iter().map(|variant| VariantRecord {
+            label: variant.label.clone(),
+            directives: variant.directives.clone(),
+            repetitions: Vec::new(),
+        });
+        Self {
+            plan,
+            own_plans: OwnPlans::default(),
+            observer,
+            interrupt,
+            began: Instant::now(),
+            parts: None,
+            begun: 0,
+            origin: None,
+            server: None,
+            maxmemory_bytes: None,
+            variants: variants.collect(),
+            warnings: Vec::new(),
+            doubts: Vec::new(),
+            warned_in: Vec::new(),
+            pages: pages::PageLog::default(),
+        }
+    }
+
+    /// Runs all variants once for each repetition, instead of all repetitions of one variant together. So changes of
+    /// the machine over time affect all variants equally.
+    fn run_all_variants(&mut self) -> Result<(), RunEnd> {
+        self.with_each_plan(|run| targets::permit(run.plan).map_err(|error| run.stop(error)))?;
+        // The leases on an external server are kept until the end, so that no other run can start between two
+        // repetitions.
+        let _reservation = match self.is_first() {
+            true => Some(self.prepare()?),
+            false => None,
+        };
+        let variants = self.plan.variants.len();
+        for repetition in 0..self.plan.repeat.max(1) {
+            for place in 0..variants {
+                // Each repetition starts with another variant, so that none is always the first.
+                self.repeat((place + repetition as usize) % variants, repetition)?;
+            }
+        }
+        Ok(())
+    }
+
+    /// Ends the meeting with the other parts, and returns why the run ended for all of them.
+    fn part(&mut self, outcome: Result<(), RunEnd>) -> Result<(), RunEnd> {
+        let Some(parts) = self.parts.as_mut() else {
+            return outcome;
+        };
+        let outcome = match outcome {
+            Err(RunEnd::Interrupted) => match parts.failure() {
+                Some(text) => Err(RunEnd::Failed(RunError::Parts(text))),
+                None => Err(RunEnd::Interrupted),
+            },
+            outcome => outcome,
+        };
+        tell_failure(parts, &outcome);
+        // If part 1 is gone, the command line saves the results of this part.
+        let left = parts.leave().map_err(RunEnd::from);
+        match (outcome, left) {
+            (Err(RunEnd::Interrupted), Err(left)) => Err(left),
+            (outcome, left) => outcome.and(left),
+        }
+    }
+
+    /// Reserves the server for this run, and does everything that precedes the first repetition.
+    fn prepare(&mut self) -> Result<Reservation, RunEnd> {
+        self.with_each_plan(|run| {
+            free_memory::check(run.plan, run.interrupt).map_err(|error| run.stop(error))
+        })?;
+        self.note_pages_before()?;
+        let reservation = targets::reserve(&self.all_plans(), self.interrupt);
+        let reservation = reservation.map_err(|error| self.stop(error))?;
+        self.warn(
+            reservation
+                .remarks
+                .iter()
+                .map(|text| warnings::remark(text)),
+        );
+        self.with_each_plan(|run| {
+            run.warn(workload::warnings(run.plan));
+            run.set_memory_limit()
+        })?;
+        self.start_origin()?;
+        self.warm_up()?;
+        Ok(reservation)
+    }
+
+    /// Determines the `maxmemory` setting for the capacity of the plan.
+    fn set_memory_limit(&mut self) -> Result<(), RunEnd> {
+        // Sharded servers divide the capacity evenly.
+        let is_sharded = matches!(
+            self.plan.deployment().servers,
+            crate::model::plan::Servers::Sharded(_)
+        );
+        let one = is_sharded.then(|| self.plan.on_one_server(self.plan.single_target()));
+        let plan = one.as_ref().unwrap_or(self.plan);
+        self.maxmemory_bytes = match plan.capacity {
+            Capacity::AsConfigured => None,
+            Capacity::Bytes(bytes) => Some(bytes),
+            Capacity::Keys(keys) => {
+                self.observer.on(Event::Calibrating { keys });
+                let found = maxmemory::calibrate(plan, keys, self.interrupt)
+                    .map_err(|error| self.stop(error))?;
+                let (maxmemory_bytes, fitting_keys) = (found.maxmemory_bytes, found.fitting_keys);
+                self.observer.on(Event::Calibrated {
+                    maxmemory_bytes,
+                    fitting_keys,
+                });
+                self.warn(warnings::calibration(self.plan, keys, found));
+                Some(maxmemory_bytes)
+            }
+        };
+        Ok(())
+    }
+
+    /// Runs one repetition of a variant. If it fails, its results until then are kept.
+    fn repeat(&mut self, variant: usize, number: u32) -> Result<(), RunEnd> {
+        self.use_plan_of(variant);
+        let End { repetition, stop } = self.repetition(variant, number);
+        self.keep(variant, repetition);
+        stop.map_or(Ok(()), Err)
+    }
+
+    fn keep(&mut self, variant: usize, repetition: Option<Repetition>) {
+        if let (Some(variant), Some(repetition)) = (self.variants.get_mut(variant), repetition) {
+            variant.repetitions.push(repetition);
+        }
+    }
+
+    /// Sends new warnings to the observer and adds them to the recording.
+    fn warn<W: Into<Warning>>(&mut self, warnings: impl IntoIterator<Item = W>) {
+        for warning in warnings {
+            let Warning { text, doubt } = warning.into();
+            let known = self.warnings.iter().position(|one| *one == text);
+            let index = known.unwrap_or_else(|| {
+                self.observer.on(Event::Warning(&text));
+                self.warnings.push(text);
+                self.warnings.len() - 1
+            });
+            // Other parts send all their warnings so far after each repetition.
+            let begun = self.begun.checked_sub(1).filter(|_| self.parts.is_none());
+            let repetition = begun.map(|begun| begun as usize / self.plan.variants.len().max(1));
+            self.warned_in
+                .extend(repetition.map(|number| (index, number)));
+            let doubt = Doubt {
+                warning: index,
+                ..doubt
+            };
+            if !self.doubts.contains(&doubt) {
+                self.doubts.push(doubt);
+            }
+        }
+    }
+
+    /// Returns why the run ends after `error`. If the user has stopped the run, the error is only a consequence of
+    /// that.
+    fn stop(&self, error: TargetError) -> RunEnd {
+        match error {
+            _ if self.interrupt.is_stopped() => RunEnd::Interrupted,
+            TargetError::NotAllowed(why) => RunEnd::Failed(RunError::NotAllowed(why)),
+            other => RunEnd::Failed(RunError::Target(other.to_string())),
+        }
+    }
+}

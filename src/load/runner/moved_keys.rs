@@ -1,0 +1,60 @@
+//! Counts the keys that events give to another server, such as an added one.
+
+use std::ops::Range;
+use std::sync::Arc;
+
+use crate::load::loadgen::Access;
+use crate::load::loadgen::cluster::{Map, Router};
+use crate::model::plan::{ClusterAction, Event, KeySpace, Plan};
+use crate::requests::traffic::KeyNames;
+
+/// Of a larger key space, this number of keys at equal distances is looked at.
+const KEYS_MAX: u64 = 200_000;
+
+/// Which server had which key at one time.
+pub(super) struct Placement {
+    map: Arc<Map>,
+    router: Router,
+    owners: Vec<u16>,
+}
+
+impl Placement {
+    /// Returns the placement at the start of the `phases` with these indices, if one of their events moves keys.
+    pub(super) fn before(plan: &Plan, phases: Range<usize>, access: &Access) -> Option<Self> {
+        let moves = |event: &Event| {
+            phases.contains(&event.phase) && matches!(event.deed, ClusterAction::MigrateSlots(_))
+        };
+        // The names of a trace's keys are unknown.
+        let is_known = plan.loads().all(|load| load.recorded.is_none());
+        access
+            .cluster
+            .as_ref()
+            .filter(|_| is_known && plan.events.iter().any(moves))
+            .map(Self::of)
+    }
+
+    fn of(map: &Arc<Map>) -> Self {
+        Self {
+            map: Arc::clone(map),
+            router: map.router(),
+            owners: map.owners(),
+        }
+    }
+
+    fn server(&self, key: &[u8]) -> Option<&u16> {
+        self.owners.get(usize::from(self.router.slot(key)))
+    }
+
+    /// Returns how many of `keys` belong to another server now, and how many were looked at.
+    pub(super) fn moved_since(&self, keys: &KeySpace) -> (u64, u64) {
+        let (now, names, mut name) = (Self::of(&self.map), KeyNames::new(keys), Vec::new());
+        let count = keys.count.min(KEYS_MAX);
+        let has_moved = |place: &u64| {
+            name.clear();
+            let key = u128::from(*place) * u128::from(keys.count) / u128::from(count);
+            names.append(key as u64, &mut name);
+            self.server(&name) != now.server(&name)
+        };
+        ((0..count).filter(has_moved).count() as u64, count)
+    }
+}

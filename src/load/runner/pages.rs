@@ -1,0 +1,135 @@
+//! Tells which pages of a running memcached were of no use to the variants, and which ones the run leaves in their slab classes.
+
+use super::repetition::RepetitionState;
+use super::warnings::{OFF, Warning, remark};
+use super::{Run, RunEnd};
+use crate::load::loadgen::StopFlag;
+use crate::load::targets::memcached::pages::{IdlePages, Pages};
+use crate::model::plan::Endpoint;
+use crate::model::recording::records::FigureKind;
+use crate::model::recording::unequal_starts::UNEQUAL_STARTS;
+use crate::model::stats::format;
+
+/// More size classes than these are counted instead of named.
+const CLASSES_MAX: usize = 4;
+const CURE: &str = "Restart the server, or use `--target spawn:memcached`, which starts a new one for each variant and repetition";
+
+#[derive(Default)]
+pub(super) struct PageLog {
+    /// Each running memcached with its pages before the run.
+    servers: Vec<(Endpoint, Pages)>,
+    starts: Vec<Start>,
+}
+
+/// A repetition on a running memcached.
+struct Start {
+    label: String,
+    pages: IdlePages,
+    /// Whether the server evicted keys or refused writes. Otherwise, more pages would have changed nothing.
+    was_full: bool,
+}
+
+impl Start {
+    /// Whether the results suffered because more than `usual` pages were idle.
+    fn lacks_more_than(&self, usual: u64) -> bool {
+        let more = self.pages.idle.saturating_sub(usual);
+        self.was_full && more as f64 > OFF * self.pages.limit as f64
+    }
+}
+
+impl Run<'_> {
+    /// Call this before the run writes anything.
+    pub(super) fn note_pages_before(&mut self) -> Result<(), RunEnd> {
+        let plans = self.all_plans().into_iter();
+        for plan in plans.filter(|plan| plan.is_on_memcached()) {
+            let servers = plan.target.endpoint().map(Endpoint::each_server);
+            for server in servers.into_iter().flatten() {
+                let is_same = |(known, _): &(Endpoint, Pages)| {
+                    known.first_address() == server.first_address()
+                };
+                if !self.pages.servers.iter().any(is_same) {
+                    let pages = Pages::at(&server, &plan.timeouts, self.interrupt);
+                    let pages = pages.map_err(|error| self.stop(error))?;
+                    (self.pages.servers).extend(pages.map(|pages| (server, pages)));
+                }
+            }
+        }
+        Ok(())
+    }
+
+    /// Call this at the end of a repetition, before its keys are deleted.
+    pub(super) fn note_idle_pages(&mut self, state: &mut RepetitionState, was_full: bool) {
+        let variant = self.plan.variants.get(state.variant);
+        let start = state.server.idle_pages().zip(variant);
+        self.pages
+            .starts
+            .extend(start.map(|(pages, variant)| Start {
+                label: variant.label.clone(),
+                pages,
+                was_full,
+            }));
+    }
+
+    /// Call this after the run has cleaned up.
+    pub(super) fn tell_pages(&mut self) {
+        let PageLog { servers, starts } = std::mem::take(&mut self.pages);
+        self.warn(about_idle_pages(&starts));
+        // A run that has not begun has no result that could say this.
+        for (server, before) in servers.iter().filter(|_| !starts.is_empty()) {
+            // The user may have stopped the run, and still wants to know what it leaves.
+            if let Ok(Some(now)) = Pages::at(server, &self.plan.timeouts, &StopFlag::new()) {
+                self.warn(about_left_pages(server, &now.left_since(before)));
+            }
+        }
+    }
+}
+
+fn pages(count: u64) -> String {
+    let plural = if count == 1 { "" } else { "s" };
+    format!("{} page{plural}", format::count(count))
+}
+
+fn about_idle_pages(starts: &[Start]) -> Option<Warning> {
+    let best = starts.iter().min_by_key(|one| one.pages.idle)?;
+    let worst = starts.iter().filter(|one| one.lacks_more_than(0));
+    let worst = worst.max_by_key(|one| one.pages.idle)?;
+    let lack = format!(
+        "memcached was full, while size classes that did not need them held {} of its {}",
+        format::count(worst.pages.idle),
+        pages(worst.pages.limit)
+    );
+    let is_compared = starts.iter().any(|one| one.label != best.label);
+    if is_compared && worst.lacks_more_than(best.pages.idle) {
+        return Some(Warning::from(format!(
+            "{UNEQUAL_STARTS}, so none is ranked. With `{}`, {lack}; with `{}` they held {}. {CURE}",
+            worst.label,
+            best.label,
+            format::count(best.pages.idle)
+        )));
+    }
+    let mut warning = Warning::from(format!(
+        "{lack}, so it kept fewer keys than a new server would. {CURE}"
+    ));
+    warning.doubt.figures = vec![FigureKind::Keys];
+    Some(warning)
+}
+
+/// `left` has the chunk size and the number of pages of each class.
+fn about_left_pages(server: &Endpoint, left: &[(u64, u64)]) -> Option<Warning> {
+    let count: u64 = left.iter().map(|(_, pages)| pages).sum();
+    let sizes = left.iter().map(|(bytes, _)| format::bytes(*bytes as f64));
+    let sizes = format::list(&sizes.collect::<Vec<_>>(), CLASSES_MAX);
+    let why = match left.iter().all(|(_, pages)| *pages == 1) {
+        true => "A size class keeps its last page until the server restarts",
+        false => {
+            "The server did not move pages (`slabs reassign`), or a move could have cost keys of others; its `slab_automove` or a \
+             restart frees them"
+        }
+    };
+    (count > 0).then(|| {
+        remark(&format!(
+            "the run leaves {} of 1 MiB on {server} empty, but reserved for items of {sizes}, so items of other sizes are evicted that much earlier. {why}",
+            pages(count)
+        ))
+    })
+}

@@ -1,0 +1,163 @@
+//! Sends the trials of a phase that searches for the highest rate. `highest_rate` decides which.
+
+use std::time::Duration;
+
+use super::RepetitionState;
+use crate::load::loadgen::PhaseResult;
+use crate::load::runner::highest_rate::{History, Judge, warning};
+use crate::load::runner::to_recording::{self, Counters, Seen};
+use crate::load::runner::{Event, PhaseLength, Run, RunEnd};
+use crate::model::limits;
+use crate::model::plan::{Action, Load, Phase, PhaseEnd, Rate, search::Search};
+use crate::model::recording::search::{Purpose, Trial};
+use crate::model::stats::format;
+
+/// A trial with more requests in flight has this many times as many.
+const MORE: u32 = 4;
+/// Servers accept this many clients, also if they were started with room for fewer.
+const CLIENTS_MAX: u32 = 4000;
+
+/// The results of a trial, which can become those of the phase.
+struct Sent {
+    phase: Phase,
+    driven: PhaseResult,
+    seen: Seen,
+}
+
+impl Run<'_> {
+    /// Runs the phase `index`, whose load is `load`. Its results are those of the trial that confirms the highest rate.
+    pub(super) fn search(
+        &mut self,
+        state: &mut RepetitionState,
+        index: usize,
+        load: &Load,
+        search: &Search,
+    ) -> Result<(), RunEnd> {
+        let judge = Judge::new(self.plan, search);
+        let (mut trials, mut kept) = (Vec::new(), None::<(Trial, Sent)>);
+        let ended_early = loop {
+            let Some(step) = (History {
+                search,
+                trials: &trials,
+            })
+            .next() else {
+                break None;
+            };
+            let own = load_of(step, load, search, state.application.is_some());
+            let length = own.until.elapsed().unwrap_or(search.trial);
+            state.trial = trials.len() as u64 + 1;
+            let sent = self.send_trial(state, index, &own, &search.phase, (step.1, length))?;
+            let Sent { driven, seen, .. } = &sent;
+            if driven.fault.is_some() || driven.interrupted {
+                break Some(sent);
+            }
+            let record =
+                to_recording::phase(&search.phase, &own, &self.plan.keys, driven, seen.clone());
+            let timeline = to_recording::timeline(
+                index,
+                &driven.measured.intervals,
+                driven.began_ns,
+                driven.ended_ns,
+            );
+            let trial = judge.trial(step, length, record, &timeline);
+            trials.push(trial);
+            if kept
+                .as_ref()
+                .is_none_or(|(best, _)| rank(&trial) >= rank(best))
+            {
+                kept = Some((trial, sent));
+            }
+        };
+        state.trial = 0;
+        let conclusion = ended_early.is_none().then(|| {
+            History {
+                search,
+                trials: &trials,
+            }
+            .conclusion()
+        });
+        let Some(Sent {
+            phase,
+            driven,
+            seen,
+        }) = ended_early.or(kept.map(|(_, sent)| sent))
+        else {
+            return Ok(());
+        };
+        let end = self.keep_phase(state, index, &phase, driven, seen);
+        if let Some(record) = state.repetition.phases.last_mut() {
+            record.set_search(Some(&judge.record(trials, conclusion)));
+        }
+        let label = self.label(state.variant);
+        self.warn(conclusion.and_then(|one| warning(&label, &search.phase, one)));
+        end
+    }
+
+    fn send_trial(
+        &mut self,
+        state: &mut RepetitionState,
+        index: usize,
+        load: &Load,
+        name: &str,
+        (rate, length): (f64, Duration),
+    ) -> Result<Sent, RunEnd> {
+        self.observer.on(Event::PhaseBegan {
+            phase: index,
+            name: &format!("{name}, trial {} at {}/s", state.trial, format::short(rate)),
+            extent: PhaseLength::Seconds(length.as_secs_f64()),
+        });
+        let phase = Phase {
+            name: name.to_owned(),
+            action: Action::Load(load.clone()),
+            beside: false,
+        };
+        let before = Counters::of(&mut state.server);
+        let driven = self.drive(state, index, std::slice::from_ref(&phase));
+        let driven =
+            driven.map_err(|fault| self.fault(state, &format!("phase `{name}`"), &fault))?;
+        let mut driven = driven.into_iter().next().ok_or(RunEnd::Interrupted)?;
+        state.known = std::mem::take(&mut driven.known);
+        state.left_out.clear();
+        let seen = before.until_now(&mut state.server);
+        Ok(Sent {
+            phase,
+            driven,
+            seen,
+        })
+    }
+}
+
+/// The trial with the highest rank stands for the phase: the highest confirmed rate, or else the lowest rate.
+fn rank(trial: &Trial) -> f64 {
+    match (trial.purpose, trial.missed) {
+        (Purpose::Confirm, None) => trial.rate,
+        _ => -trial.rate,
+    }
+}
+
+fn load_of(
+    (purpose, rate): (Purpose, f64),
+    load: &Load,
+    search: &Search,
+    has_application: bool,
+) -> Load {
+    let mut own = load.clone();
+    own.pace = match load.pace {
+        Rate::Poisson(_) => Rate::Poisson(rate),
+        _ => Rate::Constant(rate),
+    };
+    if purpose == Purpose::Search {
+        own.until = PhaseEnd::Elapsed(search.trial);
+    }
+    // Requests that follow each other may need their connection for themselves, and an application has no pipeline.
+    let needs_clients = has_application
+        || load.pipeline == 1 && load.operations.iter().any(|one| one.follow.is_some());
+    match purpose {
+        Purpose::MoreInFlight if needs_clients => {
+            own.clients = (load.clients * MORE).min(CLIENTS_MAX).max(load.clients)
+        }
+        Purpose::MoreInFlight => own.pipeline = (load.pipeline * MORE).min(limits::PIPELINE as u32),
+        Purpose::Search | Purpose::Confirm => {}
+    }
+    own
+}

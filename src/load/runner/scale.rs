@@ -1,0 +1,149 @@
+//! Scales a workload to the memory limit of an external server, for `capacity` with `scale: true`.
+
+use std::time::Duration;
+
+use super::{Observer, RunError, free_memory, key_memory};
+use crate::load::loadgen::StopFlag;
+use crate::load::targets::{self, RunningTarget, TargetError};
+use crate::model::limits;
+use crate::model::plan::{Operation, Plan, Scaling, Ttl};
+use crate::model::stats::format;
+use crate::requests::phase::encode::Encoder;
+use crate::requests::traffic::{KeyNames, ValueGenerator};
+
+/// The TTL of keys on a server that may evict only keys with one. It is longer than a run.
+const TTL: Duration = Duration::from_secs(24 * 60 * 60);
+/// A server that shows its limit gets at most so many times as much data. It may compress values, or keep some on a disk.
+const LIMITS_WRITTEN: u64 = 2;
+
+/// Returns an error if `plan` is to be scaled, which `who` cannot do.
+pub(super) fn refuse(plan: &Plan, who: &str) -> Result<(), RunError> {
+    match is_wanted(plan) {
+        false => Ok(()),
+        true => Err(RunError::NotAllowed(format!(
+            "{who} cannot scale the workload to the server; run it once with `cachebench run`, write the numbers of keys from that \
+             report into the workload, and remove `capacity`"
+        ))),
+    }
+}
+
+/// Returns `plan` for the size of its servers, and remarks that say what was changed.
+pub(super) fn to_server(
+    mut plan: Plan,
+    observer: &mut dyn Observer,
+    interrupt: &StopFlag,
+) -> Result<(Plan, Vec<String>), RunError> {
+    let mut remarks = Vec::new();
+    if !is_wanted(&plan) {
+        return Ok((plan, remarks));
+    }
+    observer.on_step("writing keys until the server is full");
+    let changed = plan.try_change_all(|own| {
+        let remark = own.scaling().map(|scaling| scale(own, scaling, interrupt));
+        remarks.extend(remark.transpose()?);
+        Ok::<(), TargetError>(())
+    });
+    match changed {
+        Ok(()) => Ok((plan, remarks)),
+        Err(_) if interrupt.is_stopped() => Err(RunError::Interrupted),
+        Err(TargetError::NotAllowed(why)) => Err(RunError::NotAllowed(why)),
+        Err(other) => Err(RunError::Target(other.to_string())),
+    }
+}
+
+fn is_wanted(plan: &Plan) -> bool {
+    plan.own_plans().iter().any(|own| own.scaling().is_some())
+}
+
+fn scale(plan: &mut Plan, scaling: Scaling, interrupt: &StopFlag) -> Result<String, TargetError> {
+    targets::permit(plan)?;
+    free_memory::check(plan, interrupt)?;
+    let _reservation = targets::reserve(&[&*plan], interrupt)?;
+    let mut server =
+        RunningTarget::start(plan, &plan.target, &plan.directives, plan.seed, interrupt)?;
+    free_memory::guard(plan, &mut server, 1, interrupt)?;
+    server
+        .check_same_policy()
+        .inspect_err(|_| server.refuse())?;
+    let ttls = match server.policy()? {
+        Some(policy) if policy.starts_with("volatile-") => {
+            format!("; its policy `{policy}` evicts only keys with a TTL")
+        }
+        Some(_) => String::new(),
+        None => "; it may evict only keys with a TTL".to_owned(),
+    };
+    let ttls = match !ttls.is_empty() && plan.add_ttls(TTL) {
+        true => format!("{ttls}, so SET gives them one of 24 hours"),
+        false => String::new(),
+    };
+    let fitting = fitting_keys(plan, scaling, &mut server, interrupt)?;
+    // With three digits, most runs on one server have the same workload, so that they can be compared.
+    let factor = fitting as f64 / scaling.keys as f64;
+    let factor = format!("{factor:.2e}").parse().unwrap_or(factor);
+    plan.scale(factor);
+    let remark = format!(
+        "{} was full with {} keys, so the keys and requests of the workload were multiplied by {factor}{ttls}",
+        plan.target.name(),
+        format::count(fitting)
+    );
+    Ok(remark)
+}
+
+fn fitting_keys(
+    plan: &Plan,
+    scaling: Scaling,
+    server: &mut RunningTarget,
+    interrupt: &StopFlag,
+) -> Result<u64, TargetError> {
+    let name = plan.target.name();
+    let limit = server.total_maxmemory()?;
+    if limit == Some(0) {
+        return Err(TargetError::NotAllowed(format!(
+            "{name} has no memory limit, so it would never evict a key; set its `maxmemory`, or remove `scale` and add --allow config"
+        )));
+    }
+    let key_bytes = key_memory::data_bytes_per_key(plan).max(1);
+    let possible = (u128::from(limits::PROBED_KEYS) * u128::from(scaling.keys))
+        / u128::from(plan.keys.count.max(scaling.keys));
+    let possible = possible as u64;
+    let too_many = || {
+        TargetError::NotAllowed(format!(
+            "{name} has room for so many keys that the workload would have more than {}; use larger values, as in --set \
+             values.fixed=10kb",
+            format::count(limits::PROBED_KEYS)
+        ))
+    };
+    if limit.is_some_and(|bytes| bytes / (key_bytes + key_memory::OVERHEAD_BYTES) > possible) {
+        return Err(too_many());
+    }
+    let bytes = limit.map_or(scaling.up_to_bytes, |bytes| {
+        bytes.saturating_mul(LIMITS_WRITTEN)
+    });
+    let most = (bytes / key_bytes).clamp(1, possible.max(1));
+    let expires = plan.loads().any(|load| load.ttl != Ttl::None);
+    let values = ValueGenerator::of(&plan.keys, &plan.values, plan.seed);
+    let set = Encoder::new(
+        KeyNames::new(&plan.keys),
+        values,
+        Ttl::After(TTL),
+        &[Operation::set(expires)],
+    );
+    match server.count_fitting_keys(&set, most, interrupt)? {
+        Some(0) => Err(TargetError::NotAllowed(format!(
+            "{name} kept no key of this workload; use smaller values, or delete keys there"
+        ))),
+        Some(keys) => Ok(keys),
+        None if most == possible => Err(too_many()),
+        None => Err(TargetError::NotAllowed(format!(
+            "{name} took {} without evicting or rejecting a key, and they were deleted again; {}",
+            format::bytes(bytes as f64),
+            match limit {
+                Some(_) =>
+                    "it does not keep to the limit in its INFO, so remove `capacity` and write the numbers of keys yourself",
+                None =>
+                    "if its limit is higher, allow more, as in --set capacity.up_to=10gb. A service that grows by itself needs a \
+                         maximum size first",
+            }
+        ))),
+    }
+}

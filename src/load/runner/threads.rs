@@ -1,0 +1,51 @@
+//! Chooses the number of threads of the load generator, if the workload does not set it.
+
+use std::thread::available_parallelism;
+
+use crate::model::plan::{Plan, Target, Threads};
+
+/// Returns the number of threads on which the clients of `plan` run.
+#[must_use]
+pub fn threads(plan: &Plan) -> u64 {
+    let cores = available_parallelism().map_or(1, |cores| cores.get() as u64);
+    match plan.threads {
+        Threads::Fixed(count) => u64::from(count),
+        Threads::Auto => suitable(&plan.target, cores),
+    }
+}
+
+/// Returns the number of threads for a server `target` on a machine with `cores` available cores.
+fn suitable(target: &Target, cores: u64) -> u64 {
+    let taken = u64::from(target.is_local());
+    // With several threads, the order of requests would be random, and a virtual clock would no longer give
+    // reproducible results.
+    if target.has_virtual_clock() {
+        1
+    } else {
+        cores.saturating_sub(taken).max(1)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::model::plan::{Address, ClockKind, Endpoint};
+
+    #[test]
+    fn one_core_is_left_for_a_server_on_this_machine() {
+        let endpoint = |host: &str| {
+            let host = host.to_owned();
+            Target::Endpoint(Endpoint::at(Address::Tcp { host, port: 6379 }))
+        };
+        let embedded = |clock| Target::Embedded { clock };
+        for (target, cores, expected) in [
+            (embedded(ClockKind::Virtual), 8, 1),
+            (embedded(ClockKind::Real), 8, 7),
+            (embedded(ClockKind::Real), 1, 1),
+            (endpoint("127.0.0.1"), 4, 3),
+            (endpoint("cache.example.com"), 4, 4),
+        ] {
+            assert_eq!(suitable(&target, cores), expected, "{target:?}");
+        }
+    }
+}

@@ -1,0 +1,283 @@
+//! Converts the measurements of the load generator to the records of a recording.
+
+use std::collections::BTreeMap;
+
+use hdrhistogram::Histogram;
+
+use crate::load::loadgen::PhaseResult;
+use crate::load::loadgen::cluster::RedirectCounts;
+use crate::load::loadgen::counters::Totals;
+use crate::load::loadgen::counters::{Measured, MeasuredKind};
+use crate::load::loadgen::timeline::Intervals;
+use crate::load::targets::{CpuTimes, RunningTarget};
+use crate::model::plan::{KeySpace, Load, Rate};
+use crate::model::recording::later_fields::{Bytes, Transactions};
+use crate::model::recording::records::reads_by_space;
+use crate::model::recording::records::{
+    ClusterRecord, FanOutRecord, Interval, Latency, PhaseRecord,
+};
+
+const SECONDS_PER_NS: f64 = 1e-9;
+
+/// The CPU time that the server has used during a phase, and the requests and redirections in a cluster during the
+/// phase.
+#[derive(Debug, Clone, Default)]
+pub(super) struct Seen {
+    server_cpu_s: Option<f64>,
+    cluster: Option<ClusterRecord>,
+}
+
+/// The CPU time that the server has used up to a moment, and the numbers of requests and redirections in a cluster up
+/// to then.
+pub(super) struct Counters {
+    cpu: CpuTimes,
+    node_cpu_s: BTreeMap<String, f64>,
+    redirects: Option<RedirectCounts>,
+}
+
+impl Counters {
+    pub(super) fn of(server: &mut RunningTarget) -> Self {
+        Self {
+            cpu: server.cpu_times(),
+            node_cpu_s: server.node_cpu_s(),
+            redirects: server.redirect_counts(),
+        }
+    }
+
+    /// Returns the differences between the current counters of `server` and these earlier ones.
+    pub(super) fn until_now(self, server: &mut RunningTarget) -> Seen {
+        let now = Self::of(server);
+        let redirects = now.redirects.zip(self.redirects.as_ref());
+        Seen {
+            server_cpu_s: now.cpu.since_s(&self.cpu),
+            cluster: redirects.map(|(after, before)| {
+                cluster(&after.since(before), &now.node_cpu_s, &self.node_cpu_s)
+            }),
+        }
+    }
+}
+
+fn cluster(
+    redirects: &RedirectCounts,
+    cpu_s: &BTreeMap<String, f64>,
+    cpu_s_before: &BTreeMap<String, f64>,
+) -> ClusterRecord {
+    let by_node = redirects.requests.iter();
+    let since = |(node, now): (&String, &f64)| {
+        let before = cpu_s_before.get(node).copied().unwrap_or_default();
+        // A restarted node counts its CPU time from 0 again.
+        (
+            node.clone(),
+            if *now < before { *now } else { now - before },
+        )
+    };
+    ClusterRecord {
+        moved: redirects.moved,
+        asked: redirects.asked,
+        requests_by_node: by_node
+            .map(|(node, count)| (node.to_string(), *count))
+            .collect(),
+        cpu_s_by_node: cpu_s.iter().map(since).collect(),
+    }
+}
+
+/// Creates the record of a phase that sent requests.
+pub(super) fn phase(
+    name: &str,
+    load: &Load,
+    keys: &KeySpace,
+    driven: &PhaseResult,
+    seen: Seen,
+) -> PhaseRecord {
+    let measured = &driven.measured;
+    let elapsed_s = driven.ended_ns.saturating_sub(driven.began_ns) as f64 * SECONDS_PER_NS;
+    let mut record = PhaseRecord {
+        name: name.to_owned(),
+        started_s: started_s(driven),
+        elapsed_s,
+        operations: measured.counts.operations,
+        operations_by_kind: by_kind(measured, |kind| kind.answered),
+        latency_by_kind: latency_by_kind(measured),
+        errors: measured.errors(),
+        unspecific_error: (measured.unspecific_error().as_deref())
+            .map(crate::support::mask::ids_in),
+        due: driven.due,
+        in_flight: driven.in_flight,
+        hits: measured.counts.hits,
+        misses: measured.counts.misses,
+        reads_by_space: reads_by_space(keys, &measured.reads_by_space),
+        verified: measured.verified,
+        fan_out: fan_out(driven),
+        application: driven.application.clone(),
+        applied: None,
+        offered_rate: match load.pace {
+            Rate::Closed if load.is_open_loop() => {
+                Some(driven.due as f64 / elapsed_s.max(SECONDS_PER_NS))
+            }
+            Rate::Closed => None,
+            Rate::Constant(per_second) | Rate::Poisson(per_second) => Some(per_second),
+            Rate::Profile(_) => Some(driven.due as f64 / elapsed_s.max(SECONDS_PER_NS)),
+        },
+        throughput: if elapsed_s > 0.0 {
+            measured.counts.operations as f64 / elapsed_s
+        } else {
+            0.0
+        },
+        latency: Latency::of(&measured.latency),
+        service_time: measured.service.as_ref().map(Latency::of),
+        lateness: measured.lateness.as_ref().map(Latency::of),
+        queued: measured.queued,
+        client_threads: driven.workers,
+        client_cpu_s: driven.cpu_s,
+        client_spin_s: driven.spin_s,
+        client_delayed_s: driven.delayed_s,
+        reconnects: driven.reconnects,
+        cluster: seen.cluster,
+        server_cpu_s: seen.server_cpu_s,
+        drawn: None,
+    };
+    record.set_missing_fields(measured.fields.missing);
+    add_totals(&mut record, &measured.totals, load);
+    record
+}
+
+fn add_totals(record: &mut PhaseRecord, totals: &Totals, load: &Load) {
+    let (count, aborts) = (totals.transactions, totals.aborts);
+    record.set_transactions(
+        load.has_transactions()
+            .then_some(Transactions { count, aborts }),
+    );
+    record.set_value_bytes(totals.value_bytes);
+    let Some(sockets) = &totals.sockets else {
+        return;
+    };
+    let (sent, received) = (sockets.sent, sockets.received);
+    record.set_bytes(Some(Bytes { sent, received }));
+    if let Some(times) = &sockets.connects {
+        record.set_connect_times(Latency::of(&times.whole), Latency::of(&times.tls_handshake));
+    }
+}
+
+/// Computes `figure` for every operation that got replies. The keys of the result are the names of the operations.
+fn by_kind<T>(measured: &Measured, figure: impl Fn(&MeasuredKind) -> T) -> BTreeMap<String, T> {
+    let answered = measured
+        .by_operation
+        .iter()
+        .filter(|kind| kind.answered > 0);
+    answered
+        .map(|kind| (kind.name.clone(), figure(kind)))
+        .collect()
+}
+
+/// Creates the record of messages sent with PUBLISH, and of their deliveries to subscribers.
+fn fan_out(driven: &PhaseResult) -> Option<FanOutRecord> {
+    let (published, heard) = (driven.measured.published?, driven.heard.as_ref()?);
+    let mut record = FanOutRecord {
+        published: published.messages,
+        expected: published.expected,
+        reached: published.reached,
+        delivered: heard.delivered,
+        lost: 0,
+        unanswered: published.unanswered,
+        doubtful: published.doubtful,
+        undetermined: 0,
+        is_partial: false,
+        out_of_order: heard.out_of_order,
+        foreign: heard.foreign,
+        disconnected: heard.disconnected,
+        resubscribed: heard.resubscribed,
+        resubscribe_max_s: heard.resubscribe_time.as_secs_f64(),
+        delivery: Latency::of(&heard.from_due),
+        transit: Latency::of(&heard.from_send),
+        clock_error_s: None,
+        listener_cpu_s: heard.cpu_s,
+    };
+    record.balance(false);
+    Some(record)
+}
+
+/// Returns the latency of each operation. The result is empty if there is only one, because its latency is that of the
+/// phase.
+fn latency_by_kind(measured: &Measured) -> BTreeMap<String, Latency> {
+    match measured.by_operation.len() {
+        0 | 1 => BTreeMap::new(),
+        _ => by_kind(measured, |kind| Latency::of(&kind.latency)),
+    }
+}
+
+/// Creates the record of a pause. `None` would need an invalid histogram, so it cannot happen in practice.
+pub(super) fn pause(name: &str, started_s: f64, elapsed_s: f64) -> Option<PhaseRecord> {
+    let empty = Histogram::new(1).ok()?;
+    Some(PhaseRecord {
+        name: name.to_owned(),
+        started_s,
+        elapsed_s,
+        operations: 0,
+        operations_by_kind: BTreeMap::new(),
+        latency_by_kind: BTreeMap::new(),
+        errors: BTreeMap::new(),
+        unspecific_error: None,
+        due: 0,
+        in_flight: 0,
+        hits: 0,
+        misses: 0,
+        reads_by_space: BTreeMap::new(),
+        verified: None,
+        fan_out: None,
+        application: None,
+        applied: None,
+        offered_rate: None,
+        throughput: 0.0,
+        latency: Latency::of(&empty),
+        service_time: None,
+        lateness: None,
+        queued: 0,
+        client_threads: 0,
+        client_cpu_s: 0.0,
+        client_spin_s: 0.0,
+        client_delayed_s: 0.0,
+        reconnects: 0,
+        cluster: None,
+        server_cpu_s: None,
+        drawn: None,
+    })
+}
+
+/// Returns the start of a phase in seconds since the start of the repetition.
+pub(super) fn started_s(driven: &PhaseResult) -> f64 {
+    driven.began_ns as f64 * SECONDS_PER_NS
+}
+
+/// Returns the timeline of phase `phase`, which lasted from `began_ns` to `ended_ns`.
+pub(super) fn timeline(
+    phase: usize,
+    intervals: &Intervals,
+    began_ns: u64,
+    ended_ns: u64,
+) -> Vec<Interval> {
+    let seconds = |ns: u64| ns as f64 * SECONDS_PER_NS;
+    let numbered = (0..).zip(&intervals.list);
+    let placed =
+        numbered.map(|(number, interval)| (began_ns + number * intervals.width_ns, interval));
+    let record = |(at_ns, interval): (u64, &crate::load::loadgen::timeline::Interval)| Interval {
+        at_s: seconds(at_ns),
+        // The last interval is shorter, because it ends with the phase.
+        length_s: seconds(
+            intervals
+                .width_ns
+                .min(ended_ns.saturating_sub(at_ns))
+                .max(1),
+        ),
+        phase,
+        operations: interval.counts.operations,
+        hits: interval.counts.hits,
+        misses: interval.counts.misses,
+        errors: interval.counts.errors,
+        errors_by_kind: interval.errors(),
+        p50_s: seconds(interval.latency_ns(0.5)),
+        p99_s: seconds(interval.latency_ns(0.99)),
+        max_s: seconds(interval.max_ns),
+        latencies: interval.quarters(),
+    };
+    placed.map(record).collect()
+}

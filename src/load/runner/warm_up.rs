@@ -1,0 +1,75 @@
+//! Runs a short unrecorded load before a comparison. Without it the first variant would look slower than the others,
+//! because CPU caches are cold, the clock rate is low and the system has not yet allocated memory.
+
+use std::sync::mpsc::{RecvTimeoutError, Sender, channel};
+use std::thread;
+use std::time::{Duration, Instant};
+
+use super::repetition::End;
+use super::{NoObserver, Run, RunEnd};
+use crate::load::loadgen::StopFlag;
+use crate::model::plan::{Plan, Survival};
+
+/// Duration of the warm-up.
+const LENGTH: Duration = Duration::from_millis(500);
+/// Time between two checks whether the user has stopped the run.
+const LOOK: Duration = Duration::from_millis(20);
+
+impl Run<'_> {
+    /// Runs the first variant for half a second if there are several variants. A cluster is not warmed up, because it
+    /// would take longer to start than the warm-up lasts, and neither is an application, which is limited by its
+    /// database.
+    pub(super) fn warm_up(&mut self) -> Result<(), RunEnd> {
+        let has_application = self.plan.application.is_some();
+        if self.plan.variants.len() < 2 || self.plan.target.is_cluster() || has_application {
+            return Ok(());
+        }
+        let plan = Plan {
+            read_back: false,
+            survival: Survival {
+                probe: false,
+                groups: Vec::new(),
+            },
+            ..self.plan.clone()
+        };
+        let (user, enough) = (self.interrupt, &StopFlag::new());
+        let stopped = thread::scope(|scope| {
+            let (done, is_done) = channel::<()>();
+            scope.spawn(move || {
+                let began = Instant::now();
+                while began.elapsed() < LENGTH && !user.is_stopped() {
+                    if is_done.recv_timeout(LOOK) != Err(RecvTimeoutError::Timeout) {
+                        return;
+                    }
+                }
+                enough.pull();
+            });
+            drive(&plan, self.maxmemory_bytes, enough, done)
+        });
+        match stopped {
+            _ if self.interrupt.is_stopped() => Err(RunEnd::Interrupted),
+            Some(RunEnd::Failed(error)) => Err(RunEnd::Failed(error)),
+            _ => Ok(()),
+        }
+    }
+}
+
+/// Repeats the first variant until `enough` is set. Returns the error if a repetition fails. Dropping `_done` at the
+/// end tells the caller's timer thread to stop.
+fn drive(
+    plan: &Plan,
+    maxmemory_bytes: Option<u64>,
+    enough: &StopFlag,
+    _done: Sender<()>,
+) -> Option<RunEnd> {
+    while !enough.is_stopped() {
+        let mut silent = NoObserver;
+        let mut run = Run::new(plan, &mut silent, enough);
+        run.maxmemory_bytes = maxmemory_bytes;
+        let End { stop, .. } = run.repetition(0, 0);
+        if stop.is_some() {
+            return stop;
+        }
+    }
+    None
+}

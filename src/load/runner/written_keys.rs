@@ -1,0 +1,60 @@
+//! Finds the keys that a repetition may have written by generating its requests again, so that only these must be deleted.
+
+use crate::load::targets::KeyNumbers;
+use crate::model::plan::{KeyChoice, KeyDistribution, Load, Operation, Plan};
+use crate::requests::phase::phase_traffic::PhaseTraffic;
+use crate::requests::phase::requested_keys::RegeneratedRequests;
+
+/// With more requests for each key of the workload, all its keys are deleted.
+const REQUESTS_PER_KEY_MAX: u64 = 4;
+
+/// Returns the keys that `phases` may have written. Each comes with the number of requests of each of its workers. The result is
+/// `None` if the requests cannot be generated again, or if that would take longer than deleting all keys.
+pub(super) fn written_keys<'a>(
+    plan: &Plan,
+    phases: impl Iterator<Item = (PhaseTraffic<'a>, &'a [u64])>,
+) -> Option<KeyNumbers> {
+    let mut written = KeyNumbers::default();
+    for (traffic, taken) in phases {
+        let load = traffic.load;
+        let writes = |operation: &Operation| operation.follow.is_some() || !operation.only_reads();
+        let writes: Vec<bool> = load.operations.iter().map(writes).collect();
+        // Only its trace tells whether a replay writes.
+        let only_reads = load.recorded.is_none() && !writes.contains(&true);
+        if load.fan_out.is_some() || only_reads {
+            continue;
+        }
+        if !is_regenerated(&traffic, taken) {
+            return None;
+        }
+        let cycle = plan.cycle(traffic.phase as usize);
+        let mut requests =
+            RegeneratedRequests::new(&traffic, taken).following(cycle.as_ref(), &traffic);
+        while let Some((key, _)) = requests.next() {
+            if writes.get(requests.operation()) == Some(&true) {
+                written.insert(key);
+            }
+        }
+    }
+    Some(written)
+}
+
+/// Whether the requests of a phase can be generated again, in less time than it takes to delete all keys.
+pub(super) fn is_regenerated(traffic: &PhaseTraffic<'_>, taken: &[u64]) -> bool {
+    let requests: u64 = taken.iter().sum();
+    repeats_exactly(traffic.load) && requests / REQUESTS_PER_KEY_MAX <= traffic.keys.count
+}
+
+/// Whether the keys of `load` depend only on the seed, and not on a trace or on the order of replies.
+fn repeats_exactly(load: &Load) -> bool {
+    let operations = || load.operations.iter();
+    let prefers_new_keys = matches!(
+        load.order,
+        KeyDistribution::Latest { .. } | KeyDistribution::Exponential(_)
+    );
+    let inserts = operations().any(|operation| operation.key == KeyChoice::New);
+    let mut follow_ups = operations().filter_map(|one| load.operations.get(one.follow?.operation));
+    let follows_same_key = follow_ups.all(|follow_up| follow_up.keys() == 1);
+    let has_draws = operations().any(|operation| operation.draws() > 0);
+    load.recorded.is_none() && !has_draws && follows_same_key && !(prefers_new_keys && inserts)
+}

@@ -1,0 +1,194 @@
+//! A server process that cachebench has started. It is killed when cachebench ends.
+
+use std::io;
+use std::process::{Child, Command};
+use std::sync::mpsc::{self, Sender};
+use std::sync::{Mutex, PoisonError};
+use std::thread;
+use std::time::{Duration, Instant};
+
+use rustix::process::{Pid, Signal, kill_process};
+
+use crate::support::system::{self, Tether};
+
+/// Number of checks whether a server has exited after it has closed its connections. Together they take one second, or
+/// more on a machine that stands still for a moment, so that the server has time too.
+const EXIT_LOOKS: u32 = 200;
+/// Time limit for the first reply of a started server.
+pub(super) const START_LIMIT: Duration = Duration::from_secs(20);
+/// Time between two checks whether a server has exited, or is ready.
+const LOOK: Duration = Duration::from_millis(5);
+
+/// Time limit for a process to exit after the signal that ends it. After that it is killed.
+const STOP_LIMIT: Duration = Duration::from_secs(5);
+
+/// A child process that ends when this value is dropped, or if cachebench dies first.
+#[derive(Debug)]
+pub(crate) struct Process {
+    child: Child,
+    /// The signal that ends the process.
+    signal: Signal,
+    _tether: Tether,
+}
+
+impl Process {
+    /// Starts `command` in its own process group, so that Ctrl-C in the terminal does not reach it. The process will be
+    /// killed in the end, without a chance to clean up.
+    pub(super) fn start(command: Command) -> io::Result<Self> {
+        Self::start_with_signal(command, Signal::KILL)
+    }
+
+    /// Like [`Self::start`], but `signal` asks the process to end. It is killed only if it does not.
+    pub(crate) fn start_with_signal(mut command: Command, signal: Signal) -> io::Result<Self> {
+        let _tether = Tether::attach(&mut command, signal)?;
+        let child = spawn(command)?;
+        Ok(Self {
+            child,
+            signal,
+            _tether,
+        })
+    }
+
+    /// Stops the process from running, or lets it run again if `is_paused` is false. Does nothing if it has ended.
+    pub(super) fn set_paused(&mut self, is_paused: bool) {
+        if self.ended().is_none() {
+            self.send(if is_paused {
+                Signal::STOP
+            } else {
+                Signal::CONT
+            });
+        }
+    }
+
+    /// Sends a signal to the process. Call this only if the process has not been waited for, so that its id is still
+    /// its own.
+    fn send(&self, signal: Signal) {
+        let _ = kill_process(Pid::from_child(&self.child), signal);
+    }
+
+    /// Ends the process and waits for its exit.
+    pub(crate) fn stop(&mut self) {
+        if self.signal != Signal::KILL && self.ended().is_none() {
+            self.send(self.signal);
+            let deadline = Instant::now() + STOP_LIMIT;
+            while self.ended().is_none() && Instant::now() < deadline {
+                thread::sleep(LOOK);
+            }
+        }
+        let _ = self.child.kill();
+        let _ = self.child.wait();
+    }
+
+    /// Repeats `connect` until it succeeds. Returns why the server cannot be used if it has ended, if it takes too long, or if
+    /// `is_stopped` returns true.
+    pub(crate) fn wait_until_ready<T>(
+        &mut self,
+        mut connect: impl FnMut() -> Result<T, String>,
+        is_stopped: impl Fn() -> bool,
+    ) -> Result<T, String> {
+        let deadline = Instant::now() + START_LIMIT;
+        loop {
+            let why = match connect() {
+                Ok(connection) => return Ok(connection),
+                Err(why) => why,
+            };
+            if let Some(end) = self.ended() {
+                return Err(format!("it ended ({end})"));
+            }
+            if is_stopped() || Instant::now() >= deadline {
+                return Err(format!("it was not ready within {START_LIMIT:?} ({why})"));
+            }
+            thread::sleep(LOOK);
+        }
+    }
+
+    /// Returns how the process ended, such as `exit status: 1`, or `None` if it is still running.
+    pub(crate) fn ended(&mut self) -> Option<String> {
+        self.child
+            .try_wait()
+            .ok()
+            .flatten()
+            .map(|status| status.to_string())
+    }
+
+    /// Returns the CPU time of the process in seconds.
+    pub(super) fn cpu_s(&self) -> Option<f64> {
+        system::process_cpu_time(self.id()).map(|time| time.as_secs_f64())
+    }
+
+    /// Returns the id of the server's process.
+    pub(super) fn id(&self) -> u32 {
+        self.child.id()
+    }
+}
+
+impl Drop for Process {
+    fn drop(&mut self) {
+        // The server has only temporary data, so it need not save anything.
+        self.stop();
+    }
+}
+
+/// Repeats `look` until it returns a value, but at most [`EXIT_LOOKS`] times. This is needed because a server closes its
+/// connections before it exits.
+pub(super) fn wait_for_exit<T>(mut look: impl FnMut() -> Option<T>) -> Option<T> {
+    (0..EXIT_LOOKS).find_map(|_| {
+        let found = look();
+        if found.is_none() {
+            thread::sleep(LOOK);
+        }
+        found
+    })
+}
+
+/// A command to start, and where to send the result.
+type Order = (Command, Sender<io::Result<Child>>);
+
+/// Starts `command` on a thread that lives as long as cachebench. Linux ends a child together with the thread that
+/// started it, and the calling thread may be short-lived, like that of an event.
+fn spawn(command: Command) -> io::Result<Child> {
+    static ORDERS: Mutex<Option<Sender<Order>>> = Mutex::new(None);
+    let mut orders = ORDERS.lock().unwrap_or_else(PoisonError::into_inner);
+    let to_starter = match &*orders {
+        Some(sender) => sender.clone(),
+        None => orders.insert(run_starter()?).clone(),
+    };
+    drop(orders);
+    let (reply, started) = mpsc::channel();
+    let ended = || io::Error::other("the thread that starts programs has ended");
+    to_starter.send((command, reply)).map_err(|_| ended())?;
+    started.recv().map_err(|_| ended())?
+}
+
+/// Runs the thread that starts all children.
+fn run_starter() -> io::Result<Sender<Order>> {
+    let (sender, orders) = mpsc::channel::<Order>();
+    thread::Builder::new()
+        .name("children".to_owned())
+        .spawn(move || {
+            for (mut command, reply) in orders {
+                // If the caller is gone, nobody needs the result.
+                let _ = reply.send(command.spawn());
+            }
+        })?;
+    Ok(sender)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_process_outlives_the_thread_that_asked_for_it() {
+        let asked = thread::spawn(|| {
+            let mut command = Command::new("cat");
+            command.stdin(std::process::Stdio::piped());
+            Process::start(command).unwrap()
+        });
+        let mut process = asked.join().unwrap();
+        // `cat` exits with status 0 at the end of its input. If the kernel had killed it, the status would be a signal.
+        drop(process.child.stdin.take());
+        let status = process.child.wait().unwrap();
+        assert!(status.success(), "{status}");
+    }
+}

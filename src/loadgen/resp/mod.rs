@@ -1,5 +1,0 @@
-//! Encodes requests, and scans or parses replies in the Redis protocol.
-
-pub mod encode;
-pub mod scan;
-pub mod value;

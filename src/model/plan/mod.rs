@@ -1,0 +1,443 @@
+//! The plan of a run: a workload with all defaults filled in, all names resolved and all quantities converted.
+//!
+//! The load generator, the targets and the reports all work from a [`Plan`]. Every recording contains the plan of its
+//! run, so the plan can be serialized, and plans in old recordings must stay readable.
+
+mod application;
+mod choice;
+pub(crate) mod clean_up;
+mod client;
+mod cluster_event;
+pub(crate) mod compared;
+mod cycle;
+mod deployment;
+mod deployment_url;
+mod existing_keys;
+mod key_traffic;
+mod keys;
+mod load;
+mod masked;
+pub(crate) mod memcached_options;
+mod memcached_request;
+pub(crate) mod metric;
+mod old_versions;
+mod operation;
+mod phase_options;
+mod scaling;
+pub(crate) mod search;
+pub(crate) mod servers;
+mod survival_csv;
+mod target;
+pub(crate) mod text_bytes;
+mod trace_source;
+mod value_options;
+
+use std::ops::Range;
+use std::time::Duration;
+
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
+pub use application::{
+    Application, ApplicationAction, ApplicationEvent, Balance, CachePlace, Database, LocalCache,
+    LocalCapacity, OnWrite, Origin,
+};
+pub(crate) use choice::Choice;
+pub use client::{Client, ClientLibrary, LostReplies, Resend, Resubscribe, Resubscriptions};
+pub use cluster_event::{ClusterAction, ClusterNode, Event, SlotMove};
+pub(crate) use cluster_event::{Resize, SLOTS};
+pub(crate) use cycle::{Cycle, SeparateKeys};
+pub(crate) use deployment::{
+    Deployment, Hashing, KeyHash, SENTINEL_DIRECTIVES, Sentinels, Servers, Sharding, Wire,
+};
+pub(crate) use deployment_url::{ADDRESSES_MAX, Listed, host_with_port};
+pub(crate) use existing_keys::{ExistingKeys, KeySearch};
+pub(crate) use key_traffic::{
+    KeyClass, KeyRequest, KeyTraffic, KeyType, Meaning, Members, SpaceTraffic,
+};
+pub use keys::{
+    Contents, GeneratedValues, HistogramBucket, KeySpace, SizeDistribution, Space, Template, Values,
+};
+pub use load::{
+    Action, FanOut, KeyDistribution, Load, Phase, PhaseEnd, PopularityShare, Rate, RateStep,
+    ReadFrom, RecordedTrace, Speed, Subscription, TimeUnit, TraceColumns, TraceContent,
+    TraceFormat, TraceOperation, Ttl,
+};
+pub(crate) use memcached_request::{
+    Expiry, MEMCACHED_OPERATIONS, MemcachedRequest, Store, StoreMode,
+};
+pub use metric::{Better, Measure, Metric, Unit};
+pub(crate) use operation::parts;
+pub use operation::{
+    Argument, ArgumentPart, CountingKey, Effect, FollowUp, FollowUpCondition, KeyChoice, Operation,
+};
+pub(crate) use phase_options::{CommandOptions, PhaseOptions, TransactionCommand, chain};
+pub(crate) use scaling::Scaling;
+pub(crate) use survival_csv::SurvivalCsv;
+pub(crate) use target::MEMORY_LIKE;
+pub use target::{
+    Address, Authority, ClockKind, Directive, Endpoint, Identity, Protocol, Target, Tls,
+    TlsSettings, Verification,
+};
+pub(crate) use trace_source::TimeNotation;
+pub(crate) use value_options::{NewEachWrite, Split, ValueFile, ValueOptions};
+
+/// Everything that a run needs to know about its workload.
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
+pub struct Plan {
+    /// The short name of the workload, which appears in file names and titles.
+    pub name: String,
+    /// The question that the workload answers, in one sentence, or an empty text.
+    pub question: String,
+    /// The seed of all random choices in a run.
+    pub seed: u64,
+    /// The server that receives the load.
+    pub target: Target,
+    /// The number of requests after which the virtual clock advances by one second, if no rate and no trace give the
+    /// times of the requests. It is absent if the clock is real. In recordings without it, the virtual clock stood
+    /// still during a phase.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub nominal_rate: Option<f64>,
+    /// Time limits for connecting, for a reply, and for a server that sends no replies at all.
+    #[serde(default)]
+    pub timeouts: Timeouts,
+    /// The number of threads of the load generator.
+    #[serde(default)]
+    pub threads: Threads,
+    /// The clients that send the requests. It is absent for the load generator's own clients.
+    #[serde(default, skip_serializing_if = "Client::is_plain")]
+    pub client: Client,
+    /// The application servers that answer the requests of all phases. It is absent if the requests go to the cache
+    /// itself.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub application: Option<Box<Application>>,
+    /// The server directives that apply to all variants. A variant can override them.
+    pub directives: Vec<Directive>,
+    /// The memory limit of the server.
+    pub capacity: Capacity,
+    /// How much the number of keys that fit into the server may differ from the number in `capacity`, as a share of
+    /// that number. A run with a larger difference is refused.
+    #[serde(default)]
+    pub capacity_tolerance: f64,
+    /// The keys of the workload.
+    pub keys: KeySpace,
+    /// The values that are stored under the keys.
+    pub values: Values,
+    /// The pause between phases. It takes no real time on a virtual clock.
+    pub settle: Duration,
+    /// The phases in the order of the workload file.
+    pub phases: Vec<Phase>,
+    /// The actions on cluster nodes during the run, in order of phase and time.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub events: Vec<Event>,
+    /// Whether all acknowledged writes are read again after the last phase, to find lost ones.
+    #[serde(default)]
+    pub read_back: bool,
+    /// Whether the run checks which keys are still present after the last phase.
+    pub survival: Survival,
+    /// All variants of the `compare` matrix; there is at least one. Each variant starts with an empty server.
+    #[serde(rename = "cells")]
+    pub variants: Vec<Variant>,
+    /// The number of repetitions of each variant. Repetitions of different variants alternate.
+    pub repeat: u32,
+    /// The conditions that the results of the run must meet.
+    pub expect: Vec<Expectation>,
+    /// Warnings about settings of the workload file that have no effect, one sentence each. They also say whether the
+    /// user has given `nominal_rate` or the permission `evict`. If `compare` varies the load or the target, this plan is that of the
+    /// first variant, and the notes have what each other variant changes in it, and the server of each target.
+    #[serde(default)]
+    pub notes: Vec<String>,
+}
+
+impl Plan {
+    /// Returns the commands of the workload whose effects are not read back, such as `HSET`.
+    pub(crate) fn commands_not_read_back(&self) -> Vec<String> {
+        let unchecked = self.operations().filter(|one| {
+            one.may_change_data() && !one.keeps_value() && one.counting_key().is_none()
+        });
+        let name = |one: &Operation| match one.command().to_uppercase().as_str() {
+            "SET" => "SET with a TTL, options or other values".to_owned(),
+            name => name.to_owned(),
+        };
+        let mut names: Vec<String> = unchecked.map(name).collect();
+        names.sort();
+        names.dedup();
+        names
+    }
+
+    /// The keys and values that `load` uses. For a phase that publishes, they are the channels and the messages.
+    #[must_use]
+    pub fn keys_and_values<'a>(&'a self, load: &'a Load) -> (&'a KeySpace, &'a Values) {
+        match &load.fan_out {
+            Some(fan_out) => (&fan_out.channels, &fan_out.messages),
+            None => (&self.keys, &self.values),
+        }
+    }
+
+    /// Whether the phases insert the keys in the order of their numbers. Random draws and misses insert them in another
+    /// order.
+    #[must_use]
+    pub fn inserts_in_order(&self) -> bool {
+        let loads = self.loads().filter(|load| load.writes());
+        let mut inserted_end = 0;
+        for load in loads {
+            let is_in_order = load.order == KeyDistribution::Sequential
+                && load.recorded.is_none()
+                && !load.scattered;
+            if load.keys.end > inserted_end && !(is_in_order && load.keys.start >= inserted_end) {
+                return false;
+            }
+            inserted_end = inserted_end.max(load.keys.end);
+        }
+        true
+    }
+
+    /// The [`Load`] of each phase. Pauses are left out.
+    pub fn loads(&self) -> impl Iterator<Item = &Load> {
+        self.phases.iter().filter_map(Phase::load)
+    }
+
+    /// The operations of all phases.
+    pub fn operations(&self) -> impl Iterator<Item = &Operation> {
+        self.loads().flat_map(|load| &load.operations)
+    }
+
+    /// Whether any phase may send reads to replicas.
+    #[must_use]
+    pub fn reads_from_replicas(&self) -> bool {
+        let mut loads = self.loads();
+        loads.any(|load| load.read_from != ReadFrom::Masters)
+    }
+
+    /// The minimum duration of one repetition: the sum of all phases that end after a fixed time. Of phases that run in
+    /// parallel, only the first counts.
+    #[must_use]
+    pub fn min_duration(&self) -> Duration {
+        let in_turn = self.phases.iter().filter(|phase| !phase.beside);
+        in_turn
+            .map(|phase| match &phase.action {
+                Action::Load(Load {
+                    until: PhaseEnd::Elapsed(length),
+                    ..
+                }) => *length,
+                // A pause takes no real time on a virtual clock.
+                Action::Load(_) | Action::Pause(_) => Duration::ZERO,
+            })
+            .sum()
+    }
+
+    /// Whether the run changes the configuration of the server.
+    #[must_use]
+    pub fn sets_directives(&self) -> bool {
+        self.capacity != Capacity::AsConfigured
+            || !self.directives.is_empty()
+            || self
+                .variants
+                .iter()
+                .any(|variant| !variant.directives.is_empty())
+    }
+
+    /// The target of a variant, which may have its own number of masters and replicas.
+    #[must_use]
+    pub fn target_of(&self, variant: Option<&Variant>) -> Target {
+        let mut target = self.target.clone();
+        if let Some(application) = self.application_of(variant) {
+            target = application.cache_target(target);
+        }
+        match (target.cluster_size(), variant) {
+            (Some((masters, replicas)), Some(variant)) => target.into_cluster(
+                variant.masters.unwrap_or(masters),
+                variant.replicas.unwrap_or(replicas),
+            ),
+            _ => target,
+        }
+    }
+
+    /// The clients that send the requests in a variant.
+    #[must_use]
+    pub fn client_of<'a>(&'a self, variant: &'a Variant) -> &'a Client {
+        variant.client.as_ref().unwrap_or(&self.client)
+    }
+
+    /// The application in a variant. It is none if the requests go to the cache itself.
+    #[must_use]
+    pub fn application_of<'a>(&'a self, variant: Option<&'a Variant>) -> Option<&'a Application> {
+        let own = variant.and_then(|variant| variant.application.as_deref());
+        own.or(self.application.as_deref())
+    }
+
+    /// The maximum number of connections that are open at the same time. Subscribers count, and so do all phases that
+    /// run in parallel.
+    #[must_use]
+    pub fn max_clients(&self) -> u64 {
+        let variants = self.variants.iter();
+        let applications = variants.filter_map(|variant| self.application_of(Some(variant)));
+        if let Some(servers) = applications.map(|one| one.servers).max() {
+            // Each application server has one connection to a cache server, and briefly a second one after a restart.
+            return 2 * u64::from(servers);
+        }
+        let (mut now, mut most) = (0, 0);
+        for phase in &self.phases {
+            let clients = phase.load().map_or(0, |load| {
+                let fan_out = load.fan_out.as_ref();
+                let subscribers = fan_out.map_or(0, |fan_out| fan_out.subscribers);
+                u64::from(load.clients) + u64::from(subscribers)
+            });
+            now = if phase.beside { now + clients } else { clients };
+            most = most.max(now);
+        }
+        most
+    }
+}
+
+/// The number of threads of the load generator.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "snake_case")]
+pub enum Threads {
+    /// The number of CPU cores, minus one if the server runs on this machine. With a virtual clock there is one thread.
+    #[default]
+    Auto,
+    /// This number of threads, but at most one per client.
+    Fixed(u32),
+}
+
+/// Time limits for connecting, for a reply, and for a server that sends no replies at all.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(default)]
+pub struct Timeouts {
+    /// How long a client may take to connect to the server.
+    pub connect: Duration,
+    /// How long a reply may take. After that the client closes the connection and opens a new one.
+    pub request: Duration,
+    /// How long the server may send no reply at all while clients reconnect. After that the run fails.
+    pub unreachable: Duration,
+}
+
+impl Default for Timeouts {
+    fn default() -> Self {
+        Self {
+            connect: Duration::from_secs(5),
+            request: Duration::from_secs(10),
+            unreachable: Duration::from_secs(10),
+        }
+    }
+}
+
+/// The memory limit of the server.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "snake_case")]
+pub enum Capacity {
+    /// The `maxmemory` of the server is not changed.
+    AsConfigured,
+    /// Before the first variant, cachebench finds the `maxmemory` at which this number of keys fits.
+    Keys(u64),
+    /// `maxmemory` is set to this number of bytes.
+    Bytes(u64),
+}
+
+/// Whether a run checks which keys survived, and in which groups it reports them.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub struct Survival {
+    /// Whether the run checks after the last phase which keys are still present.
+    pub probe: bool,
+    /// The survival groups. They may overlap.
+    pub groups: Vec<Group>,
+}
+
+impl Survival {
+    pub(crate) fn group_names(&self) -> Vec<&str> {
+        self.groups.iter().map(|one| one.name.as_str()).collect()
+    }
+}
+
+/// A survival group: a range of keys whose survival rate is reported under one name.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub struct Group {
+    /// The name of the group in expectations and plots.
+    pub name: String,
+    /// The numbers of the keys in the group.
+    pub keys: Range<u64>,
+}
+
+/// One combination of the values in the `compare` matrix.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[schemars(rename = "Cell")]
+pub struct Variant {
+    /// The compared values, joined by ` / `. A value that means nothing alone, such as `10`, follows the name of its
+    /// directive. The label is `run` if nothing is compared.
+    pub label: String,
+    /// The server directives of this variant. They override those of the plan.
+    pub directives: Vec<Directive>,
+    /// The number of masters in this variant of a cluster that cachebench starts. It is absent unless `compare` contains
+    /// `masters`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub masters: Option<u32>,
+    /// The number of replicas per master in this variant of such a cluster. It is absent unless `compare`
+    /// contains `replicas`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub replicas: Option<u32>,
+    /// The clients in this variant. It is absent unless `compare` contains `client`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub client: Option<Client>,
+    /// The application in this variant. It is absent unless `compare` contains settings of the application.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub application: Option<Box<Application>>,
+}
+
+/// A condition that the results must meet, such as `mix.hit_ratio > 90%`.
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
+pub struct Expectation {
+    /// The condition as the user wrote it.
+    pub text: String,
+    /// The variants that must meet the condition, as indices into [`Plan::variants`].
+    #[serde(rename = "cells")]
+    pub variants: Vec<usize>,
+    /// The left side of the condition, such as `mix.hit_ratio`.
+    pub left: Operand,
+    /// The operator between the two sides of the condition, such as `<`.
+    pub comparison: Comparison,
+    /// The right side of the condition, such as `90%`.
+    pub right: Operand,
+}
+
+/// One side of an expectation: a number or a measured value.
+#[derive(Debug, Clone, Copy, PartialEq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "snake_case")]
+pub enum Operand {
+    /// A constant in the base unit: seconds, bytes, a ratio from 0 to 1, a count, or a number per second.
+    Number(f64),
+    /// A measured value, such as the hit ratio of a phase.
+    Metric(Metric),
+}
+
+/// The comparison operator of an expectation.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "snake_case")]
+pub enum Comparison {
+    /// The left side must be less than the right side (`<`).
+    Less,
+    /// The left side must be less than or equal to the right side (`<=`).
+    AtMost,
+    /// Both sides must be equal (`==`).
+    Equal,
+    /// The two sides must differ (`!=`).
+    NotEqual,
+    /// The left side must be greater than or equal to the right side (`>=`).
+    AtLeast,
+    /// The left side must be greater than the right side (`>`).
+    Greater,
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::requests::workload;
+
+    #[test]
+    fn the_minimum_duration_is_the_sum_of_phases_with_a_fixed_time() {
+        let yaml = "keys: { count: 9 }\nphases:\n  - save: { keys: all }\n  - read: { for: 2s }\n  - pause: 5s\n  \
+                    - parallel:\n      - read: { name: a, for: 3s }\n      - read: { name: b, for: 3s }\n";
+        let plan = workload::parse(yaml).unwrap();
+        assert_eq!(plan.min_duration(), Duration::from_secs(5));
+    }
+}

@@ -1,0 +1,140 @@
+//! What a plan says about the servers of its target: their deployment, their number and their names.
+
+use super::{Capacity, ClockKind, Deployment, Plan, Resize, Servers, Target, memcached_options};
+
+/// The key under which a plan keeps the deployment of a target that cachebench starts.
+const KEPT_AS: &str = "deployment";
+
+impl Plan {
+    /// Keeps the deployment of a target that cachebench starts.
+    pub(crate) fn keep_deployment(&mut self, deployment: &Deployment) {
+        if *deployment != Deployment::default() {
+            self.keep_json(KEPT_AS, deployment);
+        }
+    }
+
+    /// The protocol and the arrangement of the target's servers.
+    pub(crate) fn deployment(&self) -> Deployment {
+        let mut deployment: Deployment = self.kept_json(KEPT_AS).next().unwrap_or_default();
+        match &self.target {
+            Target::Endpoint(endpoint) => return endpoint.deployment(),
+            Target::Spawn { program } | Target::SpawnCluster { program, .. } => {
+                if memcached_options::is_program(program) {
+                    deployment.wire = memcached_options::wire_of(&self.directives);
+                }
+            }
+            Target::Embedded { .. } | Target::EmbeddedCluster { .. } => {}
+        }
+        deployment
+    }
+
+    pub(crate) fn is_on_memcached(&self) -> bool {
+        self.deployment().wire.is_memcached()
+    }
+
+    /// Whether the target is a Redis Cluster. Sharded servers and replicas that cachebench starts have the same variants of [`Target`].
+    pub(crate) fn has_hash_slots(&self) -> bool {
+        self.target.is_cluster() && self.deployment().servers == Servers::Plain
+    }
+
+    /// Whether the phase with this index has events, or Sentinels or an external cluster may fail over in it.
+    pub(crate) fn may_have_events_in(&self, phase: usize) -> bool {
+        self.events.iter().any(|event| event.phase == phase)
+            || matches!(self.deployment().servers, Servers::Sentinel(_))
+            || self.target.is_external() && self.has_hash_slots()
+    }
+
+    /// The name of the target for a recording.
+    pub(crate) fn target_name(&self) -> String {
+        let (Some((servers, replicas)), one) =
+            (self.target.cluster_size(), self.single_target().name())
+        else {
+            return self.target.name();
+        };
+        let count =
+            |count: u32, noun: &str| format!("{count} {noun}{}", if count == 1 { "" } else { "s" });
+        match self.deployment().servers {
+            Servers::Sharded(sharding) => {
+                format!(
+                    "{one}, {}, {} hashing with {}",
+                    count(servers, "server"),
+                    sharding.hashing,
+                    sharding.hash
+                )
+            }
+            Servers::Replicated { sentinels: 0 } => {
+                format!("{one}, {}", count(replicas, "replica"))
+            }
+            Servers::Replicated { sentinels } => {
+                format!(
+                    "{one}, {}, {}",
+                    count(replicas, "replica"),
+                    count(sentinels, "Sentinel")
+                )
+            }
+            Servers::Plain | Servers::Sentinel(_) => self.target.name(),
+        }
+    }
+
+    /// The text of an event or a node. Sharded servers are not called masters.
+    pub(crate) fn worded(&self, what: &impl ToString) -> String {
+        match self.deployment().servers {
+            Servers::Sharded(_) => what.to_string().replace("master", "server"),
+            _ => what.to_string(),
+        }
+    }
+
+    /// The number of servers or masters, if there are `first` at the start and events may add further ones.
+    pub(crate) fn servers_with_added(&self, first: u32) -> u32 {
+        Resize::absent_at_start(&self.events).fold(first, u32::max)
+    }
+
+    /// The number of sharded servers that have keys at the start, or 1 for other targets.
+    pub(crate) fn shards_at_start(&self) -> u64 {
+        let all = match (&self.target, self.target.cluster_size()) {
+            _ if !matches!(self.deployment().servers, Servers::Sharded(_)) => return 1,
+            (Target::Endpoint(endpoint), _) => endpoint.addresses().len(),
+            (_, size) => self.servers_with_added(size.map_or(1, |(servers, _)| servers)) as usize,
+        };
+        all.saturating_sub(Resize::absent_at_start(&self.events).count())
+            .max(1) as u64
+    }
+
+    /// One of the target's servers as a target of its own.
+    pub(crate) fn single_target(&self) -> Target {
+        match &self.target {
+            Target::EmbeddedCluster { .. } => Target::Embedded {
+                clock: ClockKind::Real,
+            },
+            Target::SpawnCluster { program, .. } => Target::Spawn {
+                program: program.clone(),
+            },
+            Target::Endpoint(endpoint) => {
+                let first = endpoint.each_server().into_iter().next();
+                first.map_or_else(|| self.target.clone(), Target::Endpoint)
+            }
+            Target::Embedded { .. } | Target::Spawn { .. } => self.target.clone(),
+        }
+    }
+
+    /// The plan for `target`, which is one of the sharded servers, with its share of the capacity.
+    pub(crate) fn on_one_server(&self, target: Target) -> Self {
+        let mut plan = Self {
+            target,
+            events: Vec::new(),
+            capacity: match self.capacity {
+                Capacity::AsConfigured => Capacity::AsConfigured,
+                Capacity::Keys(keys) => Capacity::Keys(keys.div_ceil(self.shards_at_start())),
+                Capacity::Bytes(bytes) => Capacity::Bytes(bytes / self.shards_at_start()),
+            },
+            ..self.clone()
+        };
+        let deployment = Deployment {
+            servers: Servers::Plain,
+            ..self.deployment()
+        };
+        plan.forget(KEPT_AS);
+        plan.keep_deployment(&deployment);
+        plan
+    }
+}

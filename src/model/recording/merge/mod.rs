@@ -1,0 +1,484 @@
+//! Adds the results of several parts of a run, which sent their requests at the same time from different processes.
+//!
+//! Counters and latency histograms are added without loss. The intervals of timelines are aligned on the beginning of
+//! their phase. Their percentiles are computed again from coarse histograms, with an error of up to 12 %.
+
+mod cluster;
+mod timeline;
+
+use std::collections::BTreeMap;
+
+use super::latency;
+use super::packed_columns;
+use super::records::{
+    ClusterRecord, Drawn, EventRecord, FanOutRecord, Latency, Outcome, PhaseRecord, Reads,
+    Recording, Repetition,
+};
+use crate::model::plan::metric::{AnyMetric, PhaseMeasure, Topic};
+use crate::model::plan::{Metric, Plan, Rate};
+use crate::model::stats::histograms::pool;
+
+/// Data in a recording that cannot be decoded, so that it cannot be added to another.
+#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
+pub enum Damaged {
+    /// A latency histogram is corrupt.
+    #[error(transparent)]
+    Latency(#[from] latency::Damaged),
+    /// A list of numbers is corrupt.
+    #[error(transparent)]
+    Numbers(#[from] packed_columns::Damaged),
+}
+
+/// Adds the phases and the timeline of `other` to those of `whole`, both parts of the same run. What the server or its cluster reported
+/// stays as it is in `whole`.
+///
+/// # Errors
+///
+/// When a latency histogram cannot be decoded.
+pub fn add_repetition(
+    plan: &Plan,
+    whole: &mut Repetition,
+    other: &Repetition,
+) -> Result<(), Damaged> {
+    let began =
+        [&*whole, other].map(|one| one.phases.iter().map(|phase| phase.started_s).collect());
+    let hottest = cluster::hottest(plan, whole, other);
+    for (index, theirs) in other.phases.iter().enumerate() {
+        match whole.phases.get_mut(index) {
+            None => whole.phases.push(theirs.clone()),
+            Some(mine) => {
+                add_phase(mine, theirs)?;
+                // A rate in the workload is that of all parts together. Other rates are measured.
+                let load = plan.phases.get(index).and_then(|phase| phase.load());
+                let is_fixed = load
+                    .is_some_and(|load| matches!(load.pace, Rate::Constant(_) | Rate::Poisson(_)));
+                if mine.offered_rate.is_some() && !is_fixed {
+                    mine.offered_rate = Some(per_second(mine.due, mine.elapsed_s));
+                }
+            }
+        }
+    }
+    whole.timeline = timeline::merged(whole, other, &began);
+    if let Some(mine) = &mut whole.cluster {
+        if let Some(theirs) = &other.cluster {
+            cluster::add(mine, theirs)?;
+        }
+        mine.hottest = hottest;
+    }
+    Ok(())
+}
+
+/// Adds a count. A corrupt recording may contain any number.
+fn add(mine: &mut u64, theirs: u64) {
+    *mine = mine.saturating_add(theirs);
+}
+
+fn per_second(count: u64, elapsed_s: f64) -> f64 {
+    if elapsed_s > 0.0 {
+        count as f64 / elapsed_s
+    } else {
+        0.0
+    }
+}
+
+fn add_phase(mine: &mut PhaseRecord, theirs: &PhaseRecord) -> Result<(), Damaged> {
+    let end_s = |phase: &PhaseRecord| phase.started_s + phase.elapsed_s;
+    let ended_s = end_s(mine).max(end_s(theirs));
+    mine.started_s = mine.started_s.min(theirs.started_s);
+    mine.elapsed_s = ended_s - mine.started_s;
+    // Without other operations, the latency of the only one is that of the phase.
+    let is_mixed = !(mine.latency_by_kind.is_empty() && theirs.latency_by_kind.is_empty());
+    if is_mixed {
+        add_latencies(&mut mine.latency_by_kind, &theirs.latency_by_kind)?;
+    }
+    add_counts(&mut mine.operations_by_kind, &theirs.operations_by_kind);
+    add_counts(&mut mine.errors, &theirs.errors);
+    let reads = theirs.reads_by_space.iter();
+    for (space, reads) in reads {
+        let sum = mine.reads_by_space.entry(space.clone()).or_default();
+        *sum = Reads {
+            hits: sum.hits.saturating_add(reads.hits),
+            misses: sum.misses.saturating_add(reads.misses),
+        };
+    }
+    if let (Some(mine), Some(theirs)) = (&mut mine.verified, &theirs.verified) {
+        mine.add(theirs);
+    }
+    match (&mut mine.applied, &theirs.applied) {
+        (Some(mine), Some(theirs)) => mine.add(theirs),
+        // If one recording lacks the comparison of its counters, the sum is unknown.
+        (mine, _) => *mine = None,
+    }
+    if mine.unspecific_error.is_none() {
+        mine.unspecific_error.clone_from(&theirs.unspecific_error);
+    }
+    add(&mut mine.operations, theirs.operations);
+    add(&mut mine.due, theirs.due);
+    add(&mut mine.in_flight, theirs.in_flight);
+    add(&mut mine.hits, theirs.hits);
+    add(&mut mine.misses, theirs.misses);
+    add(&mut mine.queued, theirs.queued);
+    add(&mut mine.reconnects, theirs.reconnects);
+    add(&mut mine.client_threads, theirs.client_threads);
+    mine.client_cpu_s += theirs.client_cpu_s;
+    mine.client_spin_s += theirs.client_spin_s;
+    mine.client_delayed_s += theirs.client_delayed_s;
+    mine.throughput = per_second(mine.operations, mine.elapsed_s);
+    mine.latency = sum(&mine.latency, &theirs.latency)?;
+    mine.service_time = sum_if_any(mine.service_time.take(), theirs.service_time.as_ref())?;
+    mine.lateness = sum_if_any(mine.lateness.take(), theirs.lateness.as_ref())?;
+    if let (Some(mine), Some(theirs)) = (&mut mine.cluster, &theirs.cluster) {
+        add_cluster(mine, theirs);
+    }
+    if let (Some(mine), Some(theirs)) = (&mut mine.fan_out, &theirs.fan_out) {
+        add_deliveries(mine, theirs)?;
+    }
+    Ok(())
+}
+
+/// Adds published messages and their deliveries. The subscribers in one part also received the messages of the others, so missing
+/// deliveries are counted again from the sums.
+fn add_deliveries(mine: &mut FanOutRecord, theirs: &FanOutRecord) -> Result<(), Damaged> {
+    add(&mut mine.published, theirs.published);
+    add(&mut mine.expected, theirs.expected);
+    add(&mut mine.reached, theirs.reached);
+    add(&mut mine.unanswered, theirs.unanswered);
+    add(&mut mine.doubtful, theirs.doubtful);
+    add(&mut mine.delivered, theirs.delivered);
+    add(&mut mine.out_of_order, theirs.out_of_order);
+    add(&mut mine.foreign, theirs.foreign);
+    add(&mut mine.disconnected, theirs.disconnected);
+    add(&mut mine.resubscribed, theirs.resubscribed);
+    mine.resubscribe_max_s = mine.resubscribe_max_s.max(theirs.resubscribe_max_s);
+    mine.delivery = sum(&mine.delivery, &theirs.delivery)?;
+    mine.transit = sum(&mine.transit, &theirs.transit)?;
+    let errors = [mine.clock_error_s, theirs.clock_error_s];
+    mine.clock_error_s = errors.into_iter().flatten().reduce(f64::max);
+    mine.listener_cpu_s += theirs.listener_cpu_s;
+    mine.balance(mine.is_partial || theirs.is_partial);
+    Ok(())
+}
+
+fn add_cluster(mine: &mut ClusterRecord, theirs: &ClusterRecord) {
+    add(&mut mine.moved, theirs.moved);
+    add(&mut mine.asked, theirs.asked);
+    add_counts(&mut mine.requests_by_node, &theirs.requests_by_node);
+}
+
+fn add_counts(mine: &mut BTreeMap<String, u64>, theirs: &BTreeMap<String, u64>) {
+    for (name, count) in theirs {
+        add(mine.entry(name.clone()).or_default(), *count);
+    }
+}
+
+fn add_latencies(
+    mine: &mut BTreeMap<String, Latency>,
+    theirs: &BTreeMap<String, Latency>,
+) -> Result<(), Damaged> {
+    for (name, theirs) in theirs {
+        let sum = match mine.get(name) {
+            Some(mine) => sum(mine, theirs)?,
+            None => theirs.clone(),
+        };
+        mine.insert(name.clone(), sum);
+    }
+    Ok(())
+}
+
+fn sum_if_any(mine: Option<Latency>, theirs: Option<&Latency>) -> Result<Option<Latency>, Damaged> {
+    match (mine, theirs) {
+        (Some(mine), Some(theirs)) => sum(&mine, theirs).map(Some),
+        (mine, theirs) => Ok(mine.or_else(|| theirs.cloned())),
+    }
+}
+
+/// Adds two distributions. No percentile is averaged: all are computed from the sum of the histograms.
+fn sum(mine: &Latency, theirs: &Latency) -> Result<Latency, Damaged> {
+    if theirs.count == 0 {
+        return Ok(mine.clone());
+    }
+    if mine.count == 0 {
+        return Ok(theirs.clone());
+    }
+    let whole = pool([mine.histogram()?, theirs.histogram()?]);
+    Ok(whole.as_ref().map_or_else(Latency::none, Latency::of))
+}
+
+/// Adds the results of `other`, a recording of the same workload at the same time, to those of `whole`. What cannot be added
+/// is left out, and stays so when further recordings are added.
+///
+/// # Errors
+///
+/// When `other` has data that cannot be decoded.
+pub fn add_recording(whole: &mut Recording, other: &Recording) -> Result<(), Damaged> {
+    if whole.outcome == Outcome::Complete {
+        whole.outcome = other.outcome.clone();
+    }
+    let are_parts = have_common_run(whole, other);
+    for (mine, theirs) in whole.variants.iter_mut().zip(&other.variants) {
+        let plan = &whole.plan.of_label(&mine.label);
+        for (index, theirs) in theirs.repetitions.iter().enumerate() {
+            match mine.repetitions.get_mut(index) {
+                None => mine.repetitions.push(theirs.clone()),
+                Some(mine) => {
+                    if !are_parts {
+                        add_rates(&mut mine.phases, &theirs.phases);
+                    }
+                    let theirs = timeline::aligned(mine, theirs.clone());
+                    add_repetition(plan, mine, &theirs)?;
+                    leave_out(mine, &theirs);
+                    mine.events.extend(theirs.events);
+                    let by_time = |a: &EventRecord, b: &EventRecord| a.at_s.total_cmp(&b.at_s);
+                    mine.events.sort_by(by_time);
+                }
+            }
+        }
+    }
+    whole.parts.extend(other.parts.iter().cloned());
+    whole.parts.sort_by_key(|part| part.part);
+    Ok(())
+}
+
+/// Whether both recordings contain parts of the same run.
+#[must_use]
+pub fn have_common_run(one: &Recording, other: &Recording) -> bool {
+    let mut parts = one.parts.iter();
+    parts.any(|part| other.parts.iter().any(|other| other.run == part.run))
+}
+
+/// Adds the scheduled rates of separate runs. Every part of a run has the rate of the whole run already.
+fn add_rates(mine: &mut [PhaseRecord], theirs: &[PhaseRecord]) {
+    for (mine, theirs) in mine.iter_mut().zip(theirs) {
+        if let (Some(sum), Some(rate)) = (&mut mine.offered_rate, theirs.offered_rate) {
+            *sum += rate;
+        }
+    }
+}
+
+/// Whether no merged recording has the value of `metric`, because it cannot be computed from several recordings.
+#[must_use]
+pub fn is_left_out(metric: Metric) -> bool {
+    leaves_out(metric.into())
+}
+
+/// Like [`is_left_out`], for all metrics of the catalogue.
+pub(crate) fn leaves_out(metric: AnyMetric) -> bool {
+    use Topic::{Application, KeyFrequency, ReadBack, ServerCpu, Survival};
+    let topic = metric.definition().topic;
+    matches!(
+        topic,
+        Survival | ReadBack | KeyFrequency | Application | ServerCpu
+    ) || matches!(
+        metric,
+        AnyMetric::Phase(
+            _,
+            _,
+            PhaseMeasure::IdealHitRatio | PhaseMeasure::HighestRate
+        )
+    )
+}
+
+/// Removes results of single recordings that say nothing about the sum.
+fn leave_out(mine: &mut Repetition, theirs: &Repetition) {
+    if mine.samples.is_empty() {
+        mine.samples.clone_from(&theirs.samples);
+    }
+    // The recordings do not contain when each key was accessed. A result that only one of them has is no better: the other one may lack it
+    // because it is a sum itself.
+    mine.survival = None;
+    mine.read_back = None;
+    for phase in &mut mine.phases {
+        // Duplicate queries and stale reads are recognized only by a process that sees all queries and updates.
+        phase.application = None;
+        // Each recording has the CPU time during its own phase, which includes an unknown share of the requests of the others.
+        phase.server_cpu_s = None;
+        // Searches of different processes tried different rates at each moment.
+        phase.set_search(None);
+        phase.drawn = phase.drawn.take().map(|_| Drawn {
+            requests: phase.due,
+            census: None,
+            ideal: None,
+            left_out: Some(
+                "no distribution over keys, because the results of several recordings were added"
+                    .to_owned(),
+            ),
+        });
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use hdrhistogram::Histogram;
+
+    use super::*;
+    use crate::model::plan::Action;
+    use crate::model::recording::fixture;
+    use crate::model::recording::records::{Interval, PartRecord, ReadBackRecord};
+    use crate::requests::traffic::rng::derive;
+
+    fn latency(values: impl IntoIterator<Item = u64>) -> Latency {
+        let mut histogram = Histogram::new(3).unwrap();
+        values
+            .into_iter()
+            .for_each(|value| histogram.record(value).unwrap());
+        Latency::of(&histogram)
+    }
+
+    /// Four parts with very different latencies. Their percentiles must be those of all samples together.
+    #[test]
+    fn merged_percentiles_are_those_of_the_concatenated_samples() {
+        let samples = |part: u64| {
+            (0..5_000).map(move |number| {
+                10_000 * 7_u64.pow(part as u32) + derive(part, &[number]) % 90_000
+            })
+        };
+        let all = latency((0..4).flat_map(samples));
+        let mut whole = latency(samples(0));
+        for part in 1..4 {
+            whole = sum(&whole, &latency(samples(part))).unwrap();
+        }
+        assert_eq!(whole.percentiles_s, all.percentiles_s);
+        assert_eq!(
+            (whole.count, whole.min_s, whole.max_s),
+            (all.count, all.min_s, all.max_s)
+        );
+        assert!((whole.mean_s - all.mean_s).abs() < 1e-12);
+    }
+    /// A repetition with one phase that begins at `began_s`, and has one interval per element of `operations`.
+    fn repetition(began_s: f64, width_s: f64, operations: &[u64]) -> Repetition {
+        let interval = |(number, count): (usize, &u64)| Interval {
+            at_s: began_s + number as f64 * width_s,
+            length_s: width_s,
+            phase: 0,
+            operations: *count,
+            hits: 0,
+            misses: 0,
+            errors: 0,
+            errors_by_kind: BTreeMap::new(),
+            p50_s: 1e-6,
+            p99_s: 1e-6,
+            max_s: 1e-6,
+            latencies: vec![(latency::quarter_of(1_000), *count)],
+        };
+        Repetition {
+            phases: vec![PhaseRecord {
+                name: "save".to_owned(),
+                started_s: began_s,
+                elapsed_s: width_s * operations.len() as f64,
+                operations: operations.iter().sum(),
+                ..PhaseRecord::default()
+            }],
+            timeline: operations.iter().enumerate().map(interval).collect(),
+            ..Repetition::default()
+        }
+    }
+
+    #[test]
+    fn timelines_are_aligned_and_get_the_width_of_the_longest_intervals() {
+        let mut whole = repetition(1.0, 0.1, &[1, 2, 3, 4]);
+        let plan = &fixture::lru_flood().plan;
+        add_repetition(plan, &mut whole, &repetition(1.003, 0.2, &[10, 20, 30])).unwrap();
+        let seen: Vec<_> = whole.timeline.iter().map(|one| one.operations).collect();
+        assert_eq!(seen, [13, 27, 30]);
+        let phase = &whole.phases[0];
+        assert!((phase.elapsed_s - 0.603).abs() < 1e-9);
+        assert!((phase.throughput - 70.0 / 0.603).abs() < 1e-6);
+        let last = whole.timeline.last().unwrap();
+        assert!((last.at_s - 1.4).abs() < 1e-9 && last.length_s <= 0.2);
+    }
+
+    /// A recording with one phase at a constant rate of 300 requests per second. `part` has the ID of the run and
+    /// the number of the part, if the recording belongs to a run in parts.
+    fn steady(part: Option<(&str, u32)>) -> Recording {
+        let mut recording = fixture::ramp();
+        if let Action::Load(load) = &mut recording.plan.phases[0].action {
+            load.pace = Rate::Constant(300.0);
+        }
+        let mut repetition = repetition(0.0, 0.1, &[30]);
+        repetition.phases[0].offered_rate = Some(300.0);
+        recording.variants[0].repetitions = vec![repetition];
+        let part = part.map(|(run, part)| PartRecord {
+            run: run.to_owned(),
+            part,
+            host: "host".to_owned(),
+            workers: 1,
+            is_lost: false,
+        });
+        recording.parts.extend(part);
+        recording
+    }
+
+    #[test]
+    fn results_that_cannot_be_added_stay_unknown_however_many_recordings_follow() {
+        let mut one = steady(None);
+        let found = &mut one.variants[0].repetitions[0];
+        found.survival = fixture::lru_flood().variants[0].repetitions[0]
+            .survival
+            .clone();
+        found.read_back = Some(ReadBackRecord::default());
+        found.phases[0].application = fixture::shop().variants[0].repetitions[0].phases[1]
+            .application
+            .clone();
+        assert!(found.survival.is_some() && found.phases[0].application.is_some());
+        let mut whole = one.clone();
+        for _ in 0..3 {
+            add_recording(&mut whole, &one).unwrap();
+            let sum = &whole.variants[0].repetitions[0];
+            assert!(sum.survival.is_none() && sum.read_back.is_none());
+            assert!(sum.phases[0].application.is_none());
+        }
+    }
+
+    #[test]
+    fn a_phase_that_began_later_in_another_run_does_not_lower_the_rate() {
+        let began = |began_s| {
+            let mut recording = steady(None);
+            recording.variants[0].repetitions = vec![repetition(began_s, 0.1, &[30])];
+            recording
+        };
+        let mut whole = began(1.0);
+        for began_s in [5.0, 0.5] {
+            add_recording(&mut whole, &began(began_s)).unwrap();
+        }
+        let sum = &whole.variants[0].repetitions[0];
+        assert!((sum.phases[0].throughput - 900.0).abs() < 1e-6);
+        let operations: Vec<_> = sum.timeline.iter().map(|one| one.operations).collect();
+        assert_eq!(operations, [90]);
+    }
+
+    #[test]
+    fn the_longest_recovery_in_any_recording_counts() {
+        let recovering = |first_success_s| {
+            let mut recording = steady(None);
+            let mut event = fixture::failover().variants[0].repetitions[0].events[0].clone();
+            // In the other recordings, the phase began at another time.
+            event.at_s = first_success_s + 0.05;
+            event.recoveries[0].first_success_s = Some(first_success_s);
+            recording.variants[0].repetitions[0] = repetition(first_success_s, 0.1, &[30]);
+            recording.variants[0].repetitions[0].events = vec![event];
+            recording
+        };
+        let mut whole = recovering(1.0);
+        for length_s in [3.0, 2.0] {
+            add_recording(&mut whole, &recovering(length_s)).unwrap();
+            let sum = &whole.variants[0].repetitions[0];
+            let recovery = sum.recovery_in(&sum.phases[0]).unwrap();
+            assert_eq!(recovery.first_success_s, Some(3.0));
+        }
+    }
+
+    #[test]
+    fn scheduled_rates_of_separate_runs_are_added_but_not_those_of_parts() {
+        let mut whole = steady(None);
+        for (part, rate) in [
+            (None, 600.0),
+            (Some(("a", 2)), 900.0),
+            (Some(("a", 3)), 900.0),
+            (Some(("b", 2)), 1200.0),
+        ] {
+            add_recording(&mut whole, &steady(part)).unwrap();
+            let sum = &whole.variants[0].repetitions[0].phases[0];
+            assert_eq!(sum.offered_rate, Some(rate), "{part:?}");
+        }
+    }
+}

@@ -1,0 +1,202 @@
+//! Tells a server that cannot keep up from one that paused once, by the timeline of a phase.
+//!
+//! After a pause, the latency returns to what it was. With too high a rate, it rises as long as the rate lasts.
+
+use std::ops::Range;
+
+use super::records::{Interval, Repetition, VariantRecord};
+
+/// A rate is too high if the server answers less by more than this share.
+const DEFICIT: f64 = 0.01;
+/// The latency of a distant server may drift by this share without any queue.
+const DRIFT: f64 = 0.1;
+
+/// A pause is at least this long, and this many times as long as the slowest request of a usual interval.
+const PAUSE_MIN_S: f64 = 0.1;
+const PAUSE_FACTOR: f64 = 20.0;
+
+/// Whether requests were piling up at the end of the period `during`, in seconds since the start of the repetition. That is so if the
+/// lowest latency of its last third is above the lowest of all `intervals`, by more than the latency jumps between intervals. `None` if
+/// there was no reply in the last third.
+pub(crate) fn has_backlog<'a>(
+    intervals: impl Iterator<Item = &'a Interval>,
+    during: Range<f64>,
+) -> Option<bool> {
+    let answered: Vec<&Interval> = intervals.filter(|one| one.operations > 0).collect();
+    // The median would not do, because requests that follow a reply never wait.
+    let lowest = |from_s: f64, to_s: f64| {
+        let within = answered
+            .iter()
+            .filter(|one| (from_s..to_s).contains(&one.at_s));
+        within.map(|one| one.p99_s).reduce(f64::min)
+    };
+    let third_s = (during.end - during.start) / 3.0;
+    let (usual_s, last_s) = (
+        lowest(0.0, during.end)?,
+        lowest(during.end - third_s, during.end)?,
+    );
+    let within = answered.iter().filter(|one| during.contains(&one.at_s));
+    let next = within.clone().skip(1);
+    let jumps = within.zip(next).map(|(a, b)| (a.p99_s - b.p99_s).abs());
+    // A queue grows evenly, and one pause causes few jumps. Many large ones come from a busy machine.
+    let jitter_s = quantile(0.75, jumps).unwrap_or(0.0);
+    Some(last_s > (1.0 + DRIFT) * usual_s + DEFICIT * 2.0 * third_s + jitter_s)
+}
+
+/// The intervals with replies of the phase called `phase`.
+fn answered<'a>(
+    repetition: &'a Repetition,
+    phase: &str,
+) -> impl Iterator<Item = &'a Interval> + Clone + use<'a> {
+    let index = repetition.phases.iter().position(|one| one.name == phase);
+    repetition
+        .timeline
+        .iter()
+        .filter(move |one| Some(one.phase) == index && one.operations > 0)
+}
+
+fn quantile(share: f64, values: impl Iterator<Item = f64>) -> Option<f64> {
+    let mut values: Vec<f64> = values.collect();
+    values.sort_by(f64::total_cmp);
+    values.get((values.len() as f64 * share) as usize).copied()
+}
+
+/// The p99 latency of a usual interval of the phase, which a pause does not change.
+pub(crate) fn usual_p99_s(variant: &VariantRecord, phase: &str) -> Option<f64> {
+    let intervals = variant
+        .repetitions
+        .iter()
+        .flat_map(|one| answered(one, phase));
+    quantile(0.5, intervals.map(|one| one.p99_s))
+}
+
+/// The length of the pause in seconds, if the phase ran once, had exactly one pause, and no event that explains it.
+pub(crate) fn single_pause_s(variant: &VariantRecord, phase: &str) -> Option<f64> {
+    let [repetition] = variant.repetitions.as_slice() else {
+        return None;
+    };
+    let intervals = answered(repetition, phase);
+    let slow_s =
+        PAUSE_MIN_S.max(PAUSE_FACTOR * quantile(0.5, intervals.clone().map(|one| one.max_s))?);
+    let slow: Vec<&Interval> = intervals
+        .clone()
+        .filter(|one| one.max_s >= slow_s)
+        .collect();
+    // The requests that one pause has delayed were all waiting at the same time.
+    let is_same =
+        |pair: &[&Interval]| pair[1].at_s - pair[1].max_s <= pair[0].at_s + pair[0].length_s;
+    let is_single = slow.windows(2).all(is_same)
+        && 4 * slow.len() <= intervals.count()
+        && repetition.events.is_empty();
+    slow.iter()
+        .map(|one| one.max_s)
+        .reduce(f64::max)
+        .filter(|_| is_single)
+}
+
+#[cfg(test)]
+pub(crate) mod tests {
+    use super::*;
+    use crate::model::recording::records::PhaseRecord;
+
+    /// A phase `mix` with intervals of 10 ms, in which a server that answers up to `capacity` requests per second gets those of `rate`.
+    /// Both are functions of the time.
+    pub(crate) fn served(
+        seconds: f64,
+        rate: impl Fn(f64) -> f64,
+        capacity: impl Fn(f64) -> f64,
+    ) -> Repetition {
+        let (mut waiting, mut owed, mut timeline) =
+            (std::collections::VecDeque::new(), 0.0, Vec::new());
+        for step in 0..(seconds * 100.0) as u32 {
+            let at_s = f64::from(step) / 100.0;
+            owed += rate(at_s + 0.005) / 100.0;
+            waiting.extend((0..owed as usize).map(|_| at_s));
+            owed = owed.fract();
+            let count = waiting.len().min((capacity(at_s) / 100.0) as usize);
+            let ages: Vec<f64> = waiting
+                .drain(..count)
+                .map(|sent: f64| at_s - sent + 1e-4)
+                .collect();
+            let age = |index: usize| ages.get(index).copied().unwrap_or(0.0);
+            timeline.push(Interval {
+                at_s,
+                length_s: 0.01,
+                phase: 0,
+                operations: count as u64,
+                hits: 0,
+                misses: 0,
+                errors: 0,
+                errors_by_kind: Default::default(),
+                p50_s: age(count / 2),
+                p99_s: age(0),
+                max_s: age(0),
+                latencies: Default::default(),
+            });
+        }
+        let phase = PhaseRecord {
+            name: "mix".to_owned(),
+            elapsed_s: seconds,
+            ..PhaseRecord::default()
+        };
+        Repetition {
+            phases: vec![phase],
+            timeline,
+            ..Repetition::default()
+        }
+    }
+
+    /// A fast server that stands still in these periods.
+    pub(crate) fn pausing(periods: &[Range<f64>]) -> impl Fn(f64) -> f64 {
+        move |at_s| {
+            if periods.iter().any(|one| one.contains(&at_s)) {
+                0.0
+            } else {
+                1e5
+            }
+        }
+    }
+
+    #[test]
+    fn only_too_high_a_rate_leaves_a_backlog() {
+        let backlog = |capacity: &dyn Fn(f64) -> f64| {
+            has_backlog(served(3.0, |_| 5000.0, capacity).timeline.iter(), 0.0..3.0)
+        };
+        assert_eq!(backlog(&|_| 5000.0), Some(false));
+        assert_eq!(backlog(&|_| 4900.0), Some(true));
+        for pause in [0.0..0.8, 1.5..2.3, 2.2..3.0] {
+            assert_eq!(backlog(&pausing(std::slice::from_ref(&pause))), Some(false));
+        }
+    }
+
+    #[test]
+    fn a_machine_that_stalls_all_the_time_causes_no_backlog_and_hides_none() {
+        for (deficit, is_too_high) in [(0.0, false), (0.1, true)] {
+            let mut timeline = served(3.0, |_| 5000.0, |_| 5000.0).timeline;
+            timeline.retain(|one| ((one.at_s * 100.0).round() as u32).is_multiple_of(20));
+            let stalls_ms = [
+                30, 190, 120, 60, 200, 140, 90, 170, 80, 150, 110, 180, 90, 160, 130,
+            ];
+            for (interval, stall_ms) in timeline.iter_mut().zip(stalls_ms) {
+                interval.p99_s = f64::from(stall_ms) / 1000.0 + deficit * interval.at_s;
+            }
+            assert_eq!(has_backlog(timeline.iter(), 0.0..3.0), Some(is_too_high));
+        }
+    }
+
+    #[test]
+    fn two_pauses_are_no_single_one() {
+        let pause_s = |periods: &[Range<f64>]| {
+            let variant = VariantRecord {
+                label: String::new(),
+                directives: Vec::new(),
+                repetitions: vec![served(5.0, |_| 5000.0, pausing(periods))],
+            };
+            single_pause_s(&variant, "mix").map(|seconds| (seconds * 10.0).round())
+        };
+        let (first, second) = (1.0..1.8, 3.0..3.2);
+        assert_eq!(pause_s(&[]), None);
+        assert_eq!(pause_s(std::slice::from_ref(&first)), Some(8.0));
+        assert_eq!(pause_s(&[first, second]), None);
+    }
+}

@@ -1,0 +1,183 @@
+//! The trials of a search for the highest rate within an objective, and its result.
+
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
+use super::records::{PhaseRecord, Reads, VariantRecord};
+
+/// Programs build [`PhaseRecord`] with struct literals. So in memory, a search is an entry of its `reads_by_space`, whose name is this
+/// text and the search as JSON.
+const ENTRY: &str = "(search)";
+
+/// A search for the highest rate within an objective. The other results of its phase are those of the trial that confirmed this rate, or
+/// of the one with the lowest rate if there is none. Rates are scheduled requests per second, without those that follow a reply.
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
+pub(crate) struct SearchRecord {
+    /// The conditions that a trial must meet, such as `p99 < 2ms`.
+    pub(crate) objective: String,
+    /// The highest rate that a confirming trial has met; 0 if there is none, and absent if the run ended during the search.
+    pub(crate) highest_rate: Option<f64>,
+    /// The lowest rate above `highest_rate` that missed the objective; absent if no higher rate was tried.
+    pub(crate) missed_rate: Option<f64>,
+    /// What prevented a higher rate; absent if the run ended during the search.
+    pub(crate) limit: Option<Limit>,
+    /// The name of the time that the trials have in `latency_s`: the first one in the objective, or else `p99`.
+    pub(crate) latency: String,
+    /// The limit of the objective for this time in seconds; absent if it has none.
+    pub(crate) latency_limit_s: Option<f64>,
+    /// All trials in time order.
+    pub(crate) trials: Vec<Trial>,
+}
+
+/// A period with one rate.
+#[derive(Debug, Clone, Copy, PartialEq, Serialize, Deserialize, JsonSchema)]
+pub(crate) struct Trial {
+    /// Why the search made this trial.
+    pub(crate) purpose: Purpose,
+    /// Scheduled requests per second.
+    pub(crate) rate: f64,
+    /// How many of them were answered per second.
+    pub(crate) answered_rate: f64,
+    /// The time that the search names in `latency`, in seconds; absent if it was not measured.
+    pub(crate) latency_s: Option<f64>,
+    /// Whether the number of waiting requests stayed bounded. Otherwise the trial misses every objective.
+    pub(crate) kept_up: bool,
+    /// Whether more than 1% of the requests waited for a free connection.
+    pub(crate) queued: bool,
+    /// Why the trial missed the objective; absent if it met it.
+    pub(crate) missed: Option<Limit>,
+}
+
+/// Why a search makes a trial.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "snake_case")]
+pub(crate) enum Purpose {
+    /// A short trial that narrows the range.
+    Search,
+    /// A long trial. Only its rate can be the result.
+    Confirm,
+    /// A long trial above the result with four times as many requests in flight, which shows whether the connections were the limit.
+    MoreInFlight,
+}
+
+/// What prevents a higher rate.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "snake_case")]
+pub(crate) enum Limit {
+    /// The server, or the network on the way to it.
+    Server,
+    /// The setting `to` of the search.
+    Maximum,
+    /// The settings `clients` and `pipeline`.
+    Connections,
+    /// The load generator, which could not send the requests in time.
+    Generator,
+    /// Other programs, or the server, which used the CPU cores of the load generator.
+    Machine,
+}
+
+impl Limit {
+    /// The subject of a sentence such as "… was the limit".
+    pub(crate) fn name(self) -> &'static str {
+        match self {
+            Self::Server => "the server",
+            Self::Maximum => "the maximum rate",
+            Self::Connections => "the number of requests in flight",
+            Self::Generator => "cachebench",
+            Self::Machine => "the busy machine",
+        }
+    }
+}
+
+impl PhaseRecord {
+    pub(crate) fn search(&self) -> Option<SearchRecord> {
+        self.reads_by_space
+            .keys()
+            .find_map(|name| SearchRecord::of_entry(name))
+    }
+
+    pub(crate) fn set_search(&mut self, search: Option<&SearchRecord>) {
+        self.reads_by_space
+            .retain(|name, _| !name.starts_with(ENTRY));
+        self.reads_by_space.extend(search.map(SearchRecord::entry));
+    }
+}
+
+impl SearchRecord {
+    pub(super) fn entry(&self) -> (String, Reads) {
+        let json = serde_json::to_string(self).unwrap_or_default();
+        (format!("{ENTRY}{json}"), Reads::default())
+    }
+
+    pub(super) fn of_entry(name: &str) -> Option<Self> {
+        serde_json::from_str(name.strip_prefix(ENTRY)?).ok()
+    }
+}
+
+/// The results of the searches of one phase in all repetitions of a variant. Rates are scheduled requests per second.
+#[derive(Debug, Clone, PartialEq, Serialize, JsonSchema)]
+pub(crate) struct Found {
+    /// The label of the variant.
+    #[serde(rename = "cell")]
+    pub(crate) variant: String,
+    /// The name of the phase.
+    pub(crate) phase: String,
+    /// The conditions, such as `p99 < 2ms`.
+    pub(crate) objective: String,
+    /// The highest rate within the objective, as the mean of the repetitions; 0 if no rate met it.
+    pub(crate) highest_rate: f64,
+    /// The lower end of its interval: the lowest result of a repetition.
+    pub(crate) low: f64,
+    /// The upper end: the highest `missed_rate` of a repetition; absent if one of them has none.
+    pub(crate) high: Option<f64>,
+    /// What prevented a higher rate. It is the server only if it was in every repetition.
+    pub(crate) limit: Limit,
+    /// Number of repetitions whose search has ended.
+    pub(crate) repetitions: usize,
+}
+
+impl Found {
+    /// Whether the machine of the load generator, and not the server, has limited the search in this phase.
+    pub(crate) fn is_spoilt(variant: &VariantRecord, phase: &str) -> bool {
+        let mut all = Self::all(variant).into_iter();
+        all.any(|one| one.phase == phase && matches!(one.limit, Limit::Generator | Limit::Machine))
+    }
+
+    /// One result for each phase of `variant` whose search has ended in any repetition.
+    pub(crate) fn all(variant: &VariantRecord) -> Vec<Self> {
+        let mut all: Vec<Self> = Vec::new();
+        for phase in variant.repetitions.iter().flat_map(|one| &one.phases) {
+            let Some(SearchRecord {
+                objective,
+                highest_rate: Some(rate),
+                missed_rate,
+                limit: Some(limit),
+                ..
+            }) = phase.search()
+            else {
+                continue;
+            };
+            let Some(found) = all.iter_mut().find(|one| one.phase == phase.name) else {
+                all.push(Self {
+                    variant: variant.label.clone(),
+                    phase: phase.name.clone(),
+                    objective,
+                    highest_rate: rate,
+                    low: rate,
+                    high: missed_rate,
+                    limit,
+                    repetitions: 1,
+                });
+                continue;
+            };
+            found.repetitions += 1;
+            found.highest_rate += (rate - found.highest_rate) / found.repetitions as f64;
+            found.low = found.low.min(rate);
+            found.high = found.high.zip(missed_rate).map(|(a, b)| a.max(b));
+            if limit != Limit::Server {
+                found.limit = limit;
+            }
+        }
+        all
+    }
+}

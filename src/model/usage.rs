@@ -1,0 +1,149 @@
+//! What an application does with the keys of each pattern.
+
+pub(crate) mod histogram;
+
+use std::collections::{BTreeMap, HashMap};
+
+use crate::model::usage::histogram::Histogram;
+
+/// The name under which commands without keys are listed, such as PING.
+pub(crate) const NO_KEY: &str = "(no key)";
+
+/// What a trace shows.
+#[derive(Debug, Default)]
+pub(crate) struct Usage {
+    pub(crate) file: String,
+    /// Whether the trace has the replies, and shows which commands were sent together.
+    pub(crate) is_recorded: bool,
+    /// Whether the trace has further commands, which were not read.
+    pub(crate) is_shortened: bool,
+    /// Whether patterns have words that are hashed in another way in the other trace, so that only their lengths are compared.
+    pub(crate) has_unknown_words: bool,
+    /// Why commands are missing in the trace, as a sentence.
+    pub(crate) gaps: Option<String>,
+    /// The exit code of the command whose traffic was recorded.
+    pub(crate) exit_code: Option<i32>,
+    /// Which commands could not be executed, as a sentence.
+    pub(crate) left_out: Option<String>,
+    pub(crate) left_out_share: f64,
+    /// The commands that clients have sent, without those that scripts have executed.
+    pub(crate) commands: u64,
+    pub(crate) round_trips: u64,
+    pub(crate) flushes: u64,
+    /// Traces that are read together have the same patterns in the same order. The last one is [`NO_KEY`].
+    pub(crate) patterns: Vec<PatternUsage>,
+    /// How often each command occurs that works on a whole database, with the pattern that it searches for.
+    pub(crate) database_commands: BTreeMap<(&'static str, String), u64>,
+    /// How often a round trip follows another on the same connection.
+    pub(crate) sequences: HashMap<[Step; 2], u64>,
+}
+
+/// A round trip, described by its first command.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Hash)]
+pub(crate) struct Step {
+    /// Empty for the start of a connection.
+    pub(crate) command: &'static str,
+    pub(crate) pattern: usize,
+    /// Whether the connection has used the same key shortly before.
+    pub(crate) is_repeated: bool,
+}
+
+#[derive(Debug, Default)]
+pub(crate) struct PatternUsage {
+    pub(crate) name: String,
+    /// Whether most keys occur in only one of two traces, so that each belongs to a single test.
+    pub(crate) has_random_keys: bool,
+    pub(crate) sent: Sent,
+    pub(crate) stored: Stored,
+}
+
+impl PatternUsage {
+    pub(crate) fn is_used(&self) -> bool {
+        self.sent.keys > 0 || self.sent.commands > 0
+    }
+}
+
+/// The commands that have named keys of a pattern.
+#[derive(Debug, Default)]
+pub(crate) struct Sent {
+    pub(crate) keys: u64,
+    pub(crate) commands: u64,
+    pub(crate) commands_in_scripts: u64,
+    pub(crate) round_trips: u64,
+    /// Counts a command once for each of its keys.
+    pub(crate) key_uses: u64,
+    pub(crate) by_command: BTreeMap<&'static str, CommandUses>,
+    pub(crate) batches: BTreeMap<Batch, u64>,
+    /// The round trips of each key between two flushes.
+    pub(crate) round_trips_per_key: Histogram,
+    /// A visit is a series of round trips of one connection that all use the same key.
+    pub(crate) round_trips_per_visit: Histogram,
+    pub(crate) commands_per_visit: Histogram,
+    /// Whether a worker uses the keys while it waits for a job.
+    pub(crate) is_of_idle_worker: bool,
+    /// Reads that were repeated while a client waited.
+    pub(crate) polls: u64,
+    pub(crate) is_used_by_scripts: bool,
+    /// The number of error replies by their first word.
+    pub(crate) errors: BTreeMap<String, u64>,
+    /// The name of the key with the most commands, and their number.
+    pub(crate) hottest: Option<(Vec<u8>, u64)>,
+}
+
+impl Sent {
+    /// Whether the number of commands depends on how long clients had to wait.
+    pub(crate) fn is_polled(&self) -> bool {
+        self.is_of_idle_worker || self.polls * 10 > self.commands
+    }
+}
+
+/// How many keys a command has named.
+#[derive(Debug, Clone, Copy, Default)]
+pub(crate) struct CommandUses {
+    pub(crate) commands: u64,
+    pub(crate) is_write: bool,
+    /// The keys that had a round trip to themselves.
+    pub(crate) alone: u64,
+    /// The keys that have shared their round trip.
+    pub(crate) batched: u64,
+}
+
+/// A round trip with several keys or commands.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) struct Batch {
+    /// The command that has named the keys of the pattern.
+    pub(crate) command: &'static str,
+    pub(crate) keys: u64,
+    /// Whether the round trip had other commands too.
+    pub(crate) is_pipeline: bool,
+}
+
+/// What has happened to the keys of a pattern in the server. A key that is removed and written again counts twice.
+#[derive(Debug, Default)]
+pub(crate) struct Stored {
+    pub(crate) hits: u64,
+    pub(crate) misses: u64,
+    /// Hits in which a field or member was missing.
+    pub(crate) incomplete_hits: u64,
+    pub(crate) written_bytes: Histogram,
+    pub(crate) read_bytes: Histogram,
+    /// The most memory that the keys had at the same time.
+    pub(crate) memory_bytes: u64,
+    /// The most memory that each key had.
+    pub(crate) bytes_per_key: Histogram,
+    /// Whether keys have other types than string, so that they can grow with every write.
+    pub(crate) has_collections: bool,
+    pub(crate) ttls_ms: Histogram,
+    /// Whether TTLs have fractions of a second, as those have that last until a time of day.
+    pub(crate) has_computed_ttls: bool,
+    pub(crate) keys_with_ttl: u64,
+    /// Keys that were left without a TTL, and that no command of the application has deleted.
+    pub(crate) keys_without_ttl: u64,
+    /// Keys without a TTL that the application has deleted.
+    pub(crate) deleted_keys: u64,
+    /// Keys that were written to be read, unlike locks and counters, and were read.
+    pub(crate) reused_keys: u64,
+    pub(crate) unread_keys: u64,
+    /// The name of the key with the most bytes, and their number.
+    pub(crate) largest: Option<(Vec<u8>, u64)>,
+}

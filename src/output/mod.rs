@@ -1,0 +1,6 @@
+//! Plots, reports and tables. They need only results, and never talk to a server.
+
+pub(crate) mod lost_writes;
+pub(crate) mod plot;
+pub(crate) mod report;
+pub(crate) mod tables;

@@ -1,0 +1,137 @@
+//! Draws cluster events, such as failovers, into a panel over time.
+
+use super::canvas::{Canvas, Rect, Stroke, Text};
+use super::panel::Panel;
+use super::text_width;
+use super::theme;
+use super::theme::Ink;
+use super::time_axis::LoadTime;
+use crate::model::recording::records::{EventRecord, Repetition};
+use crate::model::stats::format;
+
+/// Height in pixels of a row of event labels.
+const LABEL_HEIGHT: f64 = 14.0;
+/// Height in pixels of the phase names above a panel.
+const PHASE_NAMES: f64 = 18.0;
+/// Distance in pixels between the line of an event and its label, and between two labels in the
+/// same row.
+const LABEL_GAP: f64 = 4.0;
+/// Opacity of the area that marks the duration of an event. The curves stay visible below it.
+const DURATION_OPACITY: f64 = 0.09;
+
+/// The events that a panel shows.
+pub(super) struct Events<'a> {
+    pub(super) repetition: Option<&'a Repetition>,
+    /// Whether the time until the recovery is shown too.
+    pub(super) has_outcomes: bool,
+}
+
+impl<'a> Events<'a> {
+    pub(super) fn of(repetition: &'a Repetition) -> Self {
+        Self {
+            repetition: Some(repetition),
+            has_outcomes: true,
+        }
+    }
+}
+
+/// Draws a line at the start of each event, and another at the end of events with a duration. If an event interrupted requests, the area
+/// until the recovery is marked too.
+pub(super) fn draw(canvas: &mut Canvas, panel: &Panel, time: &LoadTime, events: &Events<'_>) {
+    let Some(repetition) = events.repetition else {
+        return;
+    };
+    let x = |moment_s| panel.x(time.at(repetition, moment_s));
+    for event in &repetition.events {
+        let (left, right) = (x(event.at_s), event.ended_s.map(x));
+        if let Some(recovery_s) = event.recovery_s().filter(|_| events.has_outcomes) {
+            let interrupted = Rect {
+                left,
+                right: x(event.at_s + recovery_s),
+                ..panel.area
+            };
+            canvas.rect(interrupted, Ink::Bad, DURATION_OPACITY);
+        }
+        if let Some(right) = right {
+            let during = Rect {
+                left,
+                right,
+                ..panel.area
+            };
+            canvas.rect(during, Ink::Text, DURATION_OPACITY);
+        }
+        for edge in [Some(left), right].into_iter().flatten() {
+            canvas.line(
+                vec![(edge, panel.area.top), (edge, panel.area.bottom)],
+                Stroke::new(Ink::Text, 1.0).dashed(),
+            );
+        }
+    }
+}
+
+/// Returns the height in pixels that the event labels need above a panel.
+pub(super) fn label_height(panel: &Panel, time: &LoadTime, events: &Events<'_>) -> f64 {
+    let lines = places(panel, time, events).into_iter();
+    lines
+        .map(|(_, line, _)| (line + 1) as f64 * LABEL_HEIGHT)
+        .fold(0.0, f64::max)
+}
+
+/// Writes the event labels above the phase names of a panel. Labels that would overlap move to another row.
+pub(super) fn name_above(canvas: &mut Canvas, panel: &Panel, time: &LoadTime, events: &Events<'_>) {
+    let top = panel.area.top - PHASE_NAMES - label_height(panel, time, events);
+    for (x, line, name) in places(panel, time, events) {
+        let y = top + 9.0 + line as f64 * LABEL_HEIGHT;
+        canvas.text(Text::new(x, y, name, theme::SMALL, Ink::Text));
+    }
+}
+
+/// Returns the position, the row and the text of each event label. Text that does not fit is
+/// truncated.
+fn places(panel: &Panel, time: &LoadTime, events: &Events<'_>) -> Vec<(f64, usize, String)> {
+    let Some(repetition) = events.repetition else {
+        return Vec::new();
+    };
+    let (mut ends, mut places): (Vec<f64>, Vec<(f64, usize, String)>) = (Vec::new(), Vec::new());
+    for event in &repetition.events {
+        let name = if events.has_outcomes {
+            name_of(event)
+        } else {
+            event.what.clone()
+        };
+        let name = text_width::truncate(&name, theme::SMALL, panel.area.width());
+        let begin = panel.x(time.at(repetition, event.at_s)) + LABEL_GAP;
+        // A label that would leave the plot is placed left of its line.
+        let width = text_width::width(&name, theme::SMALL);
+        let is_cut = begin + width > panel.area.right;
+        let begin = if is_cut {
+            (begin - 2.0 * LABEL_GAP - width).max(panel.area.left)
+        } else {
+            begin
+        };
+        let free = ends.iter().position(|end| *end <= begin);
+        let line = free.unwrap_or(ends.len());
+        ends.resize(ends.len().max(line + 1), 0.0);
+        if let Some(end) = ends.get_mut(line) {
+            *end = begin + width + LABEL_GAP;
+        }
+        places.push((begin, line, name));
+    }
+    places
+}
+
+/// Returns the label of an event, with its duration and the time until the recovery if it has them.
+fn name_of(event: &EventRecord) -> String {
+    let mut name = event.what.clone();
+    if let Some(ended_s) = event.ended_s {
+        let took = format::seconds(ended_s - event.at_s);
+        name = format!("{name} ({took})");
+    }
+    if let Some(recovery_s) = event.recovery_s() {
+        name.push_str(&format!(", recovery {}", format::seconds(recovery_s)));
+    }
+    if event.failure.is_some() {
+        name.push_str(" failed");
+    }
+    name
+}

@@ -1,0 +1,208 @@
+//! Plots the hit ratio by the size of the cache, with a line for each eviction policy.
+
+use super::axis::Axis;
+use super::canvas::{self, Canvas, PlotError, Stroke};
+use super::labels;
+use super::labels::Entry;
+use super::panel::{Panel, draw_x_axis_name, draw_y_axis_name};
+use super::theme;
+use super::theme::Ink;
+use crate::model::recording::records::{Recording, VariantRecord};
+use crate::model::stats::format;
+
+/// Minimum number of different sizes for which the plot is drawn.
+const SIZES_MIN: usize = 3;
+const HEIGHT: f64 = 290.0;
+
+/// The hit ratios of one eviction policy, each with the logarithm of the cache size.
+struct Line<'a> {
+    policy: &'a str,
+    points: Vec<(f64, Option<f64>)>,
+}
+
+/// A variant as a point of a line, with its colour.
+type Dot = (Ink, (f64, f64));
+
+/// Draws the plot. Returns `None` if the recording has fewer than three cache sizes.
+///
+/// # Errors
+/// When the SVG cannot be written, which would be a bug.
+pub(super) fn draw(recording: &Recording) -> Result<Option<String>, PlotError> {
+    // With different loads or targets, a line for each policy would mix them. `variant_curves` shows these.
+    if recording.plan.has_own_plans() {
+        return Ok(None);
+    }
+    let mut units: Vec<bool> = recording
+        .variants
+        .iter()
+        .filter_map(size)
+        .map(|(_, is_in_keys)| is_in_keys)
+        .collect();
+    units.dedup();
+    // Sizes in keys and sizes in bytes do not fit on the same axis.
+    let [is_in_keys] = units[..] else {
+        return Ok(None);
+    };
+    let (lines, left_out) = lines(recording);
+    let most = lines.iter().map(|line| line.points.len()).max();
+    if most.is_none_or(|most| most < SIZES_MIN) {
+        return Ok(None);
+    }
+    let how_to_read = how_to_read(recording, &lines, left_out);
+    let dots = dots(recording);
+    let lay_out = |canvas: &mut Canvas| lay_out(canvas, &lines, &dots, is_in_keys);
+    Ok(Some(canvas::draw(
+        "Hit ratio by cache size",
+        &how_to_read,
+        lay_out,
+    )))
+}
+
+/// Returns the variants if they have colours. The lines of the policies are then grey.
+fn dots(recording: &Recording) -> Vec<Dot> {
+    let dot = |variant| {
+        let at = (size(variant)?.0.log10(), hit_ratio(variant)?);
+        Some((Ink::of_variant(recording, variant), at))
+    };
+    let dots = recording.variants.iter().filter_map(dot);
+    dots.filter(|(ink, _)| matches!(ink, Ink::Series(_)))
+        .collect()
+}
+
+fn lay_out(canvas: &mut Canvas, lines: &[Line<'_>], dots: &[Dot], is_in_keys: bool) -> f64 {
+    let ink = if dots.is_empty() {
+        Ink::Series
+    } else {
+        Ink::Shade
+    };
+    let entries = lines.iter().enumerate();
+    let entries: Vec<Entry> = entries
+        .map(|(number, line)| Entry::line(ink(number), line.policy))
+        .collect();
+    let area = labels::area_for_lines(canvas, &entries, 10.0, HEIGHT);
+    let sizes = || {
+        lines
+            .iter()
+            .flat_map(|line| &line.points)
+            .map(|(size, _)| 10_f64.powf(*size))
+    };
+    let (from, to) = (
+        sizes().fold(f64::MAX, f64::min),
+        sizes().fold(0.0, f64::max),
+    );
+    let panel = Panel {
+        area,
+        x: match is_in_keys {
+            true => Axis::log_counts(from, to, area.width()),
+            false => Axis::log_memory(from, to, area.width()),
+        },
+        y: Axis::shares(area.height()),
+    };
+    panel.draw_frame(canvas);
+    panel.draw_x_ticks(canvas);
+    panel.draw_y_ticks(canvas);
+    for (line, entry) in lines.iter().zip(&entries) {
+        draw_line(canvas, &panel, line, entry.ink, is_in_keys);
+    }
+    for (ink, (x, y)) in dots {
+        labels::marker(canvas, *ink, (panel.x(*x), panel.y(*y)));
+    }
+    let end = |line: &Line<'_>| line.points.last().and_then(|(x, y)| Some((*x, (*y)?)));
+    labels::beside_ends(canvas, &panel, &entries, lines.iter().map(end));
+    draw_y_axis_name(canvas, &area, "hit ratio");
+    let name = if is_in_keys {
+        "number of keys that fit (log)"
+    } else {
+        "maxmemory (log)"
+    };
+    draw_x_axis_name(canvas, &area, name);
+    area.below_axis()
+}
+
+fn how_to_read(recording: &Recording, lines: &[Line<'_>], left_out: usize) -> String {
+    format!(
+        "{}: share of the reads that found their key. Where a line becomes flat, more memory hardly helps.{}{}",
+        recording.plan.name,
+        match left_out {
+            0 => String::new(),
+            1 => " 1 more policy is only in the table.".to_owned(),
+            count => format!(" {count} more policies are only in the table."),
+        },
+        if lines.iter().any(|line| line.policy == "belady") {
+            " No eviction policy can be above the line belady, which knows all future requests."
+        } else {
+            ""
+        }
+    )
+}
+
+fn draw_line(canvas: &mut Canvas, panel: &Panel, line: &Line<'_>, ink: Ink, is_in_keys: bool) {
+    panel.draw_line(canvas, &line.points, Stroke::new(ink, theme::LINE));
+    let name = if line.policy.is_empty() {
+        "hit ratio"
+    } else {
+        line.policy
+    };
+    panel.read_line(canvas, (ink, name), &line.points, |size, hit_ratio| {
+        let size = 10_f64.powf(size).round();
+        let size = match is_in_keys {
+            true => format!("{} keys", format::count(size as u64)),
+            false => format::redis_memory(size),
+        };
+        (size, format::percent(hit_ratio))
+    });
+    for (x, y) in &line.points {
+        if let (Some(y), Ink::Series(_)) = (y, ink) {
+            labels::marker(canvas, ink, (panel.x(*x), panel.y(*y)));
+        }
+    }
+}
+
+/// Returns a line for each eviction policy, with its sizes in ascending order, and the number of policies that are left out
+/// because there are no more colours. The optimal policy `belady` is never left out.
+fn lines(recording: &Recording) -> (Vec<Line<'_>>, usize) {
+    let mut lines: Vec<Line<'_>> = Vec::new();
+    for variant in &recording.variants {
+        let (Some((size, _)), Some(hit_ratio)) = (size(variant), hit_ratio(variant)) else {
+            continue;
+        };
+        let policy = variant
+            .directives
+            .iter()
+            .find(|one| one.name == "maxmemory-policy");
+        let policy = policy.map_or("", |one| one.value.as_str());
+        let point = (size.log10(), Some(hit_ratio));
+        let known = lines.iter().position(|line| line.policy == policy);
+        match known.and_then(|known| lines.get_mut(known)) {
+            Some(line) => line.points.push(point),
+            None => lines.push(Line {
+                policy,
+                points: vec![point],
+            }),
+        }
+    }
+    for line in &mut lines {
+        line.points.sort_by(|a, b| a.0.total_cmp(&b.0));
+        line.points.dedup_by_key(|point| point.0);
+    }
+    let left_out = lines.len().saturating_sub(theme::SERIES);
+    if left_out > 0 {
+        // The sort is stable, so the others keep their order.
+        lines.sort_by_key(|line| line.policy != "belady");
+        lines.truncate(theme::SERIES);
+    }
+    (lines, left_out)
+}
+
+/// Returns the size of a variant's cache, and whether this is a number of keys. Otherwise it is in bytes.
+fn size(variant: &VariantRecord) -> Option<(f64, bool)> {
+    let repetition = variant.repetitions.first()?;
+    let bytes = Some(repetition.maxmemory_bytes).filter(|bytes| *bytes > 0);
+    let keys = repetition.capacity_keys.map(|keys| (keys as f64, true));
+    keys.or_else(|| Some((bytes? as f64, false)))
+}
+
+/// Returns the hit ratio of all phases and repetitions together.
+fn hit_ratio(variant: &VariantRecord) -> Option<f64> {
+    variant.reads().hit_ratio()
+}

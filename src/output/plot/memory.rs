@@ -1,0 +1,67 @@
+//! Plots the server's memory and its number of keys over time.
+
+use super::canvas::PlotError;
+use super::time_axis::LoadTime;
+use super::time_rows;
+use super::time_rows::{Period, Range, Row, Subject, between, short};
+use crate::model::recording::records::{Recording, Repetition, Sample, VariantRecord};
+use crate::model::stats::format;
+
+/// Draws the plot. Returns `None` if the recording has no samples of the server's INFO.
+pub fn draw(recording: &Recording) -> Result<Option<String>, PlotError> {
+    time_rows::draw(
+        recording,
+        &Subject {
+            title: "Memory and keys",
+            how_to_read: "the memory and the number of keys that the server reports. In a cluster, all values are sums over \
+                the nodes.",
+            rows: vec![
+                Row {
+                    name: "used memory".to_owned(),
+                    label: format::bytes,
+                    range: Range::Bytes,
+                    periods: Box::new(used_memory),
+                    limit: Box::new(maxmemory),
+                },
+                Row {
+                    name: "keys".to_owned(),
+                    label: short,
+                    range: Range::Number,
+                    periods: Box::new(keys),
+                    limit: Box::new(|_| None),
+                },
+            ],
+        },
+    )
+}
+
+/// Returns the variant's `maxmemory` and its label. In a cluster it is multiplied by the number of nodes, because the
+/// plot shows the memory of all nodes together.
+fn maxmemory(variant: &VariantRecord) -> Option<(f64, String)> {
+    let limits = variant.repetitions.iter().map(|repetition| {
+        let nodes = repetition
+            .cluster
+            .as_ref()
+            .map_or(1, |cluster| cluster.nodes.len().max(1) as u64);
+        (repetition.maxmemory_bytes.saturating_mul(nodes), nodes)
+    });
+    let (limit, nodes) = limits.max().filter(|(limit, _)| *limit > 0)?;
+    let name = match nodes {
+        1 => "maxmemory".to_owned(),
+        _ => format!("maxmemory × {nodes}"),
+    };
+    Some((limit as f64, name))
+}
+
+fn used_memory(repetition: &Repetition, time: &LoadTime) -> Vec<Period> {
+    sampled(repetition, time, |sample| sample.used_memory_bytes)
+}
+
+fn keys(repetition: &Repetition, time: &LoadTime) -> Vec<Period> {
+    sampled(repetition, time, |sample| sample.keys)
+}
+
+fn sampled(repetition: &Repetition, time: &LoadTime, value: fn(&Sample) -> u64) -> Vec<Period> {
+    let point = |sample: &Sample| (time.at(repetition, sample.at_s), value(sample) as f64);
+    between(&repetition.samples.iter().map(point).collect::<Vec<_>>())
+}

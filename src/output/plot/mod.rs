@@ -1,0 +1,110 @@
+//! Draws plots of a recording as SVG. The same recording always gives the same plots.
+//!
+//! Each plot has a file of its own; [`all`] draws those of a report, and [`plan`] those of `cachebench plan`. [`theme`] defines colours and sizes, `canvas`
+//! collects shapes, `readings` the values for the pointer, `svg` writes both, `panel` and `axis` draw axes, `labels` names lines, and
+//! `mean_and_band` combines repetitions.
+
+pub(crate) mod ab_pairs;
+mod application;
+mod axis;
+mod canvas;
+mod clients;
+mod cluster_events;
+mod delivery_percentiles;
+mod errors;
+mod grid;
+mod hit_ratio_by_size;
+mod knee;
+mod labels;
+mod latency_heatmap;
+pub(crate) mod latency_percentiles;
+mod mean_and_band;
+pub(crate) mod memory;
+mod node_load;
+mod node_shares;
+mod panel;
+pub(crate) mod plan;
+mod readings;
+mod repetitions;
+mod search;
+mod slot_heatmap;
+mod slot_owners;
+pub(crate) mod survival_by_insertion;
+pub(crate) mod survival_by_last_access;
+mod survival_by_popularity;
+mod survival_curve;
+mod svg;
+#[cfg(test)]
+pub(crate) mod svg_checks;
+#[cfg(test)]
+mod tests;
+mod text_width;
+mod theme;
+mod time_axis;
+mod time_rows;
+pub(crate) mod timeline;
+pub(crate) mod trend;
+pub(crate) mod variant_bars;
+pub(crate) mod variant_curves;
+mod variant_differences;
+mod variant_rows;
+
+pub use canvas::PlotError;
+pub(crate) use svg::{Parts, for_file, height};
+pub(crate) use theme::style_sheet;
+
+use crate::model::recording::records::Recording;
+
+/// A finished plot.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Plot {
+    /// The file name of the plot without its extension, for example `timeline`.
+    pub name: &'static str,
+    /// The plot as an SVG document.
+    pub svg: String,
+}
+
+/// Draws a plot, or returns `None` if the recording has no data for it.
+type Draw = fn(&Recording) -> Result<Option<String>, PlotError>;
+
+/// All plots in the order in which a report shows them.
+const PLOTS: [(&str, Draw); 18] = [
+    ("application", application::draw),
+    ("clients", clients::draw),
+    ("hit_ratio_by_size", hit_ratio_by_size::draw),
+    ("survival_by_insertion", survival_by_insertion::draw),
+    ("survival_by_last_access", survival_by_last_access::draw),
+    ("survival_by_popularity", survival_by_popularity::draw),
+    ("differences", variant_differences::draw),
+    ("search", search::draw),
+    ("knee", knee::draw),
+    ("delivery_by_percentile", delivery_percentiles::draw),
+    ("latency_by_percentile", latency_percentiles::draw),
+    ("latency_over_time", latency_heatmap::draw),
+    ("timeline", timeline::draw),
+    ("errors", errors::draw),
+    ("node_shares", node_shares::draw),
+    ("node_load", node_load::draw),
+    ("slot_heat", slot_heatmap::draw),
+    ("memory", memory::draw),
+];
+
+/// Draws every plot for which `recording` has data.
+///
+/// # Errors
+/// When an SVG cannot be written, which would be a bug.
+pub fn all(recording: &Recording) -> Result<Vec<Plot>, PlotError> {
+    let mut plots = Vec::new();
+    for (name, draw) in PLOTS {
+        if let Some(svg) = draw(recording)? {
+            plots.push(Plot { name, svg });
+        }
+    }
+    Ok(plots)
+}
+
+/// Returns the colours of the series as CSS properties `--series-0`, `--series-1` and so on.
+#[must_use]
+pub fn colours() -> String {
+    theme::properties()
+}

@@ -1,0 +1,62 @@
+//! Draws the plots of the page of `cachebench plan`.
+//!
+//! Each plot has a file of its own. [`words`] names orders, assumptions and parts of memory, [`selection`] chooses the orders
+//! that are shown, `goal` draws the goal of the order, `curves` interpolates hit ratios, and `free_place` writes labels where
+//! they overlap no others.
+
+mod assumptions;
+mod curves;
+mod free_place;
+mod goal;
+mod hit_ratio_by_memory;
+mod hit_ratio_by_price;
+mod node_loss;
+mod node_memory;
+pub(crate) mod selection;
+mod self_test;
+#[cfg(test)]
+mod tests;
+pub(crate) mod words;
+
+use super::Plot;
+use super::canvas::PlotError;
+use crate::prediction::sizing::answer::Answer;
+use crate::prediction::sizing::details::{Details, Mismatch};
+
+/// Draws a plot, or returns `None` if the answer has no data for it.
+type Draw = fn(&Answer) -> Result<Option<String>, PlotError>;
+
+/// The plots that follow the hit ratio by memory, in the order in which the page shows them.
+const PLOTS: [(&str, Draw); 5] = [
+    ("hit_ratio_by_price", hit_ratio_by_price::draw),
+    ("assumptions", assumptions::draw),
+    ("node_loss", node_loss::draw),
+    ("node_memory", node_memory::draw),
+    ("self_test", self_test::draw),
+];
+
+/// Draws every plot for which `answer` has data.
+///
+/// # Errors
+/// When an SVG cannot be written, which would be a bug.
+pub fn all(answer: &Answer) -> Result<Vec<Plot>, PlotError> {
+    with_details(answer, &Details::default())
+}
+
+pub(crate) fn with_details(answer: &Answer, details: &Details) -> Result<Vec<Plot>, PlotError> {
+    let name = "hit_ratio_by_memory";
+    let mut plots =
+        Vec::from_iter(hit_ratio_by_memory::draw(answer, details)?.map(|svg| Plot { name, svg }));
+    for (name, draw) in PLOTS {
+        if let Some(svg) = draw(answer)? {
+            plots.push(Plot { name, svg });
+        }
+    }
+    Ok(plots)
+}
+
+/// Draws the curve of a model with today's server, which is not on it.
+pub(crate) fn of_mismatch(mismatch: &Mismatch) -> Vec<Plot> {
+    let name = "today";
+    Vec::from_iter(hit_ratio_by_memory::draw_mismatch(mismatch).map(|svg| Plot { name, svg }))
+}

@@ -1,0 +1,87 @@
+//! Tests that the plots of an answer are complete, have no overlapping or cut text, and depend on the answer.
+
+use super::all;
+use crate::output::plot::svg_checks::{check_layouts, elements};
+use crate::prediction::sizing::answer::Answer;
+use crate::prediction::sizing::fixture;
+
+/// Returns answers whose orders are close together, far apart, equal, or empty.
+fn answers() -> Vec<(&'static str, Answer)> {
+    let mut crowded = fixture::answer();
+    let candidates = crowded.candidates.iter().cycle().take(24).cloned();
+    crowded.candidates = candidates.collect();
+    for (place, order) in crowded.candidates.iter_mut().enumerate() {
+        order.cache_bytes += (place as u64) << 28;
+        order.price_per_month = order
+            .price_per_month
+            .map(|price| price + 20.0 * place as f64);
+    }
+    let mut tiny = fixture::answer();
+    tiny.requests_per_s = 0.0;
+    for order in tiny.candidates.iter_mut().chain([&mut tiny.order]) {
+        (order.cache_bytes, order.node_bytes) = (1, 1);
+    }
+    vec![
+        ("complete", fixture::answer()),
+        ("reduced", fixture::without_optional_parts()),
+        ("crowded", crowded),
+        ("tiny", tiny),
+    ]
+}
+
+#[test]
+fn every_answer_gets_its_plots() {
+    let names = |answer: &Answer| {
+        all(answer)
+            .unwrap()
+            .iter()
+            .map(|plot| plot.name)
+            .collect::<Vec<_>>()
+    };
+    assert_eq!(
+        names(&fixture::answer()),
+        [
+            "hit_ratio_by_memory",
+            "hit_ratio_by_price",
+            "assumptions",
+            "node_loss",
+            "node_memory",
+            "self_test"
+        ]
+    );
+    assert_eq!(
+        names(&fixture::without_optional_parts()),
+        [
+            "hit_ratio_by_memory",
+            "assumptions",
+            "node_loss",
+            "node_memory"
+        ]
+    );
+}
+
+#[test]
+fn labels_and_lines_stay_in_their_places() {
+    for (name, answer) in answers() {
+        for plot in all(&answer).unwrap() {
+            let name = format!("{name}: {}", plot.name);
+            check_layouts(&name, &plot.svg);
+        }
+    }
+}
+
+#[test]
+fn the_recommended_order_and_the_limit_are_named() {
+    let plots = all(&fixture::answer()).unwrap();
+    let text = |name: &str| {
+        let plot = plots.iter().find(|plot| plot.name == name).unwrap();
+        let texts = elements(&plot.svg)
+            .into_iter()
+            .map(|one| one.text.trim().to_owned());
+        texts.collect::<Vec<_>>()
+    };
+    assert!(text("hit_ratio_by_memory").contains(&"3 × 26 GB".to_owned()));
+    assert!(text("hit_ratio_by_price").contains(&"3 × 26 GB: 2,940".to_owned()));
+    assert!(text("assumptions").contains(&"ordered: 26 GB".to_owned()));
+    assert!(text("node_loss").contains(&"limit of the database: 3,000/s".to_owned()));
+}

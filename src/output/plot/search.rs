@@ -1,0 +1,223 @@
+//! Plots the trials of searches for the highest rate: their latency by rate, and their rate in the order in which they ran.
+
+use super::axis::Axis;
+use super::canvas::{self, Align, Canvas, PlotError, Rect, Stroke, Text};
+use super::labels::{self, Entry};
+use super::latency_percentiles::latency_axis;
+use super::panel::{Panel, draw_x_axis_name, draw_y_axis_name};
+use super::theme::{self, Ink};
+use crate::model::recording::records::Recording;
+use crate::model::recording::search::{Purpose, SearchRecord, Trial};
+use crate::model::stats::format;
+
+const HEAD: f64 = 20.0;
+const LATENCY_HEIGHT: f64 = 170.0;
+const ORDER_HEIGHT: f64 = 90.0;
+const BETWEEN: f64 = 16.0;
+/// Half the width of the cross for a missed trial, in pixels.
+const CROSS: f64 = 3.5;
+
+struct Series {
+    name: String,
+    ink: Ink,
+    search: SearchRecord,
+}
+
+/// Draws the last search of each variant's first repetition. Returns `None` without a search.
+///
+/// # Errors
+/// When the SVG cannot be written, which would be a bug.
+pub(super) fn draw(recording: &Recording) -> Result<Option<String>, PlotError> {
+    let variants = recording.variants.iter().take(theme::SERIES).enumerate();
+    let all = variants.filter_map(|(index, variant)| {
+        let mut phases = variant.repetitions.first()?.phases.iter().rev();
+        let mut search = phases.find_map(|phase| phase.search())?;
+        search.trials.retain(|one| one.rate > 0.0);
+        let (name, ink) = (variant.label.clone(), Ink::Series(index));
+        (!search.trials.is_empty()).then_some(Series { name, ink, search })
+    });
+    let all: Vec<Series> = all.collect();
+    let how_to_read = format!(
+        "{}: each mark is a trial with a constant rate, and a cross is one that missed the objective or in which requests piled up.{}{}",
+        recording.plan.name,
+        super::repetitions::of_the_first(recording),
+        if recording.variants.len() > theme::SERIES {
+            " Further variants are only in the table."
+        } else {
+            ""
+        }
+    );
+    Ok((!all.is_empty()).then(|| {
+        canvas::draw("The search for the highest rate", &how_to_read, |canvas| {
+            lay_out(canvas, &all)
+        })
+    }))
+}
+
+fn range(values: impl Iterator<Item = f64>) -> (f64, f64) {
+    values.fold((f64::MAX, f64::MIN), |(low, high), value| {
+        (low.min(value), high.max(value))
+    })
+}
+
+fn lay_out(canvas: &mut Canvas, all: &[Series]) -> f64 {
+    let entries: Vec<Entry> = all
+        .iter()
+        .map(|one| Entry::line(one.ink, &one.name))
+        .collect();
+    let top = if all.len() > 1 {
+        labels::legend(canvas, 0.0, &entries)
+    } else {
+        0.0
+    };
+    let upper = canvas.panel_area(top + HEAD, LATENCY_HEIGHT);
+    let lower = Rect {
+        top: upper.bottom + BETWEEN,
+        bottom: upper.bottom + BETWEEN + ORDER_HEIGHT,
+        ..upper
+    };
+    let trials = || all.iter().flat_map(|one| &one.search.trials);
+    let (least, most) = range(trials().map(|one| one.rate));
+    let x = Axis::log_counts(least / 1.15, most * 1.15, upper.width());
+    let limits = all.iter().filter_map(|one| one.search.latency_limit_s);
+    let times = trials().filter_map(|one| one.latency_s).chain(limits);
+    let (low, high) = range(times.filter(|seconds| *seconds > 0.0).map(f64::log10));
+    let latency = Panel {
+        area: upper,
+        x: x.clone(),
+        y: if low <= high {
+            latency_axis(low, high)
+        } else {
+            Axis::blank()
+        },
+    };
+    let count = all
+        .iter()
+        .map(|one| one.search.trials.len())
+        .max()
+        .unwrap_or(1);
+    let order = Panel {
+        area: lower,
+        x,
+        y: Axis::from_zero(count as f64 + 1.0, 1.0, ORDER_HEIGHT, format::short),
+    };
+    latency.draw_frame(canvas);
+    latency.draw_y_ticks(canvas);
+    for series in all {
+        draw_limits(canvas, &latency, series, all.len() == 1);
+        draw_marks(canvas, &latency, series, |_, trial| {
+            trial.latency_s.map(f64::log10)
+        });
+    }
+    order.draw_frame(canvas);
+    order.draw_y_ticks(canvas);
+    order.draw_x_ticks(canvas);
+    for series in all {
+        let path = (1..)
+            .zip(&series.search.trials)
+            .map(|(number, one)| (one.rate.log10(), Some(f64::from(number))));
+        order.draw_line(
+            canvas,
+            &path.collect::<Vec<_>>(),
+            Stroke::new(series.ink, 1.0).faint(0.5),
+        );
+        draw_marks(canvas, &order, series, |number, _| Some(f64::from(number)));
+    }
+    let name = all.first().map_or("", |one| &one.search.latency);
+    draw_y_axis_name(canvas, &upper, &format!("{name} (log)"));
+    draw_y_axis_name(canvas, &lower, "trial");
+    draw_x_axis_name(canvas, &lower, "scheduled requests per second (log)");
+    lower.below_axis()
+}
+
+/// Draws the objective and the result as dashed lines, with words if the series `is_alone`.
+fn draw_limits(canvas: &mut Canvas, panel: &Panel, series: &Series, is_alone: bool) {
+    let Rect {
+        left,
+        top,
+        right,
+        bottom,
+    } = panel.area;
+    if let Some(seconds) = series.search.latency_limit_s {
+        let y = panel.y(seconds.log10());
+        canvas.line(
+            vec![(left, y), (right, y)],
+            Stroke::new(Ink::Limit, 1.0).dashed(),
+        );
+        if is_alone {
+            let y = if y - top < 16.0 { y + 9.0 } else { y - 9.0 };
+            canvas.text(Text::new(
+                left + 4.0,
+                y,
+                format!("objective {}", format::seconds(seconds)),
+                theme::SMALL,
+                Ink::Muted,
+            ));
+        }
+    }
+    let (x, text) = match series.search.highest_rate {
+        None => return,
+        Some(rate) if rate > 0.0 => {
+            let x = panel.x(rate.log10());
+            canvas.line(
+                vec![(x, top), (x, bottom)],
+                Stroke::new(series.ink, 1.0).dashed(),
+            );
+            (x, format!("highest rate {}/s", format::short(rate)))
+        }
+        Some(_) => (
+            f64::midpoint(left, right),
+            "no rate met the objective".to_owned(),
+        ),
+    };
+    if is_alone {
+        canvas.text(Text::new(x, top - 9.0, text, theme::SMALL, Ink::Text).align(Align::Middle));
+    }
+}
+
+/// `height` gives the value on the vertical axis for the number of a trial and the trial.
+fn draw_marks(
+    canvas: &mut Canvas,
+    panel: &Panel,
+    series: &Series,
+    height: impl Fn(u32, &Trial) -> Option<f64>,
+) {
+    for (number, trial) in (1..).zip(&series.search.trials) {
+        let Some(value) = height(number, trial) else {
+            continue;
+        };
+        let (x, y) = (panel.x(trial.rate.log10()), panel.y(value));
+        if trial.missed.is_some() {
+            for slope in [CROSS, -CROSS] {
+                canvas.line(
+                    vec![(x - CROSS, y - slope), (x + CROSS, y + slope)],
+                    Stroke::new(series.ink, 1.5),
+                );
+            }
+        } else {
+            labels::marker(canvas, series.ink, (x, y));
+        }
+        let purpose = match trial.purpose {
+            Purpose::Search => "",
+            Purpose::Confirm => ", to confirm",
+            Purpose::MoreInFlight => ", with more requests in flight",
+        };
+        let values = [
+            ("scheduled", format!("{}/s", format::short(trial.rate))),
+            (
+                "answered",
+                format!("{}/s", format::short(trial.answered_rate)),
+            ),
+            (
+                &series.search.latency,
+                trial.latency_s.map(format::seconds).unwrap_or_default(),
+            ),
+        ];
+        canvas.read_spot(
+            series.ink,
+            Rect::at((x, y)),
+            &format!("trial {number}{purpose}"),
+            &values,
+        );
+    }
+}

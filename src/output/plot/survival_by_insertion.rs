@@ -1,0 +1,269 @@
+//! Plots survival by insertion order, with one panel per variant and the key groups above it.
+
+use super::axis::Axis;
+use super::canvas::{self, Align, Canvas, PlotError, Rect, Stroke, Text};
+use super::grid::Grid;
+use super::labels;
+use super::labels::{Entry, Swatch};
+use super::mean_and_band::{Share, shares};
+use super::panel::{Panel, draw_x_axis_name, draw_y_axis_name};
+use super::text_width;
+use super::theme;
+use super::theme::Ink;
+use crate::model::plan::Group;
+use crate::model::recording::records::{GroupSurvival, Recording, VariantRecord};
+use crate::model::stats::{Summary, format};
+
+/// Height in pixels above a panel for the variant's name and the survival rates of the groups.
+const HEAD: f64 = 48.0;
+const EVICTED: Ink = Ink::Shade(4);
+/// Minimum width in pixels of a bar that gets an error bar.
+const WHISKER_ROOM: f64 = 5.0;
+
+/// Draws the plot. Returns `None` if no key is missing.
+pub fn draw(recording: &Recording) -> Result<Option<String>, PlotError> {
+    let variants: Vec<(&VariantRecord, Vec<Share>)> = recording
+        .variants
+        .iter()
+        .map(|variant| (variant, shares(variant, |survival| &survival.by_insertion)))
+        .filter(|(_, shares)| !shares.is_empty())
+        .collect();
+    if variants.is_empty() || !super::repetitions::has_missing_keys(recording) {
+        return Ok(None);
+    }
+    let (title, x_name) = if recording.plan.inserts_in_order() {
+        ("Survival by insertion order", "keys in order of insertion")
+    } else {
+        ("Survival by key number", "keys by key number")
+    };
+    Ok(Some(canvas::draw(
+        title,
+        &how_to_read(recording),
+        |canvas| {
+            let area = draw_panels(canvas, recording, &variants);
+            draw_x_axis_name(canvas, &area, x_name);
+            draw_y_axis_name(canvas, &area, "share of keys");
+            area.below_axis()
+        },
+    )))
+}
+
+fn draw_panels(
+    canvas: &mut Canvas,
+    recording: &Recording,
+    variants: &[(&VariantRecord, Vec<Share>)],
+) -> Rect {
+    let is_alone = recording.variants.len() == 1;
+    let present = is_alone.then(|| Entry::new(Ink::Series(0), Swatch::Square, "still present"));
+    let evicted = Entry::new(EVICTED, Swatch::Square, "evicted");
+    let top = labels::legend(
+        canvas,
+        0.0,
+        &present.into_iter().chain([evicted]).collect::<Vec<_>>(),
+    );
+    let (head, height) = match (is_alone, canvas.is_narrow()) {
+        (true, _) => (HEAD - 20.0, 220.0),
+        (false, false) => (HEAD, 110.0),
+        (false, true) => (HEAD, 64.0),
+    };
+    let grid = Grid::new(canvas, variants.len(), top - 6.0, head, height);
+    let shares = variants.iter().flat_map(|(_, shares)| shares);
+    let end = shares.map(|share| share.ranks.1).max().unwrap_or(1);
+    let names: Vec<&str> = variants
+        .iter()
+        .map(|(variant, _)| variant.label.as_str())
+        .collect();
+    let names = labels::fit_variant_names(&names, grid.area(0).width());
+    let groups = &recording.plan.survival.groups;
+    for (index, ((variant, shares), name)) in variants.iter().zip(&names).enumerate() {
+        let (panel, ink) = (
+            panel(grid.area(index), end),
+            Ink::of_variant(recording, variant),
+        );
+        if !is_alone {
+            labels::name_variant(canvas, (panel.area.left, panel.area.top - 33.0), ink, name);
+        }
+        panel.draw_frame(canvas);
+        panel.draw_x_ticks(canvas);
+        if grid.is_leftmost(index) {
+            panel.draw_y_ticks(canvas);
+        }
+        for share in shares {
+            draw_bar(canvas, &panel, ink, groups, share);
+        }
+        draw_groups(canvas, &panel, groups, variant);
+        draw_unwritten(canvas, &panel, shares);
+    }
+    grid.whole()
+}
+
+fn how_to_read(recording: &Recording) -> String {
+    let whiskers = if super::repetitions::is_repeated(recording) {
+        " The bars are means over all repetitions, and the thin lines show the minimum and the maximum."
+    } else {
+        ""
+    };
+    format!(
+        "{}: each bar is a range of keys. Its lower part was still present at the end, the pale part was evicted, and the empty part was \
+         never written, or its writes were rejected.{whiskers}",
+        recording.plan.name,
+    )
+}
+
+fn panel(area: Rect, end: u64) -> Panel {
+    Panel {
+        area,
+        x: Axis::with_fitting_labels(0.0, end as f64, area.width(), format::short),
+        y: Axis::shares(area.height()),
+    }
+}
+
+/// Draws the bar of a range of keys: present keys at the bottom, evicted keys above. Keys that were never written stay
+/// white.
+fn draw_bar(canvas: &mut Canvas, panel: &Panel, ink: Ink, groups: &[Group], share: &Share) {
+    let (Some(written), Some(present)) = (
+        Summary::of(&share.written).filter(|written| written.mean > 0.0),
+        Summary::of(&share.present),
+    ) else {
+        return;
+    };
+    let (left, right) = (panel.x(share.ranks.0 as f64), panel.x(share.ranks.1 as f64));
+    // Bars that are wide enough are separated by a small gap.
+    let right = if right - left > 4.0 {
+        right - 1.0
+    } else {
+        right
+    };
+    let (top, bottom) = (panel.y(present.mean), panel.area.bottom);
+    canvas.rect(
+        Rect {
+            left,
+            top: panel.y(written.mean),
+            right,
+            bottom: top,
+        },
+        EVICTED,
+        1.0,
+    );
+    canvas.rect(
+        Rect {
+            left,
+            top,
+            right,
+            bottom,
+        },
+        ink,
+        1.0,
+    );
+    let values = [
+        ("still present", format::percent(present.mean)),
+        (
+            "evicted",
+            format::percent((written.mean - present.mean).max(0.0)),
+        ),
+    ];
+    canvas.read_spot(
+        ink,
+        Rect {
+            left,
+            right,
+            ..panel.area
+        },
+        &name_of(groups, share),
+        &values,
+    );
+    if right - left >= WHISKER_ROOM && present.max > present.min {
+        let middle = f64::midpoint(left, right);
+        canvas.line(
+            vec![
+                (middle, panel.y(present.min)),
+                (middle, panel.y(present.max)),
+            ],
+            Stroke::new(Ink::Text, 1.0),
+        );
+    }
+}
+
+/// Names a range of keys, with the first group that contains its middle key.
+fn name_of(groups: &[Group], share: &Share) -> String {
+    let (from, to) = share.ranks;
+    let group = groups
+        .iter()
+        .find(|group| group.keys.contains(&u64::midpoint(from, to)));
+    let group = group.map_or_else(String::new, |group| format!(" ({})", group.name));
+    format!(
+        "keys {} to {}{group}",
+        format::count(from),
+        format::count(to.saturating_sub(1))
+    )
+}
+
+/// Draws a bracket over the keys of each group, and writes as many of their survival rates as fit.
+fn draw_groups(canvas: &mut Canvas, panel: &Panel, groups: &[Group], variant: &VariantRecord) {
+    const GAP: f64 = 6.0;
+    let area = panel.area;
+    let mut labels = Vec::new();
+    let mut room = area.width() + theme::GAP / 4.0;
+    for group in groups {
+        let (left, right) = (
+            panel.x(group.keys.start as f64),
+            panel.x(group.keys.end as f64),
+        );
+        let (from, to, y) = (left + 1.0, (right - 2.0).max(left + 1.0), area.top - 6.0);
+        let bracket = vec![(from, y + 3.0), (from, y), (to, y), (to, y + 3.0)];
+        canvas.line(bracket, Stroke::new(Ink::Axis, 1.0));
+        let name = text_width::truncate(&group.name, theme::SMALL, 90.0);
+        let text = format!("{name} {}", share_of(variant, group));
+        let width = text_width::width(&text, theme::SMALL);
+        if width <= room {
+            room -= width + GAP;
+            labels.push((f64::midpoint(left, right), width, text));
+        }
+    }
+    labels.sort_by(|a, b| a.0.total_cmp(&b.0));
+    let mut rest: f64 = labels.iter().map(|(_, width, _)| width + GAP).sum();
+    let mut free = area.left;
+    for (middle, width, text) in labels {
+        let x = (middle - width / 2.0)
+            .min(area.right + GAP - rest)
+            .max(free);
+        canvas.text(Text::new(x, area.top - 15.0, text, theme::SMALL, Ink::Text));
+        (free, rest) = (x + width + GAP, rest - width - GAP);
+    }
+}
+
+fn share_of(variant: &VariantRecord, group: &Group) -> String {
+    let survivals = variant
+        .repetitions
+        .iter()
+        .filter_map(|repetition| repetition.survival.as_ref());
+    let groups = survivals
+        .flat_map(|survival| &survival.groups)
+        .filter(|one| one.name == group.name);
+    let shares: Vec<f64> = groups.filter_map(GroupSurvival::share).collect();
+    Summary::of(&shares).map_or_else(
+        || "–".to_owned(),
+        |summary| format!("{:.0}%", summary.mean * 100.0),
+    )
+}
+
+/// Labels the right end of a panel if the keys there were never written, as with `noeviction`.
+fn draw_unwritten(canvas: &mut Canvas, panel: &Panel, shares: &[Share]) {
+    const NOTE: &str = "not written";
+    let is_written =
+        |share: &&Share| Summary::of(&share.written).is_some_and(|written| written.mean > 0.1);
+    let last = shares
+        .iter()
+        .filter(is_written)
+        .map(|share| share.ranks.1)
+        .max()
+        .unwrap_or(0);
+    let (left, right) = (panel.x(last as f64), panel.area.right);
+    if right - left > text_width::width(NOTE, theme::SMALL) + 8.0 {
+        let at = (
+            f64::midpoint(left, right),
+            f64::midpoint(panel.area.top, panel.area.bottom) - 9.0,
+        );
+        canvas.text(Text::new(at.0, at.1, NOTE, theme::SMALL, Ink::Muted).align(Align::Middle));
+    }
+}

@@ -1,0 +1,56 @@
+//! Plots survival by last access, which shows how an eviction policy uses recency.
+
+use super::canvas::PlotError;
+use super::repetitions::repeats;
+use super::survival_curve;
+use super::survival_curve::Subject;
+use crate::model::plan::Capacity;
+use crate::model::recording::records::Recording;
+use crate::model::stats::{Summary, format};
+
+/// Draws the plot. Returns `None` if no key is missing.
+pub fn draw(recording: &Recording) -> Result<Option<String>, PlotError> {
+    survival_curve::draw(
+        recording,
+        &Subject {
+            title: "Survival by last access",
+            how_to_read: format!(
+                "{}: the keys are ordered by their last access. Exact LRU gives a step, sampled LRU a blurred step, and a policy that ignores \
+                 the last access a flat line.{}",
+                recording.plan.name,
+                repeats(recording),
+            ),
+            x_name: "keys by last access, most recent first",
+            order: |survival| &survival.by_last_access,
+            mark: edge(recording),
+        },
+    )
+}
+
+/// Returns the rank that separates surviving from evicted keys under exact LRU. This is the number of keys that fit
+/// into the server. Returns `None` if the workload sets no capacity, or if this number differs much between
+/// repetitions.
+fn edge(recording: &Recording) -> Option<(f64, String)> {
+    if recording.plan.capacity == Capacity::AsConfigured {
+        return None;
+    }
+    let repetitions = recording
+        .variants
+        .iter()
+        .flat_map(|variant| &variant.repetitions);
+    let present: Vec<f64> = repetitions
+        .filter_map(|one| one.survival.as_ref())
+        .map(|survival| survival.present as f64)
+        .collect();
+    let fit = Summary::of(&present)?;
+    let agreed = fit.max - fit.min <= 0.05 * fit.mean;
+    agreed.then(|| {
+        (
+            fit.mean,
+            format!(
+                "exact LRU has its step here ({} keys fit)",
+                format::count(fit.mean.round() as u64)
+            ),
+        )
+    })
+}

@@ -1,0 +1,29 @@
+//! Plots survival by popularity, which shows how an eviction policy uses access frequency.
+
+use super::canvas::PlotError;
+use super::repetitions::repeats;
+use super::survival_curve;
+use super::survival_curve::Subject;
+use crate::model::recording::records::Recording;
+
+/// Draws the plot. Returns `None` if no key is missing.
+///
+/// # Errors
+/// When the SVG cannot be written, which would be a bug.
+pub(super) fn draw(recording: &Recording) -> Result<Option<String>, PlotError> {
+    survival_curve::draw(
+        recording,
+        &Subject {
+            title: "Survival by popularity",
+            how_to_read: format!(
+                "{}: the keys are ordered by their number of accesses. A policy that keeps the most popular keys gives a step, and one that ignores \
+                 popularity a flat line.{}",
+                recording.plan.name,
+                repeats(recording),
+            ),
+            x_name: "keys by number of accesses, most popular first",
+            order: |survival| &survival.by_popularity,
+            mark: None,
+        },
+    )
+}

@@ -1,0 +1,196 @@
+//! Plots the survival rate of keys that are ordered by a rank, for example by last access. All variants share one
+//! panel. If there are more variants than colours, each has a panel of its own.
+
+use super::axis::Axis;
+use super::canvas::{self, Align, Canvas, PlotError, Rect, Stroke, Text};
+use super::grid::Grid;
+use super::labels;
+use super::labels::Entry;
+use super::mean_and_band::{Curve, shares};
+use super::panel::{Panel, draw_x_axis_name, draw_y_axis_name};
+use super::readings::Point;
+use super::text_width;
+use super::theme;
+use super::theme::Ink;
+use crate::model::recording::records::{Bucket, Recording, SurvivalRecord};
+use crate::model::stats::format;
+
+const HEIGHT: f64 = 280.0;
+const SMALL_HEIGHT: f64 = 130.0;
+const HEAD: f64 = 24.0;
+
+/// What distinguishes one survival plot from another: its texts and the order of its keys.
+pub(super) struct Subject {
+    pub(super) title: &'static str,
+    pub(super) how_to_read: String,
+    pub(super) x_name: &'static str,
+    /// Returns the survival rates of ranges of keys, in the order of the horizontal axis.
+    pub(super) order: fn(&SurvivalRecord) -> &[Bucket],
+    /// The rank that is marked with a vertical line, and the label of this line.
+    pub(super) mark: Option<(f64, String)>,
+}
+
+struct Line<'a> {
+    name: &'a str,
+    ink: Ink,
+    curve: Curve,
+    end: u64,
+}
+
+/// Draws the plot. Returns `None` if no key is missing.
+pub(super) fn draw(recording: &Recording, subject: &Subject) -> Result<Option<String>, PlotError> {
+    let variants = recording.variants.iter();
+    let lines: Vec<Line<'_>> = variants
+        .filter_map(|variant| line(variant, Ink::of_variant(recording, variant), subject))
+        .collect();
+    if lines.is_empty() || !super::repetitions::has_missing_keys(recording) {
+        return Ok(None);
+    }
+    Ok(Some(canvas::draw(
+        subject.title,
+        &subject.how_to_read,
+        |canvas| {
+            let area = match recording.variants.len() <= theme::SERIES {
+                true => together(canvas, subject, &lines),
+                false => apart(canvas, &lines),
+            };
+            draw_x_axis_name(canvas, &area, subject.x_name);
+            draw_y_axis_name(canvas, &area, "share of keys still present");
+            area.below_axis()
+        },
+    )))
+}
+
+fn line<'a>(
+    variant: &'a crate::model::recording::records::VariantRecord,
+    ink: Ink,
+    subject: &Subject,
+) -> Option<Line<'a>> {
+    let shares = shares(variant, subject.order);
+    let end = shares.iter().map(|share| share.ranks.1).max()?;
+    // The survival rate is known only for ranges of ranks, so the line has steps.
+    let stair = |share: super::mean_and_band::Share| {
+        [
+            (share.ranks.0 as f64, share.present.clone()),
+            (share.ranks.1 as f64, share.present),
+        ]
+    };
+    let points = shares.into_iter().flat_map(stair);
+    Some(Line {
+        name: &variant.label,
+        ink,
+        curve: Curve::of(variant.repetitions.len(), points),
+        end,
+    })
+}
+
+impl Line<'_> {
+    fn draw(&self, canvas: &mut Canvas, panel: &Panel) {
+        panel.draw_line(canvas, &self.curve.mean, Stroke::new(self.ink, theme::LINE));
+        let steps = self.curve.mean.chunks_exact(2).filter_map(|step| {
+            let [(from, Some(share)), (to, _)] = step else {
+                return None;
+            };
+            let (first, last) = (
+                format::count((*from + 1.0) as u64),
+                format::count(*to as u64),
+            );
+            Some(Point {
+                pixels: (panel.x(f64::midpoint(*from, *to)), panel.y(*share)),
+                title: format!("ranks {first} to {last}"),
+                value: format::percent(*share),
+            })
+        });
+        canvas.read_line(self.ink, self.name, steps);
+    }
+}
+
+fn together(canvas: &mut Canvas, subject: &Subject, lines: &[Line<'_>]) -> Rect {
+    let entries: Vec<Entry> = lines
+        .iter()
+        .map(|line| Entry::line(line.ink, line.name))
+        .collect();
+    let head = if subject.mark.is_some() { 22.0 } else { 10.0 };
+    let panel = panel(
+        labels::area_for_lines(canvas, &entries, head, HEIGHT),
+        lines,
+    );
+    panel.draw_frame(canvas);
+    panel.draw_x_ticks(canvas);
+    panel.draw_y_ticks(canvas);
+    draw_mark(canvas, &panel, subject);
+    for line in lines {
+        panel.draw_spread(canvas, &line.curve.spread, line.ink);
+    }
+    for line in lines {
+        line.draw(canvas, &panel);
+        if lines.len() > 1 {
+            labels::markers(canvas, &panel, line.ink, &line.curve.mean);
+        }
+    }
+    labels::beside_ends(
+        canvas,
+        &panel,
+        &entries,
+        lines.iter().map(|line| line.curve.end()),
+    );
+    panel.area
+}
+
+fn apart(canvas: &mut Canvas, lines: &[Line<'_>]) -> Rect {
+    let grid = Grid::new(canvas, lines.len(), 0.0, HEAD, SMALL_HEIGHT);
+    let names: Vec<&str> = lines.iter().map(|line| line.name).collect();
+    let names = fit_panel_names(&names, grid.area(0).width());
+    for (index, (line, name)) in lines.iter().zip(names).enumerate() {
+        let panel = panel(grid.area(index), lines);
+        panel.draw_frame(canvas);
+        panel.draw_x_ticks(canvas);
+        if grid.is_leftmost(index) {
+            panel.draw_y_ticks(canvas);
+        }
+        draw_panel_name(canvas, &panel.area, &name);
+        panel.draw_spread(canvas, &line.curve.spread, line.ink);
+        line.draw(canvas, &panel);
+    }
+    grid.whole()
+}
+
+/// Truncates names to the width of a small panel, but keeps different names different.
+pub(super) fn fit_panel_names(names: &[&str], width: f64) -> Vec<String> {
+    text_width::truncate_distinct(names, theme::BODY * theme::BOLD_WIDTH, width)
+}
+
+/// Writes the name of a small panel above it.
+pub(super) fn draw_panel_name(canvas: &mut Canvas, area: &Rect, name: &str) {
+    let name = text_width::truncate(name, theme::BODY * theme::BOLD_WIDTH, area.width());
+    canvas.text(Text::new(area.left, area.top - 11.0, name, theme::BODY, Ink::Text).bold());
+}
+
+fn panel(area: Rect, lines: &[Line<'_>]) -> Panel {
+    let end = lines.iter().map(|line| line.end).max().unwrap_or(1) as f64;
+    Panel {
+        area,
+        x: Axis::with_fitting_labels(0.0, end, area.width(), format::short),
+        y: Axis::shares(area.height()),
+    }
+}
+
+fn draw_mark(canvas: &mut Canvas, panel: &Panel, subject: &Subject) {
+    if let Some((rank, what)) = &subject.mark {
+        let x = panel.x(*rank);
+        canvas.line(
+            vec![(x, panel.area.top), (x, panel.area.bottom)],
+            Stroke::new(Ink::Axis, 1.0).dashed(),
+        );
+        canvas.text(
+            Text::new(
+                x,
+                panel.area.top - 10.0,
+                what.as_str(),
+                theme::SMALL,
+                Ink::Muted,
+            )
+            .align(Align::Middle),
+        );
+    }
+}

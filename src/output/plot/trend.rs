@@ -1,0 +1,174 @@
+//! Plots one metric over many recordings, with its mean between significant changes.
+
+use super::PlotError;
+use super::axis::Axis;
+use super::canvas::{self, Align, Canvas, Rect, Stroke, Text};
+use super::labels::{self, Entry, Swatch};
+use super::panel::{Panel, draw_x_axis_name};
+use super::readings::Point;
+use super::theme;
+use super::theme::Ink;
+use crate::model::stats::change_points::ChangePoint;
+
+const HEIGHT: f64 = 300.0;
+/// Half the width in pixels of the dot that shows a measurement.
+const RADIUS: f64 = 2.5;
+
+/// The data and the texts of the plot.
+#[derive(Debug, Clone, Copy)]
+pub struct Trend<'a> {
+    /// The name of the metric.
+    pub title: &'a str,
+    /// The explanation of the plot, which is shown below the title.
+    pub how_to_read: &'a str,
+    /// The measurements of the metric in time order. The time of a recovery that did not happen, or of
+    /// a lost delivery, is infinite.
+    pub values: &'a [f64],
+    /// The changes of the metric that are statistically significant.
+    pub changes: &'a [ChangePoint],
+}
+
+/// Draws the plot with values formatted by `say`. Returns `None` for fewer than two measurements.
+///
+/// # Errors
+/// When the SVG cannot be written, which would be a bug.
+pub fn draw(trend: &Trend<'_>, say: impl Fn(f64) -> String) -> Result<Option<String>, PlotError> {
+    let values = trend.values;
+    if values.len() < 2 {
+        return Ok(None);
+    }
+    let lay_out = |canvas: &mut Canvas| lay_out(canvas, trend, &say);
+    Ok(Some(canvas::draw(trend.title, trend.how_to_read, lay_out)))
+}
+
+fn lay_out(canvas: &mut Canvas, trend: &Trend<'_>, say: impl Fn(f64) -> String) -> f64 {
+    let values = trend.values;
+    let mut entries = vec![Entry::new(Ink::Series(0), Swatch::Dot, "recording")];
+    if !trend.changes.is_empty() {
+        entries.push(Entry::new(
+            Ink::Series(1),
+            Swatch::Bare,
+            "mean between changes",
+        ));
+    }
+    let top = labels::legend(canvas, 0.0, &entries);
+    let area = canvas.panel_area(top + 20.0, if canvas.is_narrow() { 220.0 } else { HEIGHT });
+    let finite = values.iter().copied().filter(|value| value.is_finite());
+    let largest = finite.fold(0.0, f64::max);
+    let panel = Panel {
+        area,
+        x: Axis::with_fitting_labels(1.0, values.len() as f64, area.width(), |at| {
+            format!("{at:.0}")
+        }),
+        y: Axis::from_zero(largest, 1.0, area.height(), &say),
+    };
+    panel.draw_frame(canvas);
+    panel.draw_x_ticks(canvas);
+    panel.draw_y_ticks(canvas);
+    let curve: Vec<(f64, Option<f64>)> = values
+        .iter()
+        .enumerate()
+        .map(|(at, value)| (number(at), Some(*value).filter(|value| value.is_finite())))
+        .collect();
+    panel.draw_line(canvas, &curve, Stroke::new(Ink::Series(0), 1.0).faint(0.6));
+    for (at, value) in values.iter().enumerate() {
+        mark(canvas, (panel.x(number(at)), y(&panel, *value)));
+    }
+    let points = values.iter().enumerate().map(|(at, value)| Point {
+        pixels: (panel.x(number(at)), y(&panel, *value)),
+        title: format!("recording {}", at + 1),
+        value: say(*value),
+    });
+    canvas.read_line(Ink::Series(0), trend.title, points);
+    levels(canvas, &panel, trend, &say);
+    draw_x_axis_name(canvas, &area, "recordings, oldest first");
+    area.below_axis()
+}
+
+/// Returns the position of a recording on the horizontal axis, which counts recordings from 1.
+fn number(index: usize) -> f64 {
+    index as f64 + 1.0
+}
+
+/// Returns the vertical position of a value. Infinite values are at the upper edge of the plot.
+fn y(panel: &Panel, value: f64) -> f64 {
+    match value.is_finite() {
+        true => panel.y(value),
+        false => panel.area.top,
+    }
+}
+
+fn mark(canvas: &mut Canvas, (x, y): (f64, f64)) {
+    let square = Rect {
+        left: x - RADIUS,
+        top: y - RADIUS,
+        right: x + RADIUS,
+        bottom: y + RADIUS,
+    };
+    canvas.rect(square, Ink::Series(0), 1.0);
+}
+
+/// Draws the mean between significant changes as a line, and writes the old and the new mean at
+/// each change.
+fn levels(canvas: &mut Canvas, panel: &Panel, trend: &Trend<'_>, say: impl Fn(f64) -> String) {
+    let (mut from, last) = (1.0, trend.values.len() as f64);
+    for (row, change) in trend.changes.iter().enumerate() {
+        let at = number(change.index) - 0.5;
+        level(canvas, panel, (from, at), change.before);
+        if row + 1 == trend.changes.len() {
+            level(canvas, panel, (at, last), change.after);
+        }
+        let x = panel.x(at);
+        canvas.line(
+            vec![(x, panel.area.top), (x, panel.area.bottom)],
+            Stroke::new(Ink::Muted, 1.0).dashed(),
+        );
+        let text = format!("{} → {}", say(change.before), say(change.after));
+        let align = if x > f64::midpoint(panel.area.left, panel.area.right) {
+            Align::End
+        } else {
+            Align::Start
+        };
+        let y = panel.area.top - 12.0 + 14.0 * (row % 3) as f64;
+        canvas.text(Text::new(x, y, text, theme::SMALL, Ink::Text).align(align));
+        from = at;
+    }
+}
+
+fn level(canvas: &mut Canvas, panel: &Panel, (from, to): (f64, f64), value: f64) {
+    let y = y(panel, value);
+    canvas.line(
+        vec![(panel.x(from), y), (panel.x(to), y)],
+        Stroke::new(Ink::Series(1), theme::LINE),
+    );
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::model::stats::change_points::change_points;
+
+    #[test]
+    fn a_change_is_drawn_with_its_levels() {
+        let values: Vec<f64> = (0..40)
+            .map(|i| f64::from(i % 3) + if i < 20 { 100.0 } else { 150.0 })
+            .collect();
+        let changes = change_points(&values);
+        let trend = Trend {
+            title: "p99",
+            how_to_read: "",
+            values: &values,
+            changes: &changes,
+        };
+        let svg = draw(&trend, |value| format!("{value:.0}"))
+            .unwrap()
+            .unwrap();
+        assert!(svg.contains("101 → 151"), "{svg}");
+        let single = Trend {
+            values: &values[..1],
+            changes: &[],
+            ..trend
+        };
+        assert!(draw(&single, |value| value.to_string()).unwrap().is_none());
+    }
+}

@@ -1,0 +1,296 @@
+//! Plots a few metrics over the numbers that `compare` lists, such as the throughput by clients, with a line for each value of the
+//! other settings.
+
+use super::axis::Axis;
+use super::canvas::{self, Canvas, Rect, Stroke, Text};
+use super::labels::{self, Entry};
+use super::latency_percentiles::latency_axis;
+use super::mean_and_band::Curve;
+use super::panel::{Panel, draw_x_axis_name};
+use super::theme::{self, Ink};
+use crate::model::plan::{Unit, compared::Dimension, compared::Matrix};
+use crate::model::recording::metric::Selector;
+use crate::model::recording::records::{Recording, VariantRecord};
+use crate::model::stats::format;
+
+const PANELS_MAX: usize = 3;
+const HEAD: f64 = 24.0;
+const HEIGHT: f64 = 220.0;
+const NARROW_HEIGHT: f64 = 130.0;
+/// The horizontal axis is logarithmic if its largest number is at least this multiple of its smallest.
+const LOG_FROM: f64 = 8.0;
+
+/// The variants that differ only in the number on the horizontal axis, each with its place on this axis.
+struct Line<'a> {
+    name: String,
+    ink: Ink,
+    points: Vec<(f64, &'a VariantRecord)>,
+}
+
+struct Curves<'a> {
+    recording: &'a Recording,
+    x: Axis,
+    x_name: String,
+    lines: Vec<Line<'a>>,
+}
+
+/// Draws the first of the named `metrics` in which the variants differ. Returns `None` if `compare` has no numbers.
+pub(crate) fn draw(recording: &Recording, metrics: &[(String, Selector<'_>)]) -> Option<String> {
+    let matrix = recording.plan.matrix();
+    let numeric = matrix.dimensions.iter().filter(|one| one.numbers.len() > 1);
+    let across = numeric
+        .rev()
+        .max_by_key(|one| (one.is_load(), one.numbers.len()))?;
+    let differs = |(_, selector): &&(String, Selector<'_>)| {
+        let values = || {
+            recording
+                .variants
+                .iter()
+                .filter_map(|one| selector.value(one))
+        };
+        values().zip(values().skip(1)).any(|(a, b)| a != b)
+    };
+    let metrics: Vec<_> = metrics.iter().filter(differs).take(PANELS_MAX).collect();
+    metrics.first()?;
+    let (x, places, scale) = axis(across);
+    let mut lines = lines(recording, &matrix, across, &places);
+    let left_out = match lines.len().saturating_sub(theme::SERIES) {
+        0 => String::new(),
+        count => format!(
+            " {count} of the {} lines are only in the table.",
+            lines.len()
+        ),
+    };
+    lines.truncate(theme::SERIES);
+    let how_to_read = format!(
+        "{}: each point is one variant.{left_out}{}",
+        recording.plan.name,
+        super::repetitions::repeats(recording)
+    );
+    let name = match across.name.as_str() {
+        Dimension::VALUES => "value size",
+        name => name,
+    };
+    let curves = Curves {
+        recording,
+        x,
+        x_name: format!("{name}{scale}"),
+        lines,
+    };
+    let lay_out = |canvas: &mut Canvas| curves.lay_out(canvas, &metrics);
+    Some(canvas::draw(
+        &format!("The variants by {name}"),
+        &how_to_read,
+        lay_out,
+    ))
+}
+
+/// Returns an axis with a tick at each value, the place of each value, and the words for a logarithmic scale.
+fn axis(dimension: &Dimension) -> (Axis, Vec<f64>, &'static str) {
+    let ends = |numbers: &[f64]| {
+        let all = || numbers.iter().copied();
+        (
+            all().fold(f64::MAX, f64::min),
+            all().fold(f64::MIN, f64::max),
+        )
+    };
+    let (least, most) = ends(&dimension.numbers);
+    let is_log = least > 0.0 && most >= LOG_FROM * least;
+    let place = |number: &f64| if is_log { number.log10() } else { *number };
+    let places: Vec<f64> = dimension.numbers.iter().map(place).collect();
+    let tick = |label: &String| {
+        label
+            .strip_prefix(&dimension.name)
+            .unwrap_or(label)
+            .trim()
+            .to_owned()
+    };
+    let mut ticks: Vec<_> = places
+        .iter()
+        .copied()
+        .zip(dimension.labels.iter().map(tick))
+        .collect();
+    ticks.sort_by(|a, b| a.0.total_cmp(&b.0));
+    let (from, to) = ends(&places);
+    let margin = 0.06 * (to - from);
+    let axis = Axis {
+        from: from - margin,
+        to: to + margin,
+        ticks,
+    };
+    (axis, places, if is_log { " (log)" } else { "" })
+}
+
+fn lines<'a>(
+    recording: &'a Recording,
+    matrix: &Matrix,
+    across: &Dimension,
+    places: &[f64],
+) -> Vec<Line<'a>> {
+    let mut lines: Vec<Line<'a>> = Vec::new();
+    for (index, variant) in recording.variants.iter().enumerate() {
+        let Some(place) = matrix
+            .value(index, &across.name)
+            .and_then(|value| places.get(value))
+        else {
+            continue;
+        };
+        let name = matrix.label(index, |one| one != across && one.labels.len() > 1);
+        // Where the variants have colours of their own, lines do not reuse them.
+        let ink = match Ink::of_variant(recording, variant) {
+            Ink::Series(_) => Ink::Shade(lines.len()),
+            _ => Ink::Series(lines.len()),
+        };
+        match lines.iter_mut().find(|line| line.name == name) {
+            Some(line) => line.points.push((*place, variant)),
+            None => lines.push(Line {
+                name,
+                ink,
+                points: vec![(*place, variant)],
+            }),
+        }
+    }
+    for line in &mut lines {
+        line.points.sort_by(|a, b| a.0.total_cmp(&b.0));
+    }
+    lines
+}
+
+impl Curves<'_> {
+    fn lay_out(&self, canvas: &mut Canvas, metrics: &[&(String, Selector<'_>)]) -> f64 {
+        let entries = self
+            .lines
+            .iter()
+            .map(|line| Entry::line(line.ink, &line.name));
+        let entries: Vec<Entry> = entries.collect();
+        let top = match entries.len() {
+            1 => 0.0,
+            _ => labels::legend(canvas, 0.0, &entries),
+        };
+        let (columns, height) = match canvas.is_narrow() {
+            true => (1, NARROW_HEIGHT),
+            false => (metrics.len(), HEIGHT),
+        };
+        let whole = canvas.panel_area(top, height);
+        // Each panel has its own vertical axis.
+        let step = (whole.width() + theme::AXIS_ROOM) / columns as f64;
+        let mut bottom = top;
+        for (index, (name, selector)) in metrics.iter().enumerate() {
+            let left = whole.left + step * (index % columns) as f64;
+            let top = top + HEAD + (HEAD + height + theme::TICK_ROOM) * (index / columns) as f64;
+            bottom = top + height;
+            let right = left + step - theme::AXIS_ROOM;
+            self.draw_panel(
+                canvas,
+                Rect {
+                    left,
+                    top,
+                    right,
+                    bottom,
+                },
+                name,
+                *selector,
+            );
+        }
+        let whole = Rect { bottom, ..whole };
+        draw_x_axis_name(canvas, &whole, &self.x_name);
+        whole.below_axis()
+    }
+
+    fn draw_panel(&self, canvas: &mut Canvas, area: Rect, name: &str, selector: Selector<'_>) {
+        let unit = selector.definition().unit;
+        let curves: Vec<Curve> = self
+            .lines
+            .iter()
+            .map(|line| curve(line, selector))
+            .collect();
+        let panel = Panel {
+            area,
+            x: self.x.clone(),
+            y: y_axis(&curves, unit, area.height()),
+        };
+        let title = labels::fit_variant_names(&[name], area.width()).concat();
+        canvas.text(Text::new(area.left, area.top - 11.0, title, theme::BODY, Ink::Text).bold());
+        panel.draw_frame(canvas);
+        panel.draw_x_ticks(canvas);
+        panel.draw_y_ticks(canvas);
+        let say = |x: f64, y: f64| {
+            let tick = self.x.ticks.iter().find(|(at, _)| *at == x);
+            let value = if unit == Unit::Seconds {
+                10_f64.powf(y)
+            } else {
+                y
+            };
+            (
+                tick.map(|(_, label)| label.clone()).unwrap_or_default(),
+                unit.format(value),
+            )
+        };
+        for (line, curve) in self.lines.iter().zip(&curves) {
+            panel.draw_spread(canvas, &curve.spread, line.ink);
+            panel.draw_line(canvas, &curve.mean, Stroke::new(line.ink, theme::LINE));
+            let name = if line.name.is_empty() {
+                name
+            } else {
+                &line.name
+            };
+            panel.read_line(canvas, (line.ink, name), &curve.mean, say);
+            for ((x, y), (_, variant)) in curve.mean.iter().zip(&line.points) {
+                // The legend tells several lines apart by their markers.
+                let ink = match Ink::of_variant(self.recording, variant) {
+                    own @ Ink::Series(_) if self.lines.len() == 1 => own,
+                    _ => line.ink,
+                };
+                if let Some(y) = y {
+                    labels::marker(canvas, ink, (panel.x(*x), panel.y(*y)));
+                }
+            }
+        }
+    }
+}
+
+/// Times are logarithms, because an overloaded server multiplies them.
+fn curve(line: &Line<'_>, selector: Selector<'_>) -> Curve {
+    let is_log = selector.definition().unit == Unit::Seconds;
+    let place =
+        |value: f64| Some(if is_log { value.log10() } else { value }).filter(|one| one.is_finite());
+    let mut curve = Curve::default();
+    for (x, variant) in &line.points {
+        let summary = selector.summary(variant);
+        curve
+            .mean
+            .push((*x, selector.value(variant).and_then(place)));
+        if variant.repetitions.len() > 1 {
+            curve.spread.push((
+                *x,
+                summary.and_then(|one| place(one.min).zip(place(one.max))),
+            ));
+        }
+    }
+    curve
+}
+
+fn y_axis(curves: &[Curve], unit: Unit, room: f64) -> Axis {
+    let means = curves
+        .iter()
+        .flat_map(|one| &one.mean)
+        .filter_map(|(_, y)| *y);
+    let spreads = curves
+        .iter()
+        .flat_map(|one| &one.spread)
+        .filter_map(|(_, y)| *y);
+    let values: Vec<f64> = means
+        .chain(spreads.flat_map(|(low, high)| [low, high]))
+        .collect();
+    let low = values.iter().copied().reduce(f64::min).unwrap_or(0.0);
+    let high = values.iter().copied().reduce(f64::max).unwrap_or(0.0);
+    match unit {
+        Unit::Seconds => latency_axis(low, high),
+        Unit::Share => Axis::shares(room),
+        Unit::Bytes => {
+            let step = 1024_f64.powf(high.max(1.0).log(1024.0).floor());
+            Axis::from_zero(high, step, room, format::bytes)
+        }
+        Unit::Rate | Unit::Count => Axis::from_zero(high, 1.0, room, format::short),
+    }
+}

@@ -1,0 +1,226 @@
+//! Plots how every metric of a variant differs from the first variant, with confidence intervals.
+
+use super::axis::Axis;
+use super::canvas::{self, Canvas, PlotError, Rect, Stroke};
+use super::labels;
+use super::panel::Panel;
+use super::theme;
+use super::theme::Ink;
+use super::variant_rows::VariantRows;
+use crate::model::plan::Unit;
+use crate::model::plan::metric::{PhaseMeasure, RunMeasure};
+use crate::model::recording::metric::{Scope, Selector};
+use crate::model::recording::records::{PhaseRecord, Recording, VariantRecord};
+use crate::model::stats::{format, welch};
+use crate::verdicts::gate::ab_decision::Metric;
+
+/// Confidence level of the intervals around the differences.
+const LEVEL: f64 = 0.95;
+/// Differences between ratios, such as hit ratios, up to this size are shown as negligible.
+const NEGLIGIBLE_SHARE: f64 = 0.01;
+const FIGURES_MAX: usize = 6;
+
+/// A metric that is compared between the variants.
+struct Figure<'a> {
+    name: String,
+    /// Differences between variants up to this size are shown as negligible.
+    floor: f64,
+    selector: Selector<'a>,
+}
+
+impl Figure<'_> {
+    /// Whether the difference is shown in percentage points instead of percent of the first variant.
+    fn is_share(&self) -> bool {
+        self.selector.definition().unit == Unit::Share
+    }
+
+    fn say(&self, difference: f64) -> String {
+        match self.is_share() {
+            _ if difference == 0.0 => "0".to_owned(),
+            true => format::change(difference).replace('%', " pt"),
+            false => format::change(difference),
+        }
+    }
+}
+
+/// The difference between a variant and the first variant in one metric.
+#[derive(Debug, Clone, Copy, PartialEq)]
+struct Difference {
+    by: f64,
+    /// The confidence interval of the difference; `None` for a variant with a single repetition.
+    interval: Option<(f64, f64)>,
+}
+
+/// A panel with the differences of all variants in one metric.
+struct Shown<'a> {
+    figure: Figure<'a>,
+    differences: Vec<Option<Difference>>,
+}
+
+/// Draws the plot. Returns `None` for a single variant.
+///
+/// # Errors
+/// When the SVG cannot be written, which would be a bug.
+pub(super) fn draw(recording: &Recording) -> Result<Option<String>, PlotError> {
+    let plan = &recording.plan;
+    let compares_clients = plan.variants.iter().any(|variant| variant.client.is_some());
+    // Failures make the rates and latencies of clients meaningless; another plot shows their differences.
+    let Some(first) = recording.variants.first().filter(|_| !compares_clients) else {
+        return Ok(None);
+    };
+    let shown: Vec<Shown<'_>> = figures(recording)
+        .into_iter()
+        .filter_map(|figure| shown(figure, first, &recording.variants))
+        .take(FIGURES_MAX)
+        .collect();
+    if shown.is_empty() {
+        return Ok(None);
+    }
+    let how_to_read = how_to_read(recording, first);
+    Ok(Some(canvas::draw(
+        "Differences between variants",
+        &how_to_read,
+        |canvas| {
+            let sheet = VariantRows::new(canvas, recording, shown.len());
+            for (index, one) in shown.iter().enumerate() {
+                draw_panel(canvas, &sheet, index, one);
+            }
+            sheet.bottom()
+        },
+    )))
+}
+
+fn how_to_read(recording: &Recording, first: &VariantRecord) -> String {
+    let intervals = if first.repetitions.len() > 1 {
+        "the lines are 95% confidence intervals"
+    } else {
+        "there are no confidence intervals, because each variant ran only once"
+    };
+    format!(
+        "{}: each mark is the difference between a variant and {}; {intervals}. Differences within the grey area \
+         are negligible. The unit pt is a percentage point.",
+        recording.plan.name, first.label
+    )
+}
+
+fn figures(recording: &Recording) -> Vec<Figure<'_>> {
+    let groups = &recording.plan.survival.group_names();
+    let of_run = (0..groups.len().min(3)).map(RunMeasure::GroupSurvival);
+    let of_run = of_run.chain([RunMeasure::Fidelity]).map(|measure| Figure {
+        name: measure.title(groups),
+        floor: NEGLIGIBLE_SHARE,
+        selector: Selector::Run(measure),
+    });
+    let of_phase = main_phase(recording).into_iter().flat_map(of_phase);
+    of_run.chain(of_phase).collect()
+}
+
+/// Returns the name of the last phase that reads, or else of the last phase with load. Its metrics are compared.
+fn main_phase(recording: &Recording) -> Option<&str> {
+    let repetitions = recording
+        .variants
+        .iter()
+        .flat_map(|variant| &variant.repetitions);
+    let phases = repetitions.max_by_key(|one| one.phases.len())?;
+    let driven: Vec<&PhaseRecord> = phases.phases.iter().filter(|phase| phase.due > 0).collect();
+    let reads = |phase: &&&PhaseRecord| phase.hits.saturating_add(phase.misses) > 0;
+    let found = driven.iter().rev().find(reads).or(driven.last())?;
+    Some(&found.name)
+}
+
+fn of_phase(name: &str) -> [Figure<'_>; 3] {
+    let measures = [
+        (PhaseMeasure::HitRatio, NEGLIGIBLE_SHARE),
+        (PhaseMeasure::Throughput, Metric::Throughput.floor()),
+        (PhaseMeasure::LatencyPercentile(99.0), Metric::P99.floor()),
+    ];
+    measures.map(|(measure, floor)| Figure {
+        name: format!("{name}: {}", measure.title()),
+        floor,
+        selector: Scope::phase(name).metric(measure),
+    })
+}
+
+/// Returns the differences of all variants in a metric. `None` if no variant has the metric, or if all variants are
+/// equal.
+fn shown<'a>(
+    figure: Figure<'a>,
+    first: &VariantRecord,
+    variants: &[VariantRecord],
+) -> Option<Shown<'a>> {
+    let summary = |variant: &VariantRecord| figure.selector.summary(variant);
+    let mine = summary(first)?;
+    let unit = if figure.is_share() { 1.0 } else { mine.mean };
+    let difference = |variant: &VariantRecord| {
+        let theirs = summary(variant)?;
+        let is_first = std::ptr::eq(variant, first);
+        let interval = welch::difference_interval(&mine, &theirs, LEVEL).filter(|_| !is_first);
+        let one = Difference {
+            by: (theirs.mean - mine.mean) / unit,
+            interval: interval.map(|(low, high)| (low / unit, high / unit)),
+        };
+        one.by.is_finite().then_some(one)
+    };
+    let differences: Vec<Option<Difference>> = variants.iter().map(difference).collect();
+    let differs = differences.iter().flatten().any(|one| one.by != 0.0);
+    differs.then_some(Shown {
+        figure,
+        differences,
+    })
+}
+
+fn draw_panel(canvas: &mut Canvas, sheet: &VariantRows<'_>, index: usize, shown: &Shown<'_>) {
+    let area = sheet.begin_panel(canvas, index, &shown.figure.name);
+    let panel = Panel {
+        area,
+        x: axis(shown, area.width()),
+        y: Axis::blank(),
+    };
+    let floor = Rect {
+        left: panel.x(-shown.figure.floor),
+        right: panel.x(shown.figure.floor),
+        ..area
+    };
+    canvas.rect(floor, Ink::Band, 1.0);
+    panel.draw_frame(canvas);
+    panel.draw_x_ticks(canvas);
+    let zero = panel.x(0.0);
+    canvas.line(
+        vec![(zero, area.top), (zero, area.bottom)],
+        Stroke::new(Ink::Axis, 1.0),
+    );
+    for ((variant, ink, row), difference) in sheet.rows(area).zip(&shown.differences) {
+        let Some(one) = difference else { continue };
+        let y = f64::midpoint(row.top, row.bottom);
+        let say = |by| shown.figure.say(by);
+        let mut values = vec![("difference", say(one.by))];
+        if let Some((low, high)) = one.interval {
+            canvas.line(
+                vec![(panel.x(low), y), (panel.x(high), y)],
+                Stroke::new(ink, theme::LINE),
+            );
+            values.push(("95% interval", format!("{} to {}", say(low), say(high))));
+        }
+        labels::marker(canvas, ink, (panel.x(one.by), y));
+        canvas.read_spot(ink, row, &variant.label, &values);
+    }
+}
+
+/// Creates an axis that covers all differences, zero and the area of negligible differences. Confidence intervals from
+/// few repetitions can be very wide, so they extend the axis by at most half of its length on each side, and are cut
+/// off there.
+fn axis(shown: &Shown<'_>, room: f64) -> Axis {
+    let known = || shown.differences.iter().flatten();
+    let floor = shown.figure.floor;
+    let least = known().map(|one| one.by).fold(-floor, f64::min);
+    let most = known().map(|one| one.by).fold(floor, f64::max);
+    let slack = 0.5 * (most - least);
+    let ends = || known().filter_map(|one| one.interval);
+    let low = ends().map(|(low, _)| low).fold(least, f64::min);
+    let high = ends().map(|(_, high)| high).fold(most, f64::max);
+    let (from, to) = (low.max(least - slack), high.min(most + slack));
+    let margin = 0.06 * (to - from);
+    Axis::with_fitting_labels(from - margin, to + margin, room, |value| {
+        shown.figure.say(value)
+    })
+}

@@ -1,0 +1,149 @@
+//! Describes the events of a cluster run, such as failovers: when each started, how long it took, and whether it
+//! failed.
+
+use schemars::JsonSchema;
+use serde::Serialize;
+
+use super::document::{Cell, Column, Section, TableOf};
+use super::figures::Estimate;
+use crate::model::plan::Measure;
+use crate::model::recording::metric::Scope;
+use crate::model::recording::records::{EventRecord, Recording, RecoveryRecord, VariantRecord};
+use crate::model::stats::format;
+
+/// How long a cluster took to recover from the events of a phase. In each repetition, the slowest master
+/// counts.
+#[derive(Debug, Clone, Copy, PartialEq, Serialize, JsonSchema)]
+pub struct RecoveryFigures {
+    /// Time in seconds from the event until requests for the keys of every master succeeded again; absent if
+    /// they did not before the end of the phase in at least one repetition.
+    pub first_success_s: Option<Estimate>,
+    /// Time in seconds from the event until every master answered as many requests per second as before; absent
+    /// if this did not happen before the end of the phase in at least one repetition.
+    pub old_rate_s: Option<Estimate>,
+}
+
+impl RecoveryFigures {
+    /// Returns the recovery in the phase called `name`, or `None` if it was not measured.
+    pub(super) fn of(recording: &Recording, name: &str, variant: &VariantRecord) -> Option<Self> {
+        let plan = &recording.plan;
+        let phases = plan.phases.iter().enumerate();
+        let mut phases = phases.filter(|(index, _)| plan.may_have_events_in(*index));
+        // A phase that runs in parallel with one with events would only repeat its recovery.
+        phases.find(|(_, phase)| phase.name == name)?;
+        let metric = |measure| Scope::phase(name).metric(measure);
+        metric(Measure::Recovery).value(variant)?;
+        Some(Self {
+            first_success_s: Estimate::of(metric(Measure::Recovery), variant),
+            old_rate_s: Estimate::of(metric(Measure::RecoveryOldRate), variant),
+        })
+    }
+}
+
+/// Returns every cluster event with the variant and repetition in which it happened.
+fn events(recording: &Recording) -> impl Iterator<Item = (String, &EventRecord)> {
+    recording.variants.iter().flat_map(|variant| {
+        let is_repeated = variant.repetitions.len() > 1;
+        let repetitions = variant.repetitions.iter().enumerate();
+        repetitions.flat_map(move |(index, repetition)| {
+            let place = match is_repeated {
+                true => format!("{}, repetition {}", variant.label, index + 1),
+                false => variant.label.clone(),
+            };
+            let events = repetition.events.iter();
+            events.map(move |event| (place.clone(), event))
+        })
+    })
+}
+
+pub(super) fn section(recording: &Recording) -> Section {
+    let is_single_run = recording.variants.len() == 1
+        && recording
+            .variants
+            .iter()
+            .all(|variant| variant.repetitions.len() == 1);
+    let sentence = |(place, event): &(String, &EventRecord)| {
+        let place = match is_single_run {
+            true => String::new(),
+            false => format!("{place}: "),
+        };
+        let duration = duration(event).map_or_else(String::new, |took| format!(" (took {took})"));
+        let recovery = recovery(event).map_or_else(String::new, |text| format!("; {text}"));
+        let failure = event.failure.as_ref();
+        let failure = failure.map_or_else(String::new, |why| format!(" failed: {why}"));
+        Some(format!(
+            "{place}{} at {:.1} s{duration}{failure}{recovery}",
+            event.what, event.at_s
+        ))
+    };
+    let table = TableOf::new(events(recording))
+        .by_variant(|(place, _)| place)
+        .column(Column::words("event"), |(_, event)| {
+            let failure = event.failure.iter().map(|why| format!("failed: {why}"));
+            Cell::from(&event.what).remarks(failure)
+        })
+        .column("started at", |(_, event)| format!("{:.1} s", event.at_s))
+        .column("duration", |(_, event)| Cell::or_missing(duration(event)))
+        .column(Column::words("recovery"), |(_, event)| {
+            Cell::or_missing(recovery(event))
+        })
+        .sentences(sentence);
+    Section::new("Cluster events").with(table)
+}
+
+fn duration(event: &EventRecord) -> Option<String> {
+    let ended_s = event.ended_s?;
+    Some(format::seconds(ended_s - event.at_s))
+}
+
+/// Returns how long the masters took to recover from an event, or `None` if it interrupted no requests.
+fn recovery(event: &EventRecord) -> Option<String> {
+    let one = |recovery: &RecoveryRecord| {
+        let keys = format!("keys of {}", recovery.node);
+        let Some(served_s) = recovery.first_success_s else {
+            return format!("{keys} not served again before the end of the phase");
+        };
+        let rate = match recovery.old_rate_s {
+            Some(rate_s) => format!("at the old rate after {}", format::seconds(rate_s)),
+            None => "but not at the old rate before the end of the phase".to_owned(),
+        };
+        format!(
+            "{keys} served again after {}, {rate}",
+            format::seconds(served_s)
+        )
+    };
+    let all: Vec<String> = event.recoveries.iter().map(one).collect();
+    (!all.is_empty()).then(|| all.join("; "))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::model::recording::fixture;
+    use crate::output::report::document::{Document, html, terminal};
+
+    #[test]
+    fn a_failed_event_is_listed_with_its_reason() {
+        let mut recording = fixture::failover();
+        recording.variants.truncate(1);
+        recording.variants[0].repetitions.truncate(1);
+        recording.variants[0].repetitions[0].events = vec![EventRecord {
+            at_s: 3.0,
+            what: "kill master 1".to_owned(),
+            stopped: vec!["master 1".to_owned()],
+            ended_s: Some(4.5),
+            failure: Some("no such node".to_owned()),
+            recoveries: Vec::new(),
+        }];
+        let document = Document {
+            sections: vec![section(&recording)],
+            ..Document::default()
+        };
+        assert_eq!(
+            terminal::render(&document, 80),
+            "kill master 1 at 3.0 s (took 1.5 s) failed: no such node"
+        );
+        let page = html::render(&document);
+        assert!(page.contains("failed: no such node"), "{page}");
+    }
+}

@@ -1,0 +1,692 @@
+//! Compares recordings: every metric that they have in common, the difference, and its confidence interval.
+//!
+//! The first recording is the baseline. The confidence intervals (Welch's t-test) are computed from the repetitions
+//! within each recording. They do not cover changes of the machine between the recordings, and the report says so.
+
+mod change;
+mod metrics;
+mod sections;
+pub(crate) mod text;
+mod verdict;
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::io::Write as _;
+use std::path::{Path, PathBuf};
+
+use schemars::JsonSchema;
+use serde::Serialize;
+
+pub use change::{Change, Verdict};
+
+use self::change::Measured;
+use self::metrics::{MetricSpec, specs};
+use super::ReportError;
+use super::unit::Unit;
+use crate::model::plan::metric::AnyMetric;
+use crate::model::recording::records::{Recording, VariantRecord};
+use crate::model::recording::starved::suffers;
+use crate::model::recording::write::write_file;
+use crate::model::stats::format;
+use crate::output::plot;
+use crate::output::plot::{Plot, PlotError};
+use crate::verdicts::gate::comparable::{Difference, differences, matching_variants};
+use crate::verdicts::gate::side_by_side::merge;
+
+/// The name and version of the comparison's JSON format.
+pub const SCHEMA: &str = "cachebench.comparison/1";
+
+const PAGE_FILE: &str = "compare.html";
+
+/// Warns that the confidence intervals do not cover differences of the machine.
+const INTERVAL_NOTE: &str = "The 95% confidence intervals cover the variation between repetitions, but not changes of the machine \
+    between the recordings: identical servers, measured one after the other, differ by about 15% in latency. For a reliable \
+    comparison of speed, use `cachebench gate WORKLOAD.yaml --baseline TARGET --candidate TARGET`, which measures both servers in \
+    alternation.";
+
+/// Explains the question marks in the tables.
+const QUESTION_MARK_NOTE: &str = "A question mark marks a change that may be unreliable, because one of the runs has a warning about this metric, \
+    or because there are too few repetitions to tell the change from chance.";
+
+/// Explains the verdict [`Verdict::Unclear`].
+const UNCLEAR_NOTE: &str = "\"unclear\" means that the repetitions differ too much for a verdict, or that the machine was too busy: the \
+    metric may be the same, or have changed by more than 10%. More repetitions make the confidence interval narrower.";
+
+/// A comparison of recordings. Times are in seconds, sizes in bytes, ratios from 0 to 1.
+#[derive(Debug, Clone, PartialEq, Serialize, JsonSchema)]
+pub struct ComparisonFigures {
+    /// The name and version of this JSON format, [`SCHEMA`].
+    pub schema: String,
+    /// Name of the workload.
+    pub workload: String,
+    /// The question that the workload answers; empty if it has none.
+    pub question: String,
+    /// The compared recordings; the first is the baseline.
+    pub recordings: Vec<Compared>,
+    /// The compared metrics, with one row per metric and variant.
+    pub rows: Vec<Row>,
+    /// Notes about the reliability of the comparison.
+    pub notes: Vec<String>,
+    /// The paths of the files with the HTML page and the plots.
+    pub files: Vec<String>,
+}
+
+/// A comparison of recordings. Times are in seconds, sizes in bytes, ratios from 0 to 1.
+// The answer is no field of `ComparisonFigures`, because programs build that with a struct literal.
+#[derive(Debug, Serialize, JsonSchema)]
+#[schemars(title = "ComparisonFigures")]
+pub(crate) struct WithAnswer {
+    /// The verdict: whether each recording is better or worse than the first, and in what.
+    pub(crate) answer: String,
+    #[serde(flatten)]
+    pub(crate) figures: ComparisonFigures,
+}
+
+impl WithAnswer {
+    pub(crate) fn of(recordings: &[(String, Recording)], figures: ComparisonFigures) -> Self {
+        let answer = verdict::verdict(recordings);
+        Self { answer, figures }
+    }
+}
+
+/// One of the compared recordings.
+#[derive(Debug, Clone, PartialEq, Serialize, JsonSchema)]
+pub struct Compared {
+    /// The letter that stands for the recording in tables and plots: `A` for the first, `B` for the next.
+    pub letter: String,
+    /// The file of the recording.
+    pub path: String,
+    /// The server under test: its target, name and version.
+    pub server: String,
+    /// When the run that made the recording started.
+    pub started_at: String,
+    /// How the recording's workload, server and machine differ from those of the first recording.
+    pub differences: Vec<Difference>,
+    /// The warnings of the run that made the recording.
+    pub warnings: Vec<String>,
+}
+
+/// One metric of one variant in all recordings.
+#[derive(Debug, Clone, PartialEq, Serialize, JsonSchema)]
+pub struct Row {
+    /// The variant's label in the first recording.
+    #[serde(rename = "cell")]
+    pub variant: String,
+    /// The metric's name, such as `read: p99` or `evicted keys`.
+    pub figure: String,
+    /// The unit of the metric.
+    pub unit: Unit,
+    /// The value in each recording: the mean over its repetitions, for a percentile that of the merged histograms, and for a peak the
+    /// largest one. Absent if the metric was not measured.
+    pub means: Vec<Option<f64>>,
+    /// For each recording, whether the metric is the time of a recovery that did not happen before the end of the phase, or of a
+    /// delivery that was lost, in at least one repetition. Then it has no mean.
+    pub never: Vec<bool>,
+    /// The change of the metric from the first recording to each of the others.
+    pub changes: Vec<Option<Change>>,
+    /// For each recording, the indices of its warnings about this metric.
+    pub doubts: Vec<Vec<usize>>,
+    /// The metric, as in expectations. The index of its phase has no meaning.
+    #[serde(skip)]
+    metric: AnyMetric,
+}
+
+impl Row {
+    /// Whether the metric has changed significantly from the first recording to the recording `other`, and neither has
+    /// a warning about the metric. Recordings are counted from 0, so `other` is at least 1.
+    #[must_use]
+    pub fn is_sure(&self, other: usize) -> bool {
+        let is_clear = self.change(other).is_some_and(Change::is_clear);
+        is_clear && !self.is_doubtful(other)
+    }
+
+    /// Whether the change to the recording `other` may be unreliable: one of the recordings has a warning about this metric, or too
+    /// few repetitions.
+    #[must_use]
+    pub fn is_doubtful(&self, other: usize) -> bool {
+        let has = |index: usize| self.doubts.get(index).is_some_and(|one| !one.is_empty());
+        has(0) || has(other) || self.change(other).is_some_and(Change::may_be_chance)
+    }
+
+    /// Returns the change from the first recording to the recording `other`, if both have measured the metric.
+    fn change(&self, other: usize) -> Option<&Change> {
+        self.changes.get(other.checked_sub(1)?)?.as_ref()
+    }
+
+    /// Whether the recording `index` has measured the metric.
+    fn is_measured(&self, index: usize) -> bool {
+        let has_mean = self.means.get(index).is_some_and(Option::is_some);
+        has_mean || self.never.get(index) == Some(&true)
+    }
+
+    /// Formats the mean of the recording `index`.
+    fn mean(&self, index: usize) -> String {
+        match self.means.get(index).copied().flatten() {
+            Some(mean) => self.unit.format(mean),
+            None if self.is_measured(index) => "never".to_owned(),
+            None => "–".to_owned(),
+        }
+    }
+}
+
+impl ComparisonFigures {
+    /// Compares `recordings`, given with the names of their files.
+    #[must_use]
+    pub fn of(recordings: &[(String, Recording)]) -> Self {
+        let first = recordings.first().map(|(_, one)| one);
+        let compared = recordings
+            .iter()
+            .enumerate()
+            .map(|(index, (path, one))| Compared {
+                letter: letter(index),
+                path: path.clone(),
+                server: one
+                    .of_all_servers(|server| format!("{} ({})", server.target, server.product())),
+                started_at: one.started_at.clone(),
+                differences: first
+                    .map(|first| differences(first, one))
+                    .unwrap_or_default(),
+                warnings: one.warnings.clone(),
+            });
+        let rows = rows(recordings);
+        let unmeasured = (0..recordings.len()).filter_map(|index| unmeasured(&rows, index));
+        let mut changes = rows.iter().flat_map(|row| &row.changes).flatten();
+        let is_unclear = changes.any(|change| change.verdict == Verdict::Unclear);
+        let unclear = is_unclear.then(|| UNCLEAR_NOTE.to_owned());
+        Self {
+            schema: SCHEMA.to_owned(),
+            workload: first.map_or_else(String::new, |one| one.plan.name.clone()),
+            question: first.map_or_else(String::new, |one| one.plan.question.clone()),
+            recordings: compared.collect(),
+            notes: unmeasured
+                .chain(notes(recordings))
+                .chain(unclear)
+                .chain(whose_bytes(recordings))
+                .collect(),
+            rows,
+            files: Vec::new(),
+        }
+    }
+}
+
+/// Returns the letter for a recording: `A`, `B`, … and, after `Z`, a number.
+fn letter(index: usize) -> String {
+    let letter = u8::try_from(index).ok().filter(|index| *index < 26);
+    letter.map_or_else(
+        || (index + 1).to_string(),
+        |index| char::from(b'A' + index).to_string(),
+    )
+}
+
+fn notes(recordings: &[(String, Recording)]) -> Vec<String> {
+    let mut notes = vec![INTERVAL_NOTE.to_owned()];
+    let repeated = recordings.iter().all(|(_, one)| {
+        one.variants
+            .iter()
+            .any(|variant| variant.repetitions.len() > 1)
+    });
+    if !repeated {
+        notes.push("A run with a single repetition has no confidence intervals, so differences may be random. To get intervals, write `repeat: 3` in the workload.".to_owned());
+    }
+    if !repeated || recordings.iter().any(|(_, one)| !one.warnings.is_empty()) {
+        notes.push(QUESTION_MARK_NOTE.to_owned());
+    }
+    let Some((_, first)) = recordings.first() else {
+        return notes;
+    };
+    for (index, (_, other)) in recordings.iter().enumerate().skip(1) {
+        // The subtraction saturates, because a recording that cachebench did not write may contain the same label
+        // several times, and each of these variants matches.
+        let matching = 2 * matching_variants(first, other).len();
+        let left_out = (first.variants.len() + other.variants.len()).saturating_sub(matching);
+        if left_out > 0 {
+            notes.push(format!(
+                "Variants that are missing in A or in {}: {left_out}. They are not compared.",
+                letter(index)
+            ));
+        }
+    }
+    notes
+}
+
+/// Returns a note for each way of counting bytes that is not a real server's, with the recordings that use it.
+fn whose_bytes(recordings: &[(String, Recording)]) -> Vec<String> {
+    let mut letters = BTreeMap::<&str, Vec<String>>::new();
+    for (index, (_, one)) in recordings.iter().enumerate() {
+        if let Some(note) = super::whose_bytes::note(one) {
+            letters.entry(note).or_default().push(letter(index));
+        }
+    }
+    let notes = letters.iter();
+    notes
+        .map(|(note, letters)| format!("{}: {note}", letters.join(", ")))
+        .collect()
+}
+
+fn rows(recordings: &[(String, Recording)]) -> Vec<Row> {
+    let Some(((_, first), others)) = recordings.split_first() else {
+        return Vec::new();
+    };
+    let partners: Vec<Vec<(usize, usize)>> = others
+        .iter()
+        .map(|(_, other)| matching_variants(first, other))
+        .collect();
+    let specs = specs(first, others);
+    let mut rows = Vec::new();
+    for (index, variant) in first.variants.iter().enumerate() {
+        let alike: Vec<Option<&VariantRecord>> = others
+            .iter()
+            .zip(&partners)
+            .map(|((_, other), pairs)| {
+                let (_, theirs) = pairs.iter().find(|(mine, _)| *mine == index)?;
+                other.variants.get(*theirs)
+            })
+            .collect();
+        if alike.iter().any(Option::is_some) {
+            let doubts = |spec: &MetricSpec<'_>| {
+                let about = |one: &Recording, variant: &VariantRecord| {
+                    one.warnings_about(&variant.label, spec.phase, spec.kind())
+                };
+                let theirs = others.iter().zip(&alike);
+                let theirs = theirs.map(|((_, one), variant)| {
+                    variant.map_or_else(Vec::new, |variant| about(one, variant))
+                });
+                std::iter::once(about(first, variant))
+                    .chain(theirs)
+                    .collect()
+            };
+            rows.extend(specs.iter().filter_map(|spec| {
+                let mut row = row(spec, variant, &alike)?;
+                row.doubts = doubts(spec);
+                let is_starved = |one: &Recording, variant: &VariantRecord| {
+                    suffers(spec.metric.definition()) && one.starved(variant, spec.phase).is_some()
+                };
+                let theirs = others.iter().zip(&alike).zip(&mut row.changes);
+                for (((_, other), theirs), change) in theirs {
+                    let is_open = is_starved(first, variant)
+                        || theirs.is_some_and(|one| is_starved(other, one));
+                    change
+                        .iter_mut()
+                        .filter(|one| is_open && one.is_clear())
+                        .for_each(|one| one.verdict = Verdict::Unclear);
+                }
+                Some(row)
+            }));
+        }
+    }
+    rows
+}
+
+/// Compares a metric of the variant `first` with the same variant in the other recordings. Returns `None` if no recording has the
+/// metric.
+fn row(
+    spec: &MetricSpec<'_>,
+    first: &VariantRecord,
+    others: &[Option<&VariantRecord>],
+) -> Option<Row> {
+    let variants = std::iter::once(Some(first)).chain(others.iter().copied());
+    let measured: Vec<Option<Measured>> = variants.map(|one| spec.measured(one?)).collect();
+    measured.iter().any(Option::is_some).then_some(())?;
+    let (mine, theirs) = measured.split_first()?;
+    let change = |other: &Option<Measured>| {
+        let (mine, other) = (mine.as_ref()?, other.as_ref()?);
+        Some(Change::between(mine, other, spec.better()))
+    };
+    Some(Row {
+        variant: first.label.clone(),
+        figure: spec.name.clone(),
+        unit: spec.metric.definition().unit,
+        changes: theirs.iter().map(change).collect(),
+        means: measured.iter().map(|one| one.as_ref()?.mean()).collect(),
+        never: measured
+            .iter()
+            .map(|one| matches!(one, Some(Measured::Never)))
+            .collect(),
+        doubts: Vec::new(),
+        metric: spec.metric,
+    })
+}
+
+/// Returns a note with the metrics of failures that only other recordings than number `index` have measured.
+fn unmeasured(rows: &[Row], index: usize) -> Option<String> {
+    let missing = rows
+        .iter()
+        .filter(|row| row.metric.definition().topic.is_of_failures() && !row.is_measured(index));
+    let names: BTreeSet<&str> = missing.map(|row| row.figure.as_str()).collect();
+    let names: Vec<&str> = names.into_iter().collect();
+    (!names.is_empty()).then(|| {
+        format!(
+            "{} has not measured {}. A run measures the recovery if its workload has `events`, and duplicates and lost writes with \
+             `read_back: true`.",
+            letter(index),
+            names.join(", ")
+        )
+    })
+}
+
+/// The plots of one variant, in which all recordings are overlaid.
+pub(crate) struct Overlay {
+    /// The variant's label in the first recording.
+    variant: String,
+    plots: Vec<Plot>,
+}
+
+/// Writes the HTML page and, for each variant, plots with all recordings overlaid. Returns the names of the files.
+///
+/// # Errors
+/// When a file cannot be written or a plot cannot be drawn.
+pub fn write(
+    recordings: &[(String, Recording)],
+    figures: &ComparisonFigures,
+    folder: &Path,
+) -> Result<Vec<PathBuf>, ReportError> {
+    let overlays = overlays(recordings)?;
+    let mut files = Vec::new();
+    for (number, overlay) in overlays.iter().enumerate() {
+        for plot in &overlay.plots {
+            let path = folder
+                .join("plots")
+                .join(format!("{}-{}.svg", number + 1, plot.name));
+            files.push(write_file(&path, |out| {
+                out.write_all(plot::for_file(&plot.svg).as_bytes())
+            })?);
+        }
+    }
+    let page =
+        super::document::html::render(&figures.describe(&verdict::verdict(recordings), &overlays));
+    files.push(write_file(&folder.join(PAGE_FILE), |out| {
+        out.write_all(page.as_bytes())
+    })?);
+    Ok(files)
+}
+
+pub(super) fn overlays(recordings: &[(String, Recording)]) -> Result<Vec<Overlay>, PlotError> {
+    let letters: Vec<String> = (0..recordings.len()).map(letter).collect();
+    let recorded = recordings.iter().map(|(_, one)| one);
+    let named: Vec<(&str, &Recording)> = letters.iter().map(String::as_str).zip(recorded).collect();
+    let variants = named
+        .first()
+        .map_or(&[][..], |(_, first)| first.variants.as_slice());
+    let mut overlays = Vec::new();
+    for (index, variant) in variants.iter().enumerate() {
+        if let Some(mut merged) = merge(&named, index).filter(|merged| merged.variants.len() > 1) {
+            if variants.len() > 1 {
+                merged.plan.name = format!("{}, {}", merged.plan.name, variant.label);
+            }
+            let mut plots = plot::all(&merged)?;
+            // The first plot stands below the verdict.
+            plots.sort_by_key(|plot| plot.name != "differences");
+            overlays.push(Overlay {
+                variant: variant.label.clone(),
+                plots,
+            });
+        }
+    }
+    Ok(overlays)
+}
+
+/// Formats a change: ratios and counts in the metric's own unit, everything else in percent of `before`.
+fn format_change(row: &Row, amount: f64, before: f64) -> String {
+    match row.unit {
+        Unit::Share => format::change(amount).replace('%', " points"),
+        Unit::Count => {
+            let sign = if amount < 0.0 { "−" } else { "+" };
+            if amount == 0.0 {
+                "±0".to_owned()
+            } else {
+                format!("{sign}{}", Unit::Count.format(amount.abs()))
+            }
+        }
+        _ if before == 0.0 => "–".to_owned(),
+        // The lower end of a confidence interval may be below −100%, but a metric cannot change by more.
+        _ => format::change((amount / before).max(-1.0)),
+    }
+}
+
+/// The texts that describe the change of a metric.
+struct ChangeTexts {
+    /// The change, such as `+2.1%`.
+    change: String,
+    /// The confidence interval, such as `−1% to +5%`.
+    interval: String,
+    /// Whether the change is for the better or the worse, such as `worse`. A question mark is added if this may be unreliable.
+    verdict: String,
+}
+
+/// Formats the change of a metric from the first recording to the recording `other`.
+fn change_texts(row: &Row, other: usize) -> ChangeTexts {
+    let before = row.means.first().copied().flatten().unwrap_or(0.0);
+    let Some(change) = row.change(other) else {
+        return ChangeTexts {
+            change: "–".to_owned(),
+            interval: String::new(),
+            verdict: String::new(),
+        };
+    };
+    let say = |amount| format_change(row, amount, before);
+    let interval = change.interval;
+    let doubt = if row.is_doubtful(other) { " ?" } else { "" };
+    ChangeTexts {
+        change: change.difference.map_or("–".to_owned(), say),
+        interval: interval.map_or(String::new(), |(low, high)| {
+            format!("{} to {}", say(low), say(high))
+        }),
+        verdict: format!("{}{doubt}", change.verdict.name()),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::model::recording::fixture::{deliveries, failover, hostile, lru_flood, zipf_read};
+    use crate::model::recording::records::{AppliedRecord, Doubt, FigureKind};
+
+    fn compared(a: Recording, b: Recording) -> (Vec<(String, Recording)>, ComparisonFigures) {
+        let recordings = vec![
+            ("a/recording.json".to_owned(), a),
+            ("b/recording.json".to_owned(), b),
+        ];
+        let figures = ComparisonFigures::of(&recordings);
+        (recordings, figures)
+    }
+
+    #[test]
+    fn a_recording_does_not_differ_from_itself() {
+        let (_, figures) = compared(lru_flood(), lru_flood());
+        assert!(figures.rows.len() > 100);
+        for row in &figures.rows {
+            let change = row.changes[0].unwrap();
+            assert!(
+                change.difference == Some(0.0) && !change.is_clear(),
+                "{row:?}"
+            );
+        }
+    }
+
+    #[test]
+    fn a_difference_in_every_repetition_is_significant() {
+        let mut b = lru_flood();
+        for repetition in &mut b.variants[0].repetitions {
+            repetition.phases[1].throughput *= 1.5;
+        }
+        let (_, figures) = compared(lru_flood(), b);
+        let clear: Vec<&Row> = figures
+            .rows
+            .iter()
+            .filter(|row| row.changes[0].is_some_and(|one| one.is_clear()))
+            .collect();
+        assert_eq!(clear.len(), 1);
+        assert_eq!(
+            (clear[0].variant.as_str(), clear[0].figure.as_str()),
+            ("allkeys-lru", "read: requests/s")
+        );
+        let texts = change_texts(clear[0], 1);
+        assert_eq!(
+            (texts.change.as_str(), texts.verdict.as_str()),
+            ("+50%", "better")
+        );
+        let plain = anstream::adapter::strip_str(&text::summary(&figures, 80)).to_string();
+        assert!(
+            plain.contains("read: requests/s") && plain.contains("+50%"),
+            "{plain}"
+        );
+        assert!(
+            plain.lines().all(|line| line.chars().count() <= 80),
+            "{plain}"
+        );
+    }
+
+    /// A warning about the speed of one phase makes only the speed metrics of that phase doubtful.
+    #[test]
+    fn a_warning_makes_only_its_metrics_doubtful() {
+        let mut b = lru_flood();
+        for repetition in &mut b.variants[0].repetitions {
+            repetition.phases[1].throughput *= 1.5;
+            repetition.samples.last_mut().unwrap().evicted_keys += 900;
+        }
+        let (_, without) = compared(lru_flood(), b.clone());
+        b.warnings = vec!["the client was busy".to_owned()];
+        b.doubts = vec![Doubt {
+            warning: 0,
+            variant: Some("allkeys-lru".to_owned()),
+            phase: Some("read".to_owned()),
+            figures: vec![FigureKind::Speed],
+        }];
+        let (recordings, with) = compared(lru_flood(), b.clone());
+        let sure = |figures: &ComparisonFigures| -> Vec<String> {
+            let rows = figures.rows.iter().filter(|row| row.is_sure(1));
+            rows.map(|row| row.figure.clone()).collect()
+        };
+        assert_eq!(sure(&without), ["evicted keys", "read: requests/s"]);
+        assert_eq!(sure(&with), ["evicted keys"]);
+        let plain = anstream::adapter::strip_str(&text::summary(&with, 80)).to_string();
+        assert!(
+            plain.contains("better ?") && plain.contains("warning: the client was busy"),
+            "{plain}"
+        );
+        let folder = tempfile::tempdir().unwrap();
+        write(&recordings, &with, folder.path()).unwrap();
+        let page = std::fs::read_to_string(folder.path().join(PAGE_FILE)).unwrap();
+        assert!(page.contains("the client was busy") && !page.contains("<b>+50%"));
+        // Older recordings do not say which metrics a warning concerns. Their warnings concern all metrics.
+        b.doubts.clear();
+        assert!(sure(&compared(lru_flood(), b).1).is_empty());
+    }
+
+    /// A run in which a master is killed, with counters. Its requests succeed again after `recovery_s`.
+    fn with_counters(recovery_s: Option<f64>, duplicates: u64) -> Recording {
+        let mut recording = failover();
+        recording.plan = crate::requests::workload::parse(
+            "
+target: { embedded-cluster: { replicas: 1 } }
+keys: { count: 3 }
+phases: [ save: { keys: 0..1 }, mix: { operations: incr, keys: 1..3, for: 30s } ]
+events: [ { phase: mix, at: 10s, kill: master 1 } ]
+",
+        )
+        .unwrap();
+        let repetition = &mut recording.variants[0].repetitions[0];
+        repetition.events[0].recoveries[0].first_success_s = recovery_s;
+        repetition.phases[1].applied = Some(AppliedRecord {
+            keys: 3,
+            acknowledged: 300,
+            applied: 300 + duplicates,
+            duplicates,
+            ..AppliedRecord::default()
+        });
+        recording
+    }
+
+    fn texts(figures: &ComparisonFigures, figure: &str) -> [String; 3] {
+        let row = figures.rows.iter().find(|row| row.figure == figure);
+        let row = row.unwrap_or_else(|| panic!("no {figure}"));
+        [row.mean(0), row.mean(1), change_texts(row, 1).verdict]
+    }
+
+    #[test]
+    fn recovery_duplicates_and_lost_writes_are_compared() {
+        let (a, mut b) = (with_counters(Some(1.9), 0), with_counters(Some(5.7), 11));
+        b.variants[0].repetitions[0]
+            .read_back
+            .as_mut()
+            .unwrap()
+            .lost = 0;
+        let (_, figures) = compared(a.clone(), b);
+        assert_eq!(
+            texts(&figures, "mix: recovery"),
+            ["1.9 s", "5.7 s", "worse ?"]
+        );
+        assert_eq!(texts(&figures, "mix: duplicates"), ["0", "11", "worse ?"]);
+        assert_eq!(texts(&figures, "read_back.lost"), ["3", "0", "better ?"]);
+        let old_rate = texts(&figures, "mix: recovery.old_rate");
+        assert_eq!(old_rate, ["2.1 s", "2.1 s", "no change"]);
+        let (_, figures) = compared(a, with_counters(None, 0));
+        assert_eq!(
+            texts(&figures, "mix: recovery"),
+            ["1.9 s", "never", "worse ?"]
+        );
+    }
+
+    /// A run that publishes messages with 12 deliveries, of which `lost` are missing.
+    fn with_deliveries(lost: u64) -> Recording {
+        let mut recording = zipf_read();
+        let phase = &mut recording.variants[0].repetitions[0].phases[1];
+        phase.fan_out = Some(deliveries(12, lost, &phase.latency));
+        recording
+    }
+
+    #[test]
+    fn deliveries_are_compared() {
+        let (_, figures) = compared(with_deliveries(0), with_deliveries(6));
+        assert_eq!(texts(&figures, "mix: lost"), ["0", "6", "worse ?"]);
+        // Half of the deliveries are lost, so the median is the slowest of the others, and higher percentiles are lost ones.
+        assert_ne!(texts(&figures, "mix: delivery.p50")[1], "never");
+        let [before, now, verdict] = texts(&figures, "mix: delivery.p99");
+        assert_ne!(before, "never");
+        assert_eq!((now.as_str(), verdict.as_str()), ("never", "worse ?"));
+    }
+
+    #[test]
+    fn a_recording_without_events_is_named() {
+        let is_about = |note: &String| note.contains("has not measured");
+        let mut plain = with_counters(None, 0);
+        let repetition = &mut plain.variants[0].repetitions[0];
+        repetition.events.clear();
+        (repetition.phases[1].applied, repetition.read_back) = (None, None);
+        for (a, b, lacking) in [
+            (with_counters(None, 0), plain.clone(), "B"),
+            (plain.clone(), with_counters(None, 0), "A"),
+        ] {
+            let (_, figures) = compared(a, b);
+            let names = "mix: duplicates, mix: recovery, mix: recovery.old_rate, read_back.lost";
+            let note = format!("{lacking} has not measured {names}.");
+            assert!(figures.notes[0].starts_with(&note), "{:?}", figures.notes);
+            assert_eq!(texts(&figures, "mix: duplicates")[2], "");
+        }
+        let (_, figures) = compared(plain.clone(), plain);
+        assert!(!figures.notes.iter().any(is_about));
+        assert!(
+            !figures
+                .rows
+                .iter()
+                .any(|row| row.metric.definition().topic.is_of_failures())
+        );
+    }
+
+    #[test]
+    fn the_page_contains_the_plots_and_escapes_names() {
+        let (recordings, figures) = compared(hostile(), hostile());
+        let folder = tempfile::tempdir().unwrap();
+        let files = write(&recordings, &figures, folder.path()).unwrap();
+        assert!(files.len() > 3, "{files:?}");
+        let page = std::fs::read_to_string(folder.path().join(PAGE_FILE)).unwrap();
+        assert_eq!(page.matches("<script").count(), 1, "the page's own");
+        assert!(page.contains("<svg"));
+    }
+
+    #[test]
+    fn the_json_output_matches_its_schema() {
+        let (_, figures) = compared(lru_flood(), hostile());
+        let schema = crate::output::report::schema_of::<ComparisonFigures>().to_value();
+        jsonschema::validate(&schema, &serde_json::to_value(figures).unwrap()).unwrap();
+    }
+}

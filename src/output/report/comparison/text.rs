@@ -1,0 +1,10 @@
+//! Formats a comparison for the terminal.
+
+use super::ComparisonFigures;
+use crate::output::report::document::terminal;
+
+/// Formats the comparison of recordings in lines of at most `columns` characters.
+#[must_use]
+pub fn summary(figures: &ComparisonFigures, columns: usize) -> String {
+    terminal::render(&figures.describe("", &[]), columns)
+}

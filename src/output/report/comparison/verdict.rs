@@ -1,0 +1,272 @@
+//! The verdict with which a comparison begins: whether each recording is better or worse than the first, and in what.
+
+use std::collections::BTreeSet;
+
+use super::letter;
+use crate::model::plan::metric::{PhaseMeasure, RunMeasure};
+use crate::model::plan::{Better, Load, Phase, Plan, Unit};
+use crate::model::recording::metric::phase_names;
+use crate::model::recording::records::{Outcome, Recording, VariantRecord};
+use crate::model::recording::starved::suffers;
+use crate::model::stats::format;
+use crate::output::report::headline::phases::measured;
+use crate::output::report::headline::subject::Subject;
+use crate::verdicts::gate::comparable::matching_variants;
+
+/// Equal servers that are measured one after the other differ by about 15% in speed, however often each run repeats.
+const SPEED_FACTOR: f64 = 1.3;
+
+/// A metric that differs by more than chance between two variants.
+struct Finding {
+    /// Such as `hit ratio 60% instead of 66%`.
+    text: String,
+    /// `None` if neither value is better.
+    is_worse: Option<bool>,
+}
+
+#[derive(Default)]
+struct Findings {
+    /// The most important first.
+    all: Vec<Finding>,
+    is_starved: bool,
+    /// Whether a speed differs, but the runs do not say enough about it.
+    has_open_speed: bool,
+    is_doubted: bool,
+}
+
+/// Returns the verdicts on all recordings after the first.
+pub(super) fn verdict(recordings: &[(String, Recording)]) -> String {
+    let Some(((_, first), others)) = recordings.split_first() else {
+        return String::new();
+    };
+    let found: Vec<Findings> = others
+        .iter()
+        .map(|(_, other)| findings(first, other))
+        .collect();
+    let most = if others.len() == 1 { 2 } else { 1 };
+    let mut sentences = Vec::new();
+    for (index, ((_, other), findings)) in (1..).zip(others.iter().zip(&found)) {
+        let mut runs = [(0, first), (index, other)].into_iter();
+        sentences.push(
+            match runs.find(|(_, one)| one.outcome != Outcome::Complete) {
+                Some((at, _)) => format!(
+                    "No verdict on {}, because run {} ended early.",
+                    letter(index),
+                    letter(at)
+                ),
+                None => sentence(&letter(index), &findings.all, most),
+            },
+        );
+    }
+    let any = |is: fn(&Findings) -> bool| found.iter().any(is);
+    let caveats = [
+        (
+            any(|one| one.is_starved),
+            "Speed is inconclusive, because the machine was too busy.",
+        ),
+        (
+            any(|one| one.has_open_speed) && !any(|one| one.is_starved),
+            "Speed is inconclusive: it differs, but with too few repetitions or with a warning.",
+        ),
+        (
+            any(|one| one.is_doubted),
+            "See the warning about these figures.",
+        ),
+    ];
+    let caveats = caveats.into_iter().filter(|(applies, _)| *applies);
+    sentences.extend(caveats.map(|(_, text)| text.to_owned()));
+    sentences.join(" ")
+}
+
+fn sentence(name: &str, all: &[Finding], most: usize) -> String {
+    let tell = |is_worse, most: usize| {
+        let texts = all.iter().filter(|one| one.is_worse == is_worse);
+        let mut texts: Vec<String> = texts.map(|one| one.text.clone()).collect();
+        let more = texts.len().saturating_sub(most);
+        texts.truncate(most);
+        texts.extend((more > 0).then(|| format!("and {more} more")));
+        (!texts.is_empty()).then(|| texts.join(", "))
+    };
+    match (
+        tell(Some(true), most),
+        tell(Some(false), most),
+        tell(None, most),
+    ) {
+        (Some(_), Some(_), _) => format!(
+            "{name} is worse than A in one respect: {}. It is better in another: {}.",
+            tell(Some(true), 1).unwrap_or_default(),
+            tell(Some(false), 1).unwrap_or_default()
+        ),
+        (Some(worse), None, _) => format!("{name} is worse than A: {worse}."),
+        (None, Some(better), _) => format!("{name} is better than A: {better}."),
+        (None, None, Some(different)) => format!("{name} keeps other keys than A: {different}."),
+        (None, None, None) => format!("{name} shows no clear difference from A."),
+    }
+}
+
+fn findings(first: &Recording, other: &Recording) -> Findings {
+    let pairs = matching_variants(first, other).into_iter();
+    let pairs = pairs.filter_map(|(a, b)| Some((first.variants.get(a)?, other.variants.get(b)?)));
+    let pairs: Vec<(&VariantRecord, &VariantRecord)> = pairs.collect();
+    let mut found = Findings::default();
+    for subject in subjects(first) {
+        for (a, b) in &pairs {
+            let variant = match pairs.len() {
+                1 => String::new(),
+                _ => format!(" with {}", a.label),
+            };
+            if let Some((before, now)) = found.change(&subject, [(first, *a), (other, *b)]) {
+                found.all.push(Finding {
+                    text: format!(
+                        "{}{variant} {}",
+                        subject.title(),
+                        instead(&subject, before, now)
+                    ),
+                    is_worse: match subject.better() {
+                        Better::Neither => None,
+                        better => Some(better.worse_by(before, now) > 0.0),
+                    },
+                });
+            }
+        }
+    }
+    found
+}
+
+impl Findings {
+    /// Returns both values if they differ by more than chance, and notes why they cannot be trusted.
+    fn change(
+        &mut self,
+        subject: &Subject<'_>,
+        sides: [(&Recording, &VariantRecord); 2],
+    ) -> Option<(f64, f64)> {
+        let [(_, a), (_, b)] = sides;
+        let (before, now) = (subject.selector.value(a)?, subject.selector.value(b)?);
+        let definition = subject.selector.definition();
+        let either = |is: &dyn Fn(&Recording, &VariantRecord) -> bool| {
+            sides.iter().any(|(run, variant)| is(run, variant))
+        };
+        if suffers(definition)
+            && either(&|run, variant| run.starved(variant, subject.phase).is_some())
+        {
+            self.is_starved = true;
+            return None;
+        }
+        let is_doubted = either(&|run, variant| {
+            !run.warnings_about(&variant.label, subject.phase, definition.kind)
+                .is_empty()
+        });
+        let differs = subject.differs(a, b);
+        if subject.is_speed() {
+            let is_large = before.max(now) > SPEED_FACTOR * before.min(now);
+            let is_sure = differs && !(is_doubted && suffers(definition));
+            self.has_open_speed |= is_large && !is_sure;
+            (is_large && is_sure).then_some(())?;
+        }
+        // The side whose requests fail has no advantage: errors are fast, and a cache that refuses writes keeps its keys.
+        let is_better = subject.better().worse_by(before, now) == 0.0;
+        let (winner, loser) = if is_better { (b, a) } else { (a, b) };
+        let is_flattered = |variant| subject.is_flattered(variant);
+        (differs && (!is_flattered(winner) || is_flattered(loser))).then_some(())?;
+        self.is_doubted |= is_doubted && !subject.is_speed();
+        Some((before, now))
+    }
+}
+
+fn instead(subject: &Subject<'_>, before: f64, now: f64) -> String {
+    let points = match subject.selector.definition().unit {
+        Unit::Share => format!(
+            " ({})",
+            format::change(now - before).replace('%', " points")
+        ),
+        _ => String::new(),
+    };
+    format!(
+        "{} instead of {}{points}",
+        subject.format(now),
+        subject.format(before)
+    )
+}
+
+/// The measures by which the speed of a phase is compared. Those of two searches would come from different rates.
+fn speeds(plan: &Plan, phase: &Phase) -> Vec<PhaseMeasure> {
+    use PhaseMeasure as Of;
+    if plan.search(&phase.name).is_some() {
+        return vec![Of::HighestRate];
+    }
+    let is_closed = !phase.load().is_some_and(Load::is_open_loop);
+    let others = [
+        Of::DeliveryPercentile(99.0),
+        Of::LatencyPercentile(99.0),
+        Of::CpuPerRequest,
+    ];
+    is_closed
+        .then_some(Of::Throughput)
+        .into_iter()
+        .chain(others)
+        .collect()
+}
+
+/// Returns the metrics that decide, the most important first: those that the workload names, failures, and then the results of the
+/// measured phases, beginning with the last.
+fn subjects(recording: &Recording) -> Vec<Subject<'_>> {
+    use PhaseMeasure as Of;
+    let plan = &recording.plan;
+    let named = plan.answer_metrics().into_iter();
+    let mut subjects: Vec<Subject<'_>> = named.filter_map(|one| Subject::of(plan, one)).collect();
+    let has_named = !subjects.is_empty();
+    let of_run = |measure| Subject::of_run(plan, measure);
+    subjects.push(of_run(RunMeasure::LostWrites));
+    let all = phase_names(recording.variants.iter().flat_map(|one| &one.repetitions));
+    for measure in [
+        Of::Corrupt,
+        Of::Foreign,
+        Of::Recovery,
+        Of::Errors,
+        Of::Lost,
+        Of::Duplicates,
+    ] {
+        subjects.extend(
+            all.iter()
+                .rev()
+                .map(|name| Subject::of_phase(plan, name, measure)),
+        );
+    }
+    let phases = measured(plan).into_iter().rev().filter(|_| !has_named);
+    let (mut of_keys, mut of_speed) = (Vec::new(), Vec::new());
+    for phase in phases {
+        let of = |measure| Subject::of_phase(plan, &phase.name, measure);
+        if plan.application.is_some() {
+            of_keys.extend([Of::Queries, Of::StaleReads, Of::CacheMemory].map(of));
+            of_speed.push(of(Of::LatencyPercentile(95.0)));
+            continue;
+        }
+        of_keys.push(of(Of::HitRatio));
+        let spaces = plan
+            .keys
+            .spaces
+            .iter()
+            .filter(|_| plan.keys.spaces.len() > 1);
+        of_keys.extend(spaces.map(|space| Subject::of_space(plan, &phase.name, &space.name)));
+        of_keys.push(of(Of::BusiestNodeShare));
+        of_speed.extend(speeds(plan, phase).into_iter().map(of));
+    }
+    if !has_named {
+        of_keys.extend(
+            (0..plan.survival.groups.len()).map(|group| of_run(RunMeasure::GroupSurvival(group))),
+        );
+        // With a limit, the peak memory is that limit.
+        let is_limited = recording
+            .variants
+            .iter()
+            .flat_map(|one| &one.repetitions)
+            .any(|one| one.maxmemory_bytes > 0);
+        of_keys.extend(
+            (plan.application.is_none() && !is_limited).then(|| of_run(RunMeasure::UsedMemory)),
+        );
+    }
+    let mut titles = BTreeSet::new();
+    subjects.extend(of_keys.into_iter().chain(of_speed));
+    subjects.retain(|one| titles.insert(one.title()));
+    subjects
+}

@@ -1,0 +1,389 @@
+//! Renders a document for the terminal. The text contains ANSI styles; the caller removes them if stdout is not a terminal.
+
+use std::fmt::Write as _;
+
+use anstyle::{AnsiColor, Style};
+use comfy_table::{CellAlignment, ContentArrangement, TableStyle};
+
+use super::mark::Mark;
+use super::model::{Block, Check, Document, Notice, Role, Section, Tone};
+use super::table::{Cell, Importance, Row, RowStyle, Table};
+use super::text::{Kind, Text};
+use crate::model::stats::short_names;
+
+const BOLD: Style = Style::new().bold();
+const DIM: Style = Style::new().dimmed();
+const GOOD: Style = AnsiColor::Green.on_default();
+const BAD: Style = AnsiColor::Red.on_default().bold();
+const CAUTION: Style = AnsiColor::Yellow.on_default().bold();
+
+/// Number of spaces between two columns of a table.
+const COLUMN_GAP: u16 = 2;
+
+/// Minimum number of characters that are kept of each name in the first column of a table.
+const NAME_LENGTH_MIN: usize = 12;
+
+/// Maximum number of characters in a line of running text, because longer lines are hard to read.
+const LINE_LENGTH_MAX: usize = 100;
+
+/// A narrower terminal breaks the lines itself.
+const COLUMNS_MIN: usize = 40;
+
+/// Formats the summary of `document` in lines of at most `columns` characters, for a file or a log: the answer comes first.
+pub(crate) fn render(document: &Document, columns: usize) -> String {
+    let columns = columns.max(COLUMNS_MIN);
+    join(
+        [head(document, columns, false), body(document, columns)],
+        "\n\n",
+    )
+}
+
+/// Like [`render`], for a screen, on which only the end remains: the answer comes last, below `written` and a rule.
+pub(crate) fn render_for_screen(document: &Document, written: &str, columns: usize) -> String {
+    let columns = columns.max(COLUMNS_MIN);
+    let mut answer = head(document, columns, true);
+    if !answer.is_empty() {
+        let rule = styled(DIM, &"─".repeat(columns.min(LINE_LENGTH_MAX)));
+        answer = join([rule, answer, reminder(document)], "\n");
+    }
+    join(
+        [body(document, columns), written.to_owned(), answer],
+        "\n\n",
+    )
+}
+
+fn body(document: &Document, columns: usize) -> String {
+    let mut sections: Vec<&Section> = document.sections().collect();
+    sections.sort_by_key(|section| section.role);
+    join(
+        sections.into_iter().map(|one| section(one, columns)),
+        "\n\n",
+    )
+}
+
+/// Counts the failed expectations and the warnings, which may have left the screen.
+fn reminder(document: &Document) -> String {
+    let sections = document
+        .sections()
+        .filter(|section| section.role >= Role::Checks);
+    let (mut failed, mut warnings) = (0, 0);
+    for one in sections.flat_map(Section::in_terminal) {
+        match one {
+            Block::Checks(checks) => {
+                failed += checks.iter().filter(|one| one.mark == Mark::Failed).count()
+            }
+            Block::Notice(notice) if notice.label == "warning" => warnings += 1,
+            _ => {}
+        }
+    }
+    let counted = |count: usize, style, what: &str| match count {
+        0 => String::new(),
+        1 => styled(style, &format!("1 {what}")),
+        _ => styled(style, &format!("{count} {what}s")),
+    };
+    let counts = [
+        counted(failed, BAD, "failed expectation"),
+        counted(warnings, CAUTION, "warning"),
+    ];
+    match join(counts, " and ") {
+        none if none.is_empty() => none,
+        counts => format!("See above for {counts}."),
+    }
+}
+
+fn join(parts: impl IntoIterator<Item = String>, separator: &str) -> String {
+    let parts: Vec<String> = parts.into_iter().filter(|part| !part.is_empty()).collect();
+    parts.join(separator)
+}
+
+fn styled(style: Style, text: &str) -> String {
+    match text.is_empty() {
+        true => String::new(),
+        false => format!("{style}{text}{style:#}"),
+    }
+}
+
+fn style_of_tone(tone: Tone) -> Style {
+    match tone {
+        Tone::Plain => Style::new(),
+        Tone::Quiet => DIM,
+        Tone::Caution => CAUTION,
+        Tone::Bad => BAD,
+    }
+}
+
+fn style_of_mark(mark: Mark) -> Style {
+    match mark {
+        Mark::Passed => GOOD,
+        Mark::Failed => BAD,
+        Mark::Inconclusive => CAUTION,
+    }
+}
+
+fn plain(text: &Text) -> String {
+    let spans = text.in_terminal().map(|span| match span.kind {
+        Kind::Quoted => format!("`{}`", span.text),
+        _ => span.text.clone(),
+    });
+    strip_control(&spans.collect::<String>())
+}
+
+fn head(document: &Document, columns: usize, is_on_screen: bool) -> String {
+    let (title, answer) = (plain(&document.title), plain(&document.answer));
+    let main = match &document.verdict {
+        Some((mark, _)) => {
+            let verdict = styled(style_of_mark(*mark), &title.to_uppercase());
+            // In a log, the verdict is one line that a script can find.
+            let indent = " ".repeat(title.chars().count() + 2);
+            let answer = if is_on_screen {
+                wrap(&answer, &indent, columns)
+            } else {
+                answer
+            };
+            format!("{verdict}  {answer}")
+        }
+        None if title.is_empty() => styled(BOLD, &wrap(&answer, "", columns)),
+        None if is_on_screen => join(
+            [
+                styled(BOLD, &wrap(&title, "", columns)),
+                wrap(&answer, "", columns),
+            ],
+            "\n",
+        ),
+        None => join([styled(BOLD, &title), wrap(&answer, "", columns)], "\n"),
+    };
+    let caveat = document.caveat.iter().map(|one| notice(one, columns));
+    let subject = styled(DIM, &wrap(&plain(&document.subject), "", columns));
+    join(caveat.chain([main, subject]), "\n")
+}
+
+fn section(section: &Section, columns: usize) -> String {
+    let (mut lines, mut is_after_table) = (Vec::new(), false);
+    for one in section.in_terminal() {
+        let needs_gap = is_after_table && matches!(one, Block::Table(_) | Block::Sentence(..));
+        let gap = if needs_gap { "\n" } else { "" };
+        let text = block(one, columns);
+        if !text.is_empty() {
+            lines.push(format!("{gap}{text}"));
+            is_after_table = matches!(one, Block::Table(_));
+        }
+    }
+    if !lines.is_empty() {
+        lines.insert(0, styled(BOLD, &plain(&section.title)));
+    }
+    join(lines, "\n")
+}
+
+fn block(one: &Block, columns: usize) -> String {
+    let item = |text: &str| wrap(text, "  ", columns);
+    let lines: Vec<String> = match one {
+        Block::Sentence(tone, text) => {
+            let text = wrap(&plain(text), "", columns);
+            vec![styled(style_of_tone(*tone), &text)]
+        }
+        Block::Notice(one) => vec![notice(one, columns)],
+        Block::List(items) => items
+            .iter()
+            .map(|(tone, text)| styled(style_of_tone(*tone), &item(&plain(text))))
+            .collect(),
+        Block::Steps(steps) => (1..)
+            .zip(steps)
+            .map(|(number, step)| format!("{number}. {}", wrap(&plain(step), "   ", columns)))
+            .collect(),
+        Block::Checks(checks) => checks.iter().map(|one| check(one, columns)).collect(),
+        Block::Table(one) => match &one.sentences {
+            Some(sentences) => sentences.iter().map(|sentence| item(sentence)).collect(),
+            None => vec![table(one, columns)],
+        },
+        Block::Facts(facts) => facts
+            .iter()
+            .map(|(name, value)| item(&format!("{name}: {}", plain(value))))
+            .collect(),
+        Block::Tiles(tiles) => tiles
+            .iter()
+            .map(|tile| item(&format!("{}: {} ({})", tile.name, tile.value, tile.note)))
+            .collect(),
+        Block::Link { .. } => Vec::new(),
+        Block::Listing(code) => code.lines().map(strip_control).collect(),
+        Block::Indented(inner) => block(inner, columns.saturating_sub(3))
+            .lines()
+            .map(|line| format!("   {line}"))
+            .collect(),
+        Block::Caption(_) | Block::Folded(..) | Block::Plot { .. } => Vec::new(),
+    };
+    lines.join("\n")
+}
+
+fn notice(notice: &Notice, columns: usize) -> String {
+    let label = format!("{}:", notice.label);
+    let text = wrap(&plain(&notice.text), &" ".repeat(label.len() + 1), columns);
+    format!("{} {text}", styled(style_of_tone(notice.tone), &label))
+}
+
+fn check(check: &Check, columns: usize) -> String {
+    let observed = check.observed.as_ref();
+    let observed = observed.map_or_else(String::new, |observed| format!(" ({observed})"));
+    let text = wrap(&(plain(&check.name) + &observed), "  ", columns);
+    let sign = styled(style_of_mark(check.mark), check.mark.sign());
+    format!("{sign} {text}")
+}
+
+fn table(table: &Table, columns: usize) -> String {
+    let mut rows = cells(table, Importance::IfRoom);
+    if width(&rows) > columns {
+        rows = cells(table, Importance::Essential);
+    }
+    lay_out(rows, columns)
+}
+
+/// Returns the header and the rows with the columns that are at least as important as `least`. Columns of notes stand before
+/// the last one, so that a narrow terminal loses them first.
+fn cells(table: &Table, least: Importance) -> Vec<Vec<String>> {
+    let shown = || {
+        let columns = table.columns.iter().enumerate();
+        columns.filter(|(_, column)| column.importance >= least)
+    };
+    let noted = || shown().filter_map(|(index, column)| Some((index, column.notes_title?)));
+    let line = |mut texts: Vec<String>, notes: Vec<String>| {
+        let last = texts.pop();
+        texts.into_iter().chain(notes).chain(last).collect()
+    };
+    let header = line(
+        shown().map(|(_, column)| plain(&column.title)).collect(),
+        noted().map(|(_, title)| title.to_owned()).collect(),
+    );
+    let has_groups = table.groups().nth(1).is_some();
+    let rows = table.rows.iter().map(|row: &Row| {
+        let at = |index: usize, part: fn(&Cell) -> Option<&Text>| {
+            let text = row.cells.get(index).and_then(part);
+            text.map_or_else(String::new, plain)
+        };
+        let texts = shown().map(
+            |(index, _)| match (index, at(index, |cell| Some(&cell.text))) {
+                (0, name) if row.style == RowStyle::Part => format!("  {name}"),
+                (0, name) if has_groups => format!("{}: {name}", strip_control(&row.group)),
+                (_, text) => text,
+            },
+        );
+        let notes = noted().map(|(index, _)| at(index, |cell| cell.note.as_ref()));
+        line(texts.collect(), notes.collect())
+    });
+    std::iter::once(header).chain(rows).collect()
+}
+
+/// Formats a table. The first row is the header. The first column contains names and is aligned left, all others are
+/// aligned right.
+///
+/// A table that is wider than `columns` loses columns from the right, but keeps the last one, until it fits with names
+/// of [`NAME_LENGTH_MIN`] characters. Then the names are abbreviated as far as necessary.
+pub(in crate::output::report) fn lay_out(mut rows: Vec<Vec<String>>, columns: usize) -> String {
+    let header = rows.first().and_then(|row| row.first());
+    let shortest = header
+        .map_or(0, |name| name.chars().count())
+        .max(NAME_LENGTH_MIN);
+    let spare = longest_name(&rows).saturating_sub(shortest);
+    while width(&rows).saturating_sub(spare) > columns
+        && rows.first().is_some_and(|row| row.len() > 2)
+    {
+        rows.iter_mut()
+            .for_each(|row| drop(row.remove(row.len() - 2)));
+    }
+    abbreviate_names(&mut rows, columns);
+    let mut table = comfy_table::Table::new();
+    table
+        .load_style(TableStyle::new())
+        .set_content_arrangement(ContentArrangement::Disabled);
+    table.add_rows(rows);
+    for column in table.column_iter_mut() {
+        column.set_padding((0, COLUMN_GAP));
+        column.set_cell_alignment(if column.index == 0 {
+            CellAlignment::Left
+        } else {
+            CellAlignment::Right
+        });
+    }
+    let mut lines: Vec<String> = table
+        .lines()
+        .map(|line| line.trim_end().to_owned())
+        .collect();
+    if let Some(header) = lines.first_mut() {
+        *header = format!("{DIM}{header}{DIM:#}");
+    }
+    lines.join("\n")
+}
+
+/// Returns the length of the longest name in the first column of a table.
+fn longest_name(rows: &[Vec<String>]) -> usize {
+    let names = rows.iter().filter_map(|row| row.first());
+    names.map(|name| name.chars().count()).max().unwrap_or(0)
+}
+
+/// Abbreviates the names in the first column until the table fits into `columns` characters. Indented names, which belong to the row above
+/// them, are abbreviated separately, because they have no words in common with the others.
+fn abbreviate_names(rows: &mut [Vec<String>], columns: usize) {
+    let excess = width(rows).saturating_sub(columns);
+    let room = longest_name(rows)
+        .saturating_sub(excess)
+        .max(NAME_LENGTH_MIN);
+    let first_column = rows.iter_mut().filter_map(|row| row.first_mut());
+    // The header row is not abbreviated.
+    let (inner, outer): (Vec<&mut String>, Vec<&mut String>) =
+        first_column.skip(1).partition(|name| name.starts_with(' '));
+    for names in [inner, outer] {
+        let whole: Vec<&str> = names.iter().map(|name| name.as_str()).collect();
+        let cut = short_names::fit_apart(&whole, room as f64, |_| 1.0);
+        for (name, cut) in names.into_iter().zip(cut) {
+            *name = cut;
+        }
+    }
+}
+
+/// Returns the width of a table in characters.
+fn width(rows: &[Vec<String>]) -> usize {
+    let columns = rows.first().map_or(0, Vec::len);
+    let widest = |column: usize| {
+        rows.iter()
+            .filter_map(|row| row.get(column))
+            .map(|text| text.chars().count())
+            .max()
+            .unwrap_or(0)
+    };
+    let widths: usize = (0..columns)
+        .map(|column| widest(column) + usize::from(COLUMN_GAP))
+        .sum();
+    widths.saturating_sub(usize::from(COLUMN_GAP))
+}
+
+/// Wraps `text` to lines of at most `columns` characters and indents all but the first. Words are not broken.
+#[must_use]
+pub fn wrap(text: &str, indent: &str, columns: usize) -> String {
+    let room = columns.min(LINE_LENGTH_MAX).saturating_sub(indent.len());
+    let (mut set, mut used) = (String::new(), 0);
+    for word in strip_control(text).split_whitespace() {
+        let length = word.chars().count();
+        if used > 0 && used + 1 + length > room {
+            let _ = write!(set, "\n{indent}");
+            used = 0;
+        } else if used > 0 {
+            set.push(' ');
+            used += 1;
+        }
+        set.push_str(word);
+        used += length;
+    }
+    set
+}
+
+/// Replaces control characters in a text by spaces. In a name from a recording, they could send commands to the
+/// terminal.
+fn strip_control(text: &str) -> String {
+    text.chars()
+        .map(|character| {
+            if character.is_control() {
+                ' '
+            } else {
+                character
+            }
+        })
+        .collect()
+}

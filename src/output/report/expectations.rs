@@ -1,0 +1,230 @@
+//! Formats the expectations of a workload with the observed values.
+
+use super::document::{Check, Mark, Section, Text, literal};
+use super::figures::{ExpectationFigures, Figures};
+use super::unit::Unit;
+use crate::model::plan::{Comparison, Expectation, Metric, Operand, Plan};
+use crate::model::recording::merge::leaves_out;
+use crate::model::recording::records::{Recording, Verdict};
+use crate::verdicts::gate::expectations::holds;
+use crate::verdicts::gate::failed_latency;
+
+pub(super) fn section(figures: &Figures) -> Section {
+    let open = figures
+        .expectations
+        .iter()
+        .filter(|one| one.is_inconclusive())
+        .count();
+    let title = match (figures.failed_expectations(), figures.expectations.len()) {
+        (0, 1) => "The expectation was met".to_owned(),
+        (0, all) => format!("All {all} expectations were met"),
+        (1, 1) if open == 1 => "The expectation is inconclusive".to_owned(),
+        (unmet, all) if unmet == open => format!("{open} of {all} expectations are inconclusive"),
+        (unmet, all) if open > 0 => {
+            format!(
+                "{} of {all} expectations were not met, and {open} are inconclusive",
+                unmet - open
+            )
+        }
+        (1, 1) => "The expectation was not met".to_owned(),
+        (failed, all) => format!("{failed} of {all} expectations were not met"),
+    };
+    let check = |one: &ExpectationFigures| Check {
+        mark: match one.held {
+            true => Mark::Passed,
+            false if one.is_inconclusive() => Mark::Inconclusive,
+            false => Mark::Failed,
+        },
+        name: match figures.variants.len() {
+            0 | 1 => literal(&one.text),
+            _ => Text::from(&one.variant) + ": " + literal(&one.text),
+        },
+        observed: Some(one.observed.clone()),
+    };
+    Section::checks(title, figures.expectations.iter().map(check).collect())
+}
+
+/// Returns one table row per expectation and variant.
+pub(super) fn rows(recording: &Recording) -> Vec<ExpectationFigures> {
+    let row = |verdict: &Verdict| {
+        let expectation = recording
+            .plan
+            .expect
+            .iter()
+            .find(|expectation| expectation.text == verdict.text);
+        ExpectationFigures {
+            variant: verdict.variant.clone(),
+            text: verdict.text.clone(),
+            observed: match recording.is_inconclusive(verdict) {
+                true => ExpectationFigures::INCONCLUSIVE.to_owned(),
+                false => String::new(),
+            } + &observed(recording, verdict, expectation),
+            held: verdict.held,
+        }
+    };
+    recording.expectations.iter().map(row).collect()
+}
+
+/// Returns the observed values as text, such as `67% > 12%` if the expectation was met, and `12%, not > 67%` if it was
+/// not.
+fn observed(recording: &Recording, verdict: &Verdict, expectation: Option<&Expectation>) -> String {
+    let (Some(left), Some(right)) = (verdict.left, verdict.right) else {
+        let why = why_not_measured(recording, verdict, expectation);
+        return format!("not measured, {why}");
+    };
+    let (unit, comparison) = expectation.map_or((Unit::Count, "compared with"), |one| {
+        (unit(one, &recording.plan), symbol(one.comparison))
+    });
+    if let Some(share) = expectation.and_then(|one| missed_by_failures(recording, verdict, one)) {
+        return format!(
+            "{}, but {} of the requests failed, and a failed request meets no limit for latency",
+            unit.format(if comparison.starts_with('<') {
+                left
+            } else {
+                right
+            }),
+            Unit::Share.format(share)
+        );
+    }
+    let not = if verdict.held || expectation.is_none() {
+        ""
+    } else {
+        ", not"
+    };
+    format!(
+        "{}{not} {comparison} {}",
+        unit.format(left),
+        unit.format(right)
+    )
+}
+
+/// Returns the share of failed requests if they alone are why `expectation` was not met.
+fn missed_by_failures(
+    recording: &Recording,
+    verdict: &Verdict,
+    expectation: &Expectation,
+) -> Option<f64> {
+    let is_in_limit = holds(verdict.left?, expectation.comparison, verdict.right?);
+    let mut variants = recording.variants.iter();
+    let variant =
+        variants.find(|one| one.label == verdict.variant && is_in_limit && !verdict.held)?;
+    failed_latency::missed(&recording.plan, expectation, variant)
+}
+
+/// Returns why a side of `expectation` has no value.
+fn why_not_measured(
+    recording: &Recording,
+    verdict: &Verdict,
+    expectation: Option<&Expectation>,
+) -> String {
+    let mut metrics = expectation
+        .iter()
+        .flat_map(|one| one.metrics(&recording.plan));
+    if !recording.merged.is_empty() && metrics.any(leaves_out) {
+        return "because `cachebench merge` cannot compute it from several recordings; see the report of each run".to_owned();
+    }
+    let phase = expectation.and_then(phase_of_recovery);
+    let phase = phase.and_then(|index| recording.plan.phases.get(index));
+    let mut variants = recording.variants.iter();
+    let variant = variants.find(|variant| variant.label == verdict.variant);
+    match phase.zip(variant) {
+        None => "for example because the run ended early or no request succeeded".to_owned(),
+        Some((phase, variant)) => format!("because {}", variant.why_no_recovery(&phase.name)),
+    }
+}
+
+/// Returns the index of the phase if `expectation` is about the metric `recovery` of a phase.
+fn phase_of_recovery(expectation: &Expectation) -> Option<usize> {
+    let sides = [expectation.left, expectation.right];
+    sides.into_iter().find_map(|side| match side {
+        Operand::Metric(Metric::Phase(phase, measure)) if measure.is_recovery() => Some(phase),
+        _ => None,
+    })
+}
+
+fn symbol(comparison: Comparison) -> &'static str {
+    match comparison {
+        Comparison::Less => "<",
+        Comparison::AtMost => "<=",
+        Comparison::Equal => "==",
+        Comparison::NotEqual => "!=",
+        Comparison::AtLeast => ">=",
+        Comparison::Greater => ">",
+    }
+}
+
+/// Returns the unit of the metric in the expectation. A constant on the other side has the same unit.
+fn unit(expectation: &Expectation, plan: &Plan) -> Unit {
+    let metric = expectation.metrics(plan).next();
+    metric.map_or(Unit::Count, |metric| metric.definition().unit)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::model::recording::fixture;
+    use crate::model::recording::records::MergedRecord;
+
+    #[test]
+    fn a_result_that_merging_removes_is_explained() {
+        let mut recording = fixture::zipf_read();
+        let yaml = "keys: { count: 9 }\nphases: [ save ]\nread_back: true\nexpect: [ read_back.lost == 0 ]";
+        recording.plan = crate::requests::workload::parse(yaml).unwrap();
+        recording.expectations = vec![Verdict {
+            text: "read_back.lost == 0".to_owned(),
+            variant: "run".to_owned(),
+            left: None,
+            right: Some(0.0),
+            held: false,
+        }];
+        let observed = |recording: &Recording| rows(recording).remove(0).observed;
+        assert!(!observed(&recording).contains("merge"));
+        recording.merged.push(MergedRecord {
+            started_at: String::new(),
+            command: Vec::new(),
+            parts: Vec::new(),
+        });
+        let lost = observed(&recording);
+        assert!(lost.contains("`cachebench merge` cannot"), "{lost}");
+    }
+
+    #[test]
+    fn a_missing_recovery_is_explained() {
+        let mut recording = fixture::failover();
+        recording.plan = crate::requests::workload::parse(
+            "
+target: embedded-cluster
+keys: { count: 10 }
+phases: [ save, mix: { operations: get, count: 10 } ]
+events: [ { phase: mix, at: 10s, kill: master 1 } ]
+expect: [ mix.recovery < 5s ]
+",
+        )
+        .unwrap();
+        recording.expectations = vec![Verdict {
+            text: "mix.recovery < 5s".to_owned(),
+            variant: "run".to_owned(),
+            left: None,
+            right: Some(5.0),
+            held: false,
+        }];
+        let observed = |recording: &Recording| rows(recording).remove(0).observed;
+        let lost = observed(&recording);
+        assert!(lost.contains("the cluster did not recover"), "{lost}");
+        let repetition = &mut recording.variants[0].repetitions[0];
+        repetition.events.truncate(1);
+        repetition.events[0].recoveries.clear();
+        let slices = repetition
+            .cluster
+            .iter_mut()
+            .flat_map(|one| &mut one.slices);
+        slices.for_each(|slice| slice.requests[0] = 0);
+        let unnoticed = observed(&recording);
+        assert!(unnoticed.contains("sent no requests"), "{unnoticed}");
+        recording.variants[0].repetitions[0].events.clear();
+        assert_eq!(
+            observed(&recording),
+            "not measured, because no event happened during the phase"
+        );
+    }
+}

@@ -1,0 +1,164 @@
+//! The notes of an A/B test: what the servers got, what could not be compared, and how noisy the machine was.
+
+use crate::model::stats::{Summary, format};
+use crate::verdicts::gate::ab::{AbMetric, Finding, Judgement};
+use crate::verdicts::gate::ab_decision::{Fitness, PAIRS_A_LAUNCH, Verdict};
+use crate::verdicts::gate::{AbResult, CacheFigures, Contested, Replayed};
+
+pub(super) fn notes(result: &AbResult) -> Vec<String> {
+    let contest = &result.contested;
+    let mut notes = result.evictions.clone();
+    notes.extend(replays(contest));
+    let clocks = (&contest.baseline.clock, &contest.candidate.clock);
+    if clocks.0 != clocks.1 {
+        notes.push(format!(
+            "The servers use different clocks (baseline: {}, candidate: {}), so keys age and expire differently. To compare hit \
+             ratios, compare `embedded` only with `embedded`.",
+            clocks.0, clocks.1
+        ));
+    }
+    if result.is_one_server {
+        notes.push(
+            "Baseline and candidate are the same server process, so hit ratio, memory and CPU time were not compared. To compare \
+             them, start a second server."
+                .to_owned(),
+        );
+    }
+    if result.is_out_of_time {
+        let pairs = result.judgement.pairs;
+        notes.push(format!(
+            "The time limit ended the A/B test after {pairs} pairs of measurements."
+        ));
+    }
+    notes.extend(fitness(&result.judgement));
+    notes.extend(advice(&result.judgement));
+    notes.extend(requests(contest));
+    notes
+}
+
+/// Hit ratio and memory are those after this many requests, which may be fewer than the phase has.
+fn requests(contest: &Contested) -> Option<String> {
+    let launches = contest.pairs.chunks(PAIRS_A_LAUNCH);
+    let requests = launches.map(|pairs| pairs.iter().map(|one| one.baseline.requests).sum());
+    let most: u64 = requests.max().filter(|_| contest.replays.is_empty())?;
+    Some(format!(
+        "After each start, up to {} requests per server were measured. If the cache needs more to fill, fill it in a phase before \
+         the measured one.",
+        format::count(most)
+    ))
+}
+
+/// Describes the replays of a trace in an A/B test.
+fn replays(contest: &Contested) -> Vec<String> {
+    let whole: Vec<&Replayed> = contest.replays.iter().filter(|one| one.is_whole).collect();
+    let cut_short = contest.replays.first().filter(|_| whole.is_empty());
+    let replays: Vec<&Replayed> = whole.into_iter().chain(cut_short).collect();
+    let Some(first) = replays.first() else {
+        return Vec::new();
+    };
+    let caches = |of: fn(&Replayed) -> &CacheFigures| -> Vec<&CacheFigures> {
+        replays.iter().map(|one| of(one)).collect()
+    };
+    vec![
+        format!(
+            "Both servers got the same {} requests of the trace{}, {}. Each replay started with an empty cache. The table leaves its \
+             start out as the warm-up; these figures include it.",
+            format::count(first.requests),
+            if first.is_whole {
+                ""
+            } else {
+                " (the A/B test ended before the end of the trace)"
+            },
+            match replays.len() {
+                1 => "once".to_owned(),
+                times => format!("{times} times"),
+            }
+        ),
+        format!("Baseline: {}", cache(&caches(|one| &one.baseline))),
+        format!("Candidate: {}", cache(&caches(|one| &one.candidate))),
+    ]
+}
+
+/// Describes the cache of a server after replays, with text such as `hit ratio 92.41%; 5,120 keys left, 3,201 evicted,
+/// 6.2 MiB used.`
+fn cache(replays: &[&CacheFigures]) -> String {
+    let ratios: Vec<f64> = replays.iter().filter_map(|one| one.hit_ratio()).collect();
+    let percent = |ratio: f64| format!("{:.2}%", 100.0 * ratio);
+    let mut text = match Summary::of(&ratios) {
+        None => "no reads".to_owned(),
+        Some(all) => format!("hit ratio {}", percent(all.mean)),
+    };
+    if let Some(all) = Summary::of(&ratios).filter(|all| percent(all.min) != percent(all.max)) {
+        text.push_str(&format!(" ({} to {})", percent(all.min), percent(all.max)));
+    }
+    let last = replays.last();
+    let count = |keys: Option<u64>, what: &str| Some(format!("{} {what}", format::count(keys?)));
+    let memory = last
+        .and_then(|one| one.used_memory_bytes)
+        .filter(|bytes| *bytes > 0);
+    let left = [
+        count(last.and_then(|one| one.keys), "keys left"),
+        count(last.and_then(|one| one.evicted_keys), "evicted"),
+        memory.map(|bytes| format!("{} used", format::bytes(bytes as f64))),
+    ];
+    let left: Vec<String> = left.into_iter().flatten().collect();
+    let mark = if left.is_empty() { "" } else { "; " };
+    format!("{text}{mark}{}.", left.join(", "))
+}
+
+/// Describes the noise of the machine, if two instances of the baseline have measured it.
+fn fitness(judgement: &Judgement) -> Option<String> {
+    let listed =
+        |findings: &mut dyn Iterator<Item = String>| findings.collect::<Vec<_>>().join(", ");
+    let again = || judgement.again.iter();
+    let smallest = |one: &Finding| {
+        format!(
+            "{} in {}",
+            format::percent(one.smallest_shown),
+            one.metric.title()
+        )
+    };
+    let smallest = format!(
+        "The smallest regressions that {} pairs can detect: {}.",
+        judgement.pairs,
+        listed(&mut again().map(smallest))
+    );
+    let differing = again().filter(|one| judgement.unfit.contains(&one.metric));
+    let mut differing =
+        differing.map(|one| format!("{} ({})", one.metric.title(), format::change(one.change)));
+    Some(match judgement.fitness {
+        Fitness::Fit => format!(
+            "The machine is quiet enough: two instances of the baseline, measured at the same time, show no difference. {smallest}"
+        ),
+        Fitness::Noisy => {
+            format!("The machine is too noisy to detect small changes in every metric. {smallest}")
+        }
+        Fitness::Unfit => format!(
+            "The machine is too noisy for a verdict: two instances of the baseline differ in {}.",
+            listed(&mut differing)
+        ),
+        Fitness::Unknown => return None,
+    })
+}
+
+/// What the user can do about an inconclusive test.
+fn advice(judgement: &Judgement) -> Option<String> {
+    let open = || {
+        let findings = judgement.candidate.iter();
+        findings.filter(|one| judgement.of(one) == Verdict::CannotTell)
+    };
+    let first = open().next().filter(|_| judgement.wants_more())?;
+    let cpu = AbMetric::CpuPerRequest;
+    let has_cpu = judgement.candidate.iter().any(|one| one.metric == cpu);
+    let by_cpu = match has_cpu && open().any(|one| one.metric.is_wall_time()) {
+        true => format!(
+            " On a busy machine, judge the CPU time, which other programs disturb least: --metric {}.",
+            cpu.name()
+        ),
+        false => String::new(),
+    };
+    Some(format!(
+        "For a verdict, stop other programs, measure longer (--time-limit 5m), or accept more (--tolerance {}=20%).{by_cpu}",
+        first.metric.short_name()
+    ))
+}

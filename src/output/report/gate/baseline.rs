@@ -1,0 +1,271 @@
+//! The comparison with a stored baseline in the result of a gate: its checks, and the table of before and after.
+
+use super::sections::{PASSED_SHOWN, mark};
+use super::{Check, Kind, Passage, in_variant};
+use crate::model::plan::Better;
+use crate::model::plan::metric::{AnyMetric, PhaseMeasure};
+use crate::model::recording::provenance::Provenance;
+use crate::model::recording::records::Recording;
+use crate::model::recording::search::Found;
+use crate::model::stats::format;
+use crate::output::report::document::{
+    self, Block, Cell, Column, MISSING, Mark, Section, TableOf, Text, brief,
+};
+use crate::output::report::unit::Unit;
+use crate::verdicts::gate::behaviour::{self, Change, Measured};
+use crate::verdicts::gate::comparable::matching_variants;
+use crate::verdicts::gate::exact::ExactGate;
+use crate::verdicts::gate::figures::{self, Figure};
+
+/// Sizes below this number of bytes are shown with fractions, because a change of bytes per key is often less than one.
+const SMALL_BYTES: f64 = 100_000.0;
+
+/// A metric that the result shows.
+#[derive(Debug, Clone)]
+pub(super) struct Row {
+    gate: ExactGate,
+    unit: Unit,
+    better: Better,
+    outcome: Passage,
+    /// Whether the row is the highest rate of a search that the machine of the load generator has limited.
+    is_spoilt: bool,
+    /// Whether the row is a hit ratio of another trace with as many misses, so that a higher one is no gain.
+    has_no_fewer_misses: bool,
+}
+
+/// The variants whose results differ from the baseline by design, by their labels there, each with the reasons.
+pub(super) type ByDesign = Vec<(String, Vec<&'static Change>)>;
+
+pub(super) fn by_design(
+    baseline: (&Recording, &Provenance),
+    candidate: (&Recording, &Provenance),
+) -> ByDesign {
+    fn measured<'a>(of: (&'a Recording, &'a Provenance), index: usize) -> Option<Measured<'a>> {
+        Some(Measured {
+            recording: of.0,
+            provenance: of.1,
+            variant: of.0.variants.get(index)?,
+        })
+    }
+    let pairs = matching_variants(baseline.0, candidate.0).into_iter();
+    let pairs = pairs.filter_map(|(first, other)| {
+        let (before, now) = (measured(baseline, first)?, measured(candidate, other)?);
+        Some((
+            before.variant.label.clone(),
+            behaviour::reasons(before, now),
+        ))
+    });
+    pairs.filter(|(_, reasons)| !reasons.is_empty()).collect()
+}
+
+/// Chooses the metrics that say something. One that only repeats another, as the misses repeat the hit ratio, is left out.
+/// `retraced` are the phases with another trace, in which the hit ratio does not tell the numbers of requests and misses.
+pub(super) fn rows(
+    [baseline, candidate]: [&Recording; 2],
+    gates: &[ExactGate],
+    by_design: &ByDesign,
+    retraced: &[usize],
+) -> Vec<Row> {
+    let figures = figures::of(&baseline.plan);
+    let mut rows = Vec::new();
+    for variant in &baseline.variants {
+        let gate_of = |figure: &Figure| {
+            let mut gates = gates.iter();
+            gates.find(|gate| gate.variant == variant.label && gate.figure == figure.name)
+        };
+        let compared = figures.iter().filter_map(|one| Some((one, gate_of(one)?)));
+        let compared: Vec<(&Figure, &ExactGate)> = compared.collect();
+        let changes = by_design
+            .iter()
+            .filter(|(label, _)| *label == variant.label);
+        let changes: Vec<&Change> = changes.flat_map(|(_, changes)| changes).copied().collect();
+        for &(figure, gate) in &compared {
+            let leader = compared
+                .iter()
+                .find(|(one, _)| one.metric == figure.leader());
+            let measure = figure.measure_in(retraced);
+            let is_told = match leader {
+                _ if figure.is_requests() || measure == Some(PhaseMeasure::Misses) => true,
+                _ if figure.is_main() || gate.tolerance > 0.0 => true,
+                Some((one, leader)) if one.metric != figure.metric => leader.held && !gate.held,
+                _ => !gate.held || gate.difference > 0.0,
+            };
+            let explains =
+                |change: &&Change| !change.is_only_memory || figure.unit() == Unit::Bytes;
+            let is_by_design = changes.iter().any(explains);
+            let is_spoilt = is_spoilt_search(figure, &variant.label, candidate);
+            let outcome = match gate.held {
+                true => Passage::Passed,
+                false if is_by_design || is_spoilt => Passage::CannotTell,
+                false => Passage::Failed,
+            };
+            rows.extend(is_told.then(|| Row {
+                gate: gate.clone(),
+                unit: figure.unit(),
+                better: figure.better(),
+                outcome,
+                is_spoilt,
+                has_no_fewer_misses: measure == Some(PhaseMeasure::HitRatio)
+                    && !compared.iter().any(|(one, misses)| {
+                        one.leader() == figure.metric
+                            && one.measure_in(retraced) == Some(PhaseMeasure::Misses)
+                            && misses.candidate < Some(misses.baseline)
+                    }),
+            }));
+        }
+    }
+    rows
+}
+
+fn is_spoilt_search(figure: &Figure, label: &str, candidate: &Recording) -> bool {
+    let AnyMetric::Phase(phase, _, PhaseMeasure::HighestRate) = figure.metric else {
+        return false;
+    };
+    let variant = candidate.variants.iter().find(|one| one.label == label);
+    let both = variant.zip(candidate.plan.phases.get(phase));
+    both.is_some_and(|(variant, phase)| Found::is_spoilt(variant, &phase.name))
+}
+
+impl Row {
+    pub(super) fn check(&self, many: bool) -> Check {
+        let (gate, before) = (&self.gate, self.say(self.gate.baseline));
+        let mut detail = match gate.candidate {
+            None => format!("{before} in the baseline, not measured in this run"),
+            Some(_) if self.is_same() => format!("{before}, same as the baseline"),
+            Some(now) => {
+                let mut how = match gate.worse_by > 0.0 {
+                    true => format!("worse by up to {}", self.amount(gate.worse_by)),
+                    false => "not worse".to_owned(),
+                };
+                if gate.worse_by > 0.0 && gate.tolerance > 0.0 {
+                    how += &format!(", tolerance {}", self.amount(gate.tolerance));
+                }
+                format!("{}, {before} in the baseline ({how})", self.say(now))
+            }
+        };
+        if self.outcome == Passage::CannotTell && self.is_spoilt {
+            detail += "; this machine was the limit of the search, and not the server";
+        } else if self.outcome == Passage::CannotTell {
+            detail += "; the baseline is from a release of cachebench with other results, so record it again";
+        }
+        Check {
+            kind: Kind::Exact,
+            name: in_variant(&gate.variant, &gate.figure, many),
+            outcome: self.outcome,
+            detail,
+        }
+    }
+
+    fn is_same(&self) -> bool {
+        self.gate.held && self.gate.difference == 0.0
+    }
+
+    /// Ratios get two decimals, and four where two would hide the difference.
+    fn decimals(&self) -> usize {
+        if self.is_same() || self.gate.difference >= 1e-4 {
+            2
+        } else {
+            4
+        }
+    }
+
+    fn say(&self, value: f64) -> String {
+        match self.unit {
+            Unit::Share => format!("{:.*}%", self.decimals(), value * 100.0),
+            Unit::Bytes if value < SMALL_BYTES => format!("{value:.2} B"),
+            Unit::Count if value.fract() != 0.0 => format!("{value:.2}"),
+            unit => unit.format(value),
+        }
+    }
+
+    /// Formats the size of a difference.
+    fn amount(&self, difference: f64) -> String {
+        match self.unit {
+            Unit::Share => format!("{:.*} points", self.decimals(), difference * 100.0),
+            _ => self.say(difference),
+        }
+    }
+
+    fn change(&self) -> String {
+        let before = self.gate.baseline;
+        let Some(now) = self.gate.candidate.filter(|_| !self.is_same()) else {
+            return MISSING.to_owned();
+        };
+        let sign = if now < before { '−' } else { '+' };
+        let change = format!("{sign}{}", self.amount((now - before).abs()));
+        match self.unit != Unit::Share && before > 0.0 {
+            true => format!("{change} ({})", format::change(now / before - 1.0)),
+            false => change,
+        }
+    }
+
+    fn verdict(&self) -> Cell {
+        let gate = &self.gate;
+        let mean_worse_by = gate
+            .candidate
+            .map(|now| self.better.worse_by(gate.baseline, now));
+        let word = match (self.outcome, mean_worse_by) {
+            (Passage::CannotTell, _) => "inconclusive",
+            (_, None) => "not measured",
+            (Passage::Failed, _) if self.better == Better::Neither => "differs",
+            (Passage::Failed, _) => "worse",
+            _ if self.is_same() => "same",
+            _ if gate.worse_by > 0.0 => "tolerated",
+            // The catalogue calls the value worse, but it is the price of a gain elsewhere.
+            (_, Some(by)) if by > 0.0 => "accepted",
+            _ if self.has_no_fewer_misses => "not worse",
+            _ => "better",
+        };
+        let is_of_one = mean_worse_by.is_some_and(|by| gate.worse_by > by * 1.001 + 1e-9);
+        let remarks = [
+            is_of_one.then(|| format!("worse by {} in one repetition", self.amount(gate.worse_by))),
+            (gate.tolerance > 0.0).then(|| format!("tolerance {}", self.amount(gate.tolerance))),
+        ];
+        let sign = mark(self.outcome);
+        Cell::from(brief(format!("{} ", sign.sign())) + word)
+            .mark(Some(sign))
+            .remarks(remarks.into_iter().flatten())
+    }
+}
+
+fn table(rows: Vec<&Row>, many: bool) -> TableOf<&Row> {
+    let table = match many {
+        true => TableOf::new(rows).by_variant(|row| &row.gate.variant),
+        false => TableOf::new(rows),
+    };
+    table
+        .column("metric", |row| Text::from(&row.gate.figure))
+        .column("baseline", |row| row.say(row.gate.baseline))
+        .column("now", |row| {
+            Cell::or_missing(row.gate.candidate.map(|now| row.say(now)))
+        })
+        .column("change", |row| row.change())
+        .column(Column::words("verdict"), |row| row.verdict())
+}
+
+/// Adds the table of before and after. If there are many metrics, those that are the same are folded.
+pub(super) fn with_table(section: Section, rows: &[Row]) -> Section {
+    let mut variants = rows.iter().map(|row| &row.gate.variant);
+    let many = variants
+        .next()
+        .is_some_and(|first| variants.any(|other| other != first));
+    let is_folded = |row: &&Row| rows.len() > PASSED_SHOWN && row.is_same();
+    let (folded, shown): (Vec<&Row>, Vec<&Row>) = rows.iter().partition(is_folded);
+    let more = if shown.is_empty() { "" } else { " more" };
+    let section = section.with(table(shown, many));
+    if folded.is_empty() {
+        return section;
+    }
+    let summary = format!(
+        "{}{more} metrics are the same as in the baseline",
+        folded.len()
+    );
+    let count = document::Check {
+        mark: Mark::Passed,
+        name: Text::from(&summary),
+        observed: None,
+    };
+    section
+        .brief(Block::Checks(vec![count]))
+        .folded(summary, table(folded, many))
+}

@@ -1,0 +1,271 @@
+//! Computes the checks and the verdict of a gate, and what explains them: the settings that differ, the commits, and the report.
+
+use std::borrow::Cow;
+
+use schemars::JsonSchema;
+use serde::Serialize;
+
+use super::baseline::{self, ByDesign, Row};
+use super::traces::ByPattern;
+use super::{Check, GateFigures, Parts, Passage, SCHEMA, SPEED_NOTE, ab, ab_notes, failures};
+use super::{candidate, incomparable, objective, passage, unchecked};
+use crate::model::plan::Plan;
+use crate::model::recording::provenance::Provenance;
+use crate::model::recording::records::{Outcome, Recording};
+use crate::output::report::figures::Figures;
+use crate::requests::workload::tolerance::Allowance;
+use crate::verdicts::gate::comparable::{Aspect, Difference};
+use crate::verdicts::gate::failures::Unexpected;
+use crate::verdicts::gate::{AbResult, changes, figures, settings, unanswered};
+
+/// What a gate knows beside its [`Parts`].
+#[derive(Debug, Clone, Default)]
+pub(crate) struct Basis<'a> {
+    pub(crate) candidate: Provenance,
+    pub(crate) baseline: Provenance,
+    pub(crate) allowances: &'a [Allowance],
+    /// The plans of the baseline and the candidate in an A/B test, without passwords.
+    pub(crate) plans: Option<&'a [Plan; 2]>,
+    pub(crate) ab_test: Option<&'a AbResult>,
+}
+
+/// The result of a gate.
+#[derive(Debug, Clone, Serialize, JsonSchema)]
+#[schemars(title = "GateFigures")]
+pub(crate) struct Explained {
+    #[serde(flatten)]
+    pub(crate) figures: GateFigures,
+    #[serde(flatten)]
+    pub(crate) context: Context,
+}
+
+#[derive(Debug, Clone, Default, Serialize, JsonSchema)]
+pub(crate) struct Context {
+    /// The settings in which the candidate (`other`) differs from the baseline (`first`); absent without a baseline.
+    pub(super) settings: Option<Vec<Difference>>,
+    /// The commit and the branch of the candidate, and the behaviour of the cachebench that measured it.
+    pub(super) candidate_provenance: Provenance,
+    /// The same for a stored baseline.
+    pub(super) baseline_provenance: Provenance,
+    /// Why results differ from the baseline by design, which makes them inconclusive; absent if they do not.
+    pub(super) other_release: Option<String>,
+    /// Says which phases have replayed another trace than in the baseline; absent if none has.
+    pub(super) other_trace: Option<String>,
+    /// The address of the report with the plots, as in the Markdown; absent if there is none.
+    pub(crate) report: Option<String>,
+    /// The verdicts of the A/B test on all metrics, and what `contest` has no fields for; absent if there was no A/B test.
+    pub(super) ab_test: Option<AbResult>,
+    /// The comparison of two traces by key pattern; absent in other gates.
+    pub(crate) traces: Option<ByPattern>,
+    /// Whether a server with keys of others has evicted keys during the gate.
+    #[serde(skip)]
+    pub(super) has_evicted_others: bool,
+    #[serde(skip)]
+    pub(super) rows: Vec<Row>,
+}
+
+impl Explained {
+    pub(crate) fn of(parts: &Parts<'_>, basis: &Basis<'_>) -> Self {
+        let many = parts.recording.is_some_and(|one| one.variants.len() > 1);
+        let mut context = Context::of(parts, basis);
+        context.has_evicted_others = parts.recording.is_some_and(Recording::has_evicted_others)
+            || basis.ab_test.is_some_and(|one| !one.evictions.is_empty());
+        let (inherited, unexpected) = unexpected(parts, basis);
+        let unexpected = unexpected.iter().map(|one| failures::unexpected(one, many));
+        let unexpected: Vec<Check> = unexpected.collect();
+        // The check of a failure has the baseline's number too.
+        context.rows.retain(|row| {
+            let name = row.check(many).name;
+            unexpected.iter().all(|check| check.name != name)
+        });
+        let mut checks: Vec<Check> = context.rows.iter().map(|row| row.check(many)).collect();
+        let compared = parts.baseline.zip(parts.recording);
+        checks.extend(compared.and_then(|(baseline, one)| incomparable(parts, baseline, one)));
+        if let Some(recording) = parts.recording {
+            let expected = Figures::of(recording).expectations;
+            checks.extend(expected.iter().map(|one| objective(one, many)));
+            checks.extend(unexpected);
+            checks.extend(unchecked::of_run(recording));
+            let unanswered = unanswered::decide(recording);
+            checks.extend(unanswered.iter().map(|gate| failures::answered(gate, many)));
+        }
+        if let Some(contest) = parts.contest {
+            checks.extend(context.ab_test.iter().flat_map(ab::checks));
+            checks.extend(context.ab_test.iter().flat_map(unchecked::held_back));
+            let plan = parts.recording.map(|one| &one.plan);
+            let failed = crate::verdicts::gate::failures::unexpected_in_contest(contest, plan);
+            checks.extend(failed.iter().map(failures::of_contest));
+            checks.extend(
+                basis
+                    .plans
+                    .and_then(|[_, plan]| unchecked::of_ab_test(plan)),
+            );
+        }
+        let outcome = parts.outcome();
+        let complete = match outcome {
+            Outcome::Complete => Passage::Passed,
+            Outcome::Interrupted | Outcome::Failed(_) => Passage::CannotTell,
+        };
+        let mut notes: Vec<String> = context.configuration_note().into_iter().collect();
+        notes.extend(inherited.iter().map(|one| failures::inherited(one, many)));
+        notes.extend(unused_tolerances(parts, basis));
+        notes.extend(context.ab_test.iter().flat_map(ab_notes::notes));
+        notes.extend(other_notes(parts));
+        let figures = GateFigures {
+            schema: SCHEMA.to_owned(),
+            workload: parts
+                .recording
+                .map_or_else(String::new, |one| one.plan.name.clone()),
+            candidate: candidate(parts),
+            baseline: super::baseline_of(parts),
+            verdict: passage(checks.iter().map(|check| check.outcome).chain([complete])),
+            outcome,
+            checks,
+            exact: parts.exact.to_vec(),
+            contest: parts.contest.cloned(),
+            notes,
+            files: Vec::new(),
+        };
+        Self { figures, context }
+    }
+}
+
+impl Context {
+    fn of(parts: &Parts<'_>, basis: &Basis<'_>) -> Self {
+        let mut context = Self {
+            candidate_provenance: basis.candidate.clone(),
+            baseline_provenance: basis.baseline.clone(),
+            ab_test: basis
+                .ab_test
+                .cloned()
+                .or_else(|| parts.contest.map(AbResult::from)),
+            ..Self::default()
+        };
+        if let (Some(contest), Some([baseline, candidate])) = (parts.contest, basis.plans) {
+            context.settings = Some(settings::of_contest(contest, baseline, candidate));
+        }
+        if let (Some(before), Some(now)) = (parts.baseline, parts.recording) {
+            let by_design = baseline::by_design((before, &basis.baseline), (now, &basis.candidate));
+            context.settings = Some(settings::of_recordings(before, now));
+            let retraced = changes::phases_with_other_trace(before, now);
+            context.rows = baseline::rows([before, now], parts.exact, &by_design, &retraced);
+            context.other_trace = other_trace(&now.plan, &retraced);
+            context.other_release = other_release(before, now, basis, &by_design);
+        }
+        context
+    }
+
+    /// The A/B test of `figures`, with all metrics if they are known.
+    pub(super) fn ab_test_of(&self, figures: &GateFigures) -> Option<Cow<'_, AbResult>> {
+        let known = self.ab_test.as_ref().map(Cow::Borrowed);
+        known.or_else(|| Some(Cow::Owned(figures.contest.as_ref()?.into())))
+    }
+
+    /// The settings of the server as a note, for readers of [`GateFigures`] alone.
+    pub(super) fn configuration_note(&self) -> Option<String> {
+        let differing = self.settings.iter().flatten();
+        let differing = differing
+            .filter(|one| one.aspect == Aspect::Configuration)
+            .map(|one| format!("{} {} instead of {}", one.what, one.other, one.first));
+        let differing = differing.collect::<Vec<_>>().join(", ");
+        (!differing.is_empty())
+            .then(|| format!("The configuration differs from that of the baseline: {differing}."))
+    }
+}
+
+fn other_trace(plan: &Plan, phases: &[usize]) -> Option<String> {
+    let phases = phases.iter().filter_map(|index| plan.phases.get(*index));
+    let names: Vec<String> = phases.map(|phase| format!("`{}`", phase.name)).collect();
+    (!names.is_empty()).then(|| {
+        format!(
+            "The trace of {} has changed since the baseline, so more requests or more misses fail the gate, whatever the hit ratio is. \
+             To accept a longer trace, add an option such as `--tolerance operations=10%`, or record a new baseline.",
+            names.join(" and ")
+        )
+    })
+}
+
+fn other_release(
+    baseline: &Recording,
+    candidate: &Recording,
+    basis: &Basis<'_>,
+    by_design: &ByDesign,
+) -> Option<String> {
+    let mut reasons: Vec<&str> = by_design
+        .iter()
+        .flat_map(|(_, why)| why)
+        .map(|change| change.before)
+        .collect();
+    reasons.sort_unstable();
+    reasons.dedup();
+    let before = basis.baseline.behaviour_of(baseline);
+    let now = basis.candidate.behaviour_of(candidate);
+    let (older, cure) = match before < now {
+        true => ("baseline", "Record a new baseline with `cachebench run`"),
+        false => ("candidate", "Measure both with the same release"),
+    };
+    (!reasons.is_empty()).then(|| {
+        format!(
+            "The {older} is from an earlier release of cachebench (behaviour {}, not {}), whose results differ by design: {}. Figures \
+             that this may have made worse are inconclusive. {cure}.",
+            before.min(now),
+            before.max(now),
+            reasons.join("; ")
+        )
+    })
+}
+
+/// The failures that pass, and those that fail the gate.
+///
+/// Earlier releases accepted as many failures as the baseline had. Their baselines are committed, and gates that pass with them today
+/// must not fail without a change, so they keep that rule. A tolerance for a kind of failure is a limit for it.
+fn unexpected(parts: &Parts<'_>, basis: &Basis<'_>) -> (Vec<Unexpected>, Vec<Unexpected>) {
+    let Some(recording) = parts.recording else {
+        return Default::default();
+    };
+    let figures = figures::of(&recording.plan);
+    let is_tolerated = |one: &Unexpected| {
+        let mut kin = figures
+            .iter()
+            .filter(|figure| figure.leader() == one.metric);
+        one.baseline.is_some()
+            && kin.any(|figure| {
+                let is_compared = parts.exact.iter().any(|gate| gate.figure == figure.name);
+                is_compared && figure.tolerance(basis.allowances).is_some()
+            })
+    };
+    let found = crate::verdicts::gate::failures::unexpected(recording, parts.baseline).into_iter();
+    found
+        .filter(|one| !is_tolerated(one))
+        .partition(|one| basis.baseline.behaviour.is_none() && one.is_as_in_baseline())
+}
+
+fn unused_tolerances(parts: &Parts<'_>, basis: &Basis<'_>) -> Vec<String> {
+    let figures = parts.baseline.map(|one| figures::of(&one.plan));
+    let is_compared =
+        |one: &&figures::Figure| parts.exact.iter().any(|gate| gate.figure == one.name);
+    let compared: Vec<_> = figures.iter().flatten().filter(is_compared).collect();
+    let unused = basis.allowances.iter();
+    unused
+        .filter(|one| !compared.iter().any(|figure| figure.answers_to(one)))
+        .map(|one| {
+            format!(
+                "The tolerance for `{}` has no effect, because the baseline has no such value.",
+                one.name
+            )
+        })
+        .collect()
+}
+
+fn other_notes(parts: &Parts<'_>) -> Vec<String> {
+    let mut notes = Vec::new();
+    if parts.baseline.is_some() {
+        notes.push(SPEED_NOTE.to_owned());
+    }
+    let warnings = parts.recording.map_or(&[][..], |one| &one.warnings);
+    notes.extend_from_slice(warnings);
+    let of_baseline = parts.baseline.into_iter().flat_map(|one| &one.warnings);
+    let of_baseline = of_baseline.filter(|warning| !warnings.contains(warning));
+    notes.extend(of_baseline.map(|warning| format!("Warning in the baseline: {warning}")));
+    notes
+}

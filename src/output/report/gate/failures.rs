@@ -1,0 +1,106 @@
+//! The checks for failures in the result of a gate: errors, damaged values, lost writes and deliveries, and missing replies.
+
+use super::{Check, Kind, Passage, held, in_variant};
+use crate::model::stats::format::count;
+use crate::verdicts::gate::failures::{Failed, Failure, FailureGate, Unexpected};
+use crate::verdicts::gate::unanswered::UnansweredGate;
+
+/// Maximum number of kinds of errors that a check names.
+const KINDS_SHOWN: usize = 3;
+
+fn of_all(failed: Failed) -> String {
+    format!("{} of {}", count(failed.failed), count(failed.all))
+}
+
+/// What has happened, as in `12 of 1,000 requests got an error reply (OOM)`.
+fn happened(one: &Unexpected) -> String {
+    let kinds: Vec<&str> = one
+        .kinds
+        .iter()
+        .take(KINDS_SHOWN)
+        .map(String::as_str)
+        .collect();
+    let kinds = match kinds.as_slice() {
+        [] => String::new(),
+        kinds => format!(" ({})", kinds.join(", ")),
+    };
+    format!("{} {}{kinds}", of_all(one.candidate), one.what)
+}
+
+fn advice(name: &str, failed: u64) -> String {
+    format!("set a limit, as in --objective \"{name} <= {failed}\"")
+}
+
+pub(super) fn unexpected(one: &Unexpected, many: bool) -> Check {
+    let baseline = one
+        .baseline
+        .map(|failed| format!("; baseline: {}", of_all(failed)));
+    Check {
+        kind: Kind::Objective,
+        name: in_variant(&one.variant, &one.name, many),
+        outcome: Passage::Failed,
+        detail: format!(
+            "{}{}; if that is expected, {}",
+            happened(one),
+            baseline.unwrap_or_default(),
+            advice(&one.name, one.most)
+        ),
+    }
+}
+
+/// The note for failures that pass only because an earlier release has accepted them with this baseline.
+pub(super) fn inherited(one: &Unexpected, many: bool) -> String {
+    format!(
+        "{}: {}, no more than in the baseline. This passes only with a baseline from an earlier release of cachebench; before you \
+         record a new one, {}.",
+        in_variant(&one.variant, &one.name, many),
+        happened(one),
+        advice(&one.name, one.most)
+    )
+}
+
+pub(super) fn of_contest(gate: &FailureGate) -> Check {
+    let (name, what, limit) = match gate.failure {
+        Failure::Error => ("errors", "requests got an error reply", "error_rate < 1%"),
+        Failure::DamagedValue => (
+            "damaged values",
+            "values differ from what was written",
+            "corrupt < 100",
+        ),
+        Failure::LostDelivery => (
+            "lost",
+            "deliveries of acknowledged messages were lost",
+            "lost < 100",
+        ),
+    };
+    let phase = &gate.phase;
+    Check {
+        kind: Kind::Comparison,
+        name: format!("{phase}.{name}"),
+        outcome: Passage::Failed,
+        detail: format!(
+            "{} {what}; baseline: {}; if that is expected, set a limit, as in --objective \"{phase}.{limit}\"",
+            of_all(gate.candidate),
+            of_all(gate.baseline.unwrap_or_default()),
+        ),
+    }
+}
+
+pub(super) fn answered(gate: &UnansweredGate, many: bool) -> Check {
+    let requests = count(gate.requests);
+    Check {
+        kind: Kind::Objective,
+        name: in_variant(&gate.variant, "unanswered == 0", many),
+        outcome: held(gate.unanswered == 0),
+        detail: match gate.unanswered {
+            0 => format!("all {requests} requests were answered"),
+            unanswered => format!(
+                "{} of {requests} requests were not answered (in {}); if that is expected, set a limit, as in --objective \
+                 \"{}.error_rate < 1%\"",
+                count(unanswered),
+                gate.phases.join(", "),
+                gate.phases.first().map_or("PHASE", String::as_str),
+            ),
+        },
+    }
+}

@@ -1,0 +1,22 @@
+//! Writes the result of a gate as GitHub Markdown, for the job summary.
+
+use super::GateFigures;
+use crate::output::report::document::{Block, Document, Mark, Section, markdown};
+
+/// Formats the result of a gate as Markdown. Names of variants, phases and metrics are escaped,
+/// because they come from files.
+#[must_use]
+pub fn summary(figures: &GateFigures) -> String {
+    markdown::render(&figures.describe(None))
+}
+
+/// Says why the gate of `workload` has no result.
+pub(crate) fn of_error(workload: &str, error: &str) -> String {
+    let error = crate::support::mask::message(error).into_owned();
+    markdown::render(&Document {
+        title: "No result".into(),
+        verdict: Some((Mark::Failed, workload.to_owned())),
+        sections: vec![Section::default().with(Block::Listing(error))],
+        ..Document::default()
+    })
+}

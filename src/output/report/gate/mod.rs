@@ -1,0 +1,316 @@
+//! The result of a gate. `sections` describes it for the terminal ([`text`]), for a page, and for the job summary of a CI system
+//! ([`markdown`]). [`junit`] formats it for a CI system's list of tests, and `--output-format json` prints it as JSON.
+
+pub(crate) mod ab;
+mod ab_notes;
+mod baseline;
+mod explained;
+mod failures;
+pub(crate) mod junit;
+pub(crate) mod markdown;
+mod sections;
+#[cfg(test)]
+mod tests;
+pub(crate) mod text;
+mod traces;
+mod unchecked;
+
+use std::io::Write as _;
+use std::path::{Path, PathBuf};
+
+use schemars::JsonSchema;
+use serde::Serialize;
+
+use super::ReportError;
+use super::figures::ExpectationFigures;
+use crate::model::recording::records::{Outcome, Recording};
+use crate::model::recording::write::write_file;
+use crate::output::plot;
+use crate::verdicts::gate::Contested;
+use crate::verdicts::gate::exact::{ExactGate, nondeterminism_reason_of_pair};
+
+pub(crate) use explained::{Basis, Context, Explained};
+
+/// The name and version of the gate's JSON format.
+pub const SCHEMA: &str = "cachebench.gate/1";
+
+pub(crate) const PAGE_FILE: &str = "gate.html";
+
+/// Explains why latency and throughput are not compared with a stored baseline.
+pub const SPEED_NOTE: &str = "Latency and throughput are not compared with a stored baseline: identical servers, measured one after the \
+    other on the same machine, differ by 15% (standard deviation), so a third of such gates would fail although nothing changed. \
+    To compare speed, let the gate measure both servers in alternation: --baseline TARGET --candidate TARGET.";
+
+/// The result of a gate.
+#[derive(Debug, Clone, PartialEq, Serialize, JsonSchema)]
+pub struct GateFigures {
+    /// The name and version of this JSON format, [`SCHEMA`].
+    pub schema: String,
+    /// Name of the workload.
+    pub workload: String,
+    /// The server under test: its target, name and version.
+    pub candidate: String,
+    /// The baseline with which the candidate is compared; absent if there is none.
+    pub baseline: Option<String>,
+    /// How the checked run ended. A gate with an incomplete run never passes.
+    pub outcome: Outcome,
+    /// The verdict on all checks together.
+    pub verdict: Passage,
+    /// All checks in the order in which they are shown.
+    pub checks: Vec<Check>,
+    /// The comparison of deterministic metrics, such as the hit ratio, with the baseline.
+    pub exact: Vec<ExactGate>,
+    /// The result of the A/B test with all its pairs of measurements; absent if there was no A/B test.
+    pub contest: Option<Contested>,
+    /// Notes and warnings about the result of the gate.
+    pub notes: Vec<String>,
+    /// The paths of the files that the gate has written.
+    pub files: Vec<String>,
+}
+
+/// The verdict of a gate or of one check.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, JsonSchema)]
+#[serde(rename_all = "snake_case")]
+pub enum Passage {
+    /// Every check passed.
+    Passed,
+    /// At least one check failed.
+    Failed,
+    /// No check failed, but at least one is inconclusive.
+    CannotTell,
+}
+
+/// One check of a gate, such as an objective.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, JsonSchema)]
+pub struct Check {
+    /// The kind of check, such as an objective or a metric of the A/B test.
+    pub kind: Kind,
+    /// What was checked, for example `allkeys-lru: p99 < 2ms` or `throughput`.
+    pub name: String,
+    /// The verdict of this check.
+    pub outcome: Passage,
+    /// The values that this check has observed, in words.
+    pub detail: String,
+}
+
+/// The kinds of checks that a gate can contain.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, JsonSchema)]
+#[serde(rename_all = "snake_case")]
+pub enum Kind {
+    /// A deterministic metric must not be worse than in the baseline.
+    Exact,
+    /// An objective on the command line, or an expectation in the workload.
+    Objective,
+    /// A metric of the A/B test.
+    Comparison,
+}
+
+impl Kind {
+    /// All kinds of checks, in the order in which a gate shows them.
+    pub const ALL: [Self; 3] = [Self::Exact, Self::Objective, Self::Comparison];
+
+    /// Returns the heading above the checks of this kind, such as `Comparison with the baseline`.
+    #[must_use]
+    pub fn name(self) -> &'static str {
+        match self {
+            Self::Exact => "Comparison with the baseline",
+            Self::Objective => "Objectives",
+            Self::Comparison => "A/B test of candidate and baseline",
+        }
+    }
+}
+
+/// The results of all steps of a gate, from which [`GateFigures`] are computed.
+#[derive(Debug, Clone, Copy, Default)]
+pub struct Parts<'a> {
+    /// The recording of the checked run, if there is one.
+    pub recording: Option<&'a Recording>,
+    /// The recording of the baseline, if there is one.
+    pub baseline: Option<&'a Recording>,
+    /// The comparison of deterministic metrics, such as the hit ratio, with the baseline.
+    pub exact: &'a [ExactGate],
+    /// Whether the user gave a tolerance for this comparison.
+    pub has_tolerance: bool,
+    /// The result of the A/B test, if there was one.
+    pub contest: Option<&'a Contested>,
+    /// Why the A/B test ended early or did not run.
+    pub stopped: Option<&'a Outcome>,
+}
+
+impl Parts<'_> {
+    /// Returns how the gate ended: like the first part that is incomplete, or complete if there is none. The parts are
+    /// the checked run and the A/B test.
+    fn outcome(&self) -> Outcome {
+        let run = self.recording.map(|one| &one.outcome);
+        let contest = self.contest.map(|one| &one.outcome);
+        let mut all = [run, contest, self.stopped].into_iter().flatten();
+        all.find(|outcome| **outcome != Outcome::Complete)
+            .map_or(Outcome::Complete, Outcome::clone)
+    }
+}
+
+impl GateFigures {
+    /// Computes the checks and the verdict from the results of all steps.
+    #[must_use]
+    pub fn of(parts: &Parts<'_>) -> Self {
+        Explained::of(parts, &Basis::default()).figures
+    }
+
+    /// Summarizes the results of all checks in a sentence, such as `All 5 checks passed.`
+    #[must_use]
+    pub fn sentence(&self) -> String {
+        let count = |wanted| {
+            self.checks
+                .iter()
+                .filter(|check| check.outcome == wanted)
+                .count()
+        };
+        let (all, failed, unknown) = (
+            self.checks.len(),
+            count(Passage::Failed),
+            count(Passage::CannotTell),
+        );
+        let checks = if all == 1 { "check" } else { "checks" };
+        let found = match passage(self.checks.iter().map(|check| check.outcome)) {
+            Passage::Passed if all == 0 => "Nothing was checked.".to_owned(),
+            Passage::Passed if all == 1 => "The check passed.".to_owned(),
+            Passage::Passed => format!("All {all} checks passed."),
+            Passage::Failed => format!("{failed} of {all} {checks} failed."),
+            Passage::CannotTell => {
+                format!(
+                    "{unknown} of {all} {checks} {} inconclusive; none failed.",
+                    if unknown == 1 { "was" } else { "were" }
+                )
+            }
+        };
+        match &self.outcome {
+            Outcome::Complete => found,
+            Outcome::Interrupted => format!("The gate was interrupted. The result so far: {found}"),
+            Outcome::Failed(why) => {
+                format!("The gate could not finish: {why}. The result so far: {found}")
+            }
+        }
+    }
+
+    /// Returns the checks of the given kind, such as all objectives.
+    pub fn of_kind(&self, kind: Kind) -> impl Iterator<Item = &Check> {
+        self.checks.iter().filter(move |check| check.kind == kind)
+    }
+}
+
+/// Writes `gate.html` and, if there was an A/B test, the plot of its pairs. Returns the names of the files.
+///
+/// # Errors
+/// When a file cannot be written or the plot cannot be drawn.
+pub fn write(figures: &GateFigures, folder: &Path) -> Result<Vec<PathBuf>, ReportError> {
+    write_page(figures, &Context::default(), folder)
+}
+
+/// Like [`write`], with what explains the verdict.
+pub(crate) fn write_page(
+    figures: &GateFigures,
+    context: &Context,
+    folder: &Path,
+) -> Result<Vec<PathBuf>, ReportError> {
+    let svg = context.ab_test_of(figures);
+    let svg = svg.as_deref().map(plot::ab_pairs::draw_all);
+    let svg = svg.transpose()?.flatten();
+    let mut files = Vec::new();
+    if let Some(svg) = &svg {
+        let path = folder.join("plots").join("pairs.svg");
+        files.push(write_file(&path, |out| {
+            out.write_all(plot::for_file(svg).as_bytes())
+        })?);
+    }
+    let page = super::document::html::render(&figures.explain(context, svg));
+    files.push(write_file(&folder.join(PAGE_FILE), |out| {
+        out.write_all(page.as_bytes())
+    })?);
+    Ok(files)
+}
+
+fn server(target: &str, name: &str, version: &str) -> String {
+    format!("{target} ({})", format!("{name} {version}").trim_end())
+}
+
+fn of_recording(recording: &Recording) -> String {
+    recording.of_all_servers(|one| server(&one.target, &one.name, &one.version))
+}
+
+fn candidate(parts: &Parts<'_>) -> String {
+    let contested = parts.contest.map(|one| &one.candidate);
+    let contested = contested.map(|one| server(&one.target, &one.name, &one.version));
+    contested
+        .or_else(|| parts.recording.map(of_recording))
+        .unwrap_or_default()
+}
+
+fn baseline_of(parts: &Parts<'_>) -> Option<String> {
+    let contested = parts.contest.map(|one| &one.baseline);
+    let contested = contested.map(|one| server(&one.target, &one.name, &one.version));
+    contested.or_else(|| {
+        let stored = parts.baseline?;
+        Some(format!(
+            "{}, recorded {}",
+            of_recording(stored),
+            stored.started_at
+        ))
+    })
+}
+
+fn passage(outcomes: impl Iterator<Item = Passage>) -> Passage {
+    outcomes.fold(Passage::Passed, |worst, one| match (worst, one) {
+        (Passage::Failed, _) | (_, Passage::Failed) => Passage::Failed,
+        (Passage::CannotTell, _) | (_, Passage::CannotTell) => Passage::CannotTell,
+        _ => Passage::Passed,
+    })
+}
+
+fn held(held: bool) -> Passage {
+    if held {
+        Passage::Passed
+    } else {
+        Passage::Failed
+    }
+}
+
+fn in_variant(variant: &str, name: &str, many: bool) -> String {
+    if many {
+        format!("{variant}: {name}")
+    } else {
+        name.to_owned()
+    }
+}
+
+fn objective(one: &ExpectationFigures, many: bool) -> Check {
+    Check {
+        kind: Kind::Objective,
+        name: in_variant(&one.variant, &one.text, many),
+        outcome: match one.is_inconclusive() {
+            true => Passage::CannotTell,
+            false => held(one.held),
+        },
+        detail: one.observed.clone(),
+    }
+}
+
+/// Returns an inconclusive check if no metric could be compared with the baseline.
+fn incomparable(parts: &Parts<'_>, baseline: &Recording, recording: &Recording) -> Option<Check> {
+    let chance = nondeterminism_reason_of_pair(baseline, recording)?;
+    let why = if parts.has_tolerance {
+        "because the baseline does not contain the metric of --tolerance. Choose another one: `hit_ratio` needs a phase that \
+         reads, `survivors` needs `survival` in the workload, and `evicted_keys` and `bytes_per_key` need neither"
+            .to_owned()
+    } else {
+        format!(
+            "because the results vary by chance: {chance}. To compare with a tolerance, add an option such as --tolerance \
+             hit_ratio=1%"
+        )
+    };
+    parts.exact.is_empty().then(|| Check {
+        kind: Kind::Exact,
+        name: "baseline".to_owned(),
+        outcome: Passage::CannotTell,
+        detail: format!("no metric was compared with the baseline, {why}"),
+    })
+}

@@ -1,0 +1,147 @@
+//! Describes the result of a gate: the verdict, the checks of each kind, and the notes.
+
+use super::baseline::with_table;
+use super::{Check, Context, GateFigures, Kind, Passage};
+use crate::model::recording::provenance::Provenance;
+use crate::output::report::document::{
+    self, Block, Column, Document, Mark, Notice, Section, TableOf, Text, Tone, detail, literal,
+};
+use crate::output::report::headline::EVICTED_OTHERS;
+use crate::verdicts::gate::comparable::Aspect;
+
+/// Maximum number of passed checks of one kind that are listed. More are folded on pages, and only counted in the terminal.
+pub(super) const PASSED_SHOWN: usize = 12;
+
+impl GateFigures {
+    /// `svg` is the plot of the A/B test's pairs.
+    pub(crate) fn describe(&self, svg: Option<String>) -> Document {
+        self.explain(&Context::default(), svg)
+    }
+
+    /// Like [`Self::describe`], with what explains the verdict.
+    pub(crate) fn explain(&self, context: &Context, svg: Option<String>) -> Document {
+        let title = match self.verdict {
+            Passage::Passed => "Passed",
+            Passage::Failed => "Failed",
+            Passage::CannotTell => "Inconclusive",
+        };
+        let against = self.baseline.as_ref();
+        let at = |one: &Provenance| {
+            one.revision()
+                .map_or(String::new(), |one| format!(" at {one}"))
+        };
+        let against = against.map_or(String::new(), |one| {
+            format!(", compared with {one}{}", at(&context.baseline_provenance))
+        });
+        let against = at(&context.candidate_provenance) + &against;
+        let told = context.configuration_note();
+        let notes = self
+            .notes
+            .iter()
+            .filter(|note| Some(*note) != told.as_ref());
+        let report = context.report.as_ref().map(|address| Block::Link {
+            text: match context.traces {
+                Some(_) => "Report",
+                None => "Report with all plots",
+            },
+            address: address.clone(),
+        });
+        let subject = match context.traces {
+            Some(_) => detail("Trace: "),
+            None => detail(format!("Workload: {}. Target: ", self.workload)),
+        };
+        let mut sections = match &context.traces {
+            Some(traces) => traces.sections().into(),
+            None => self.results(context, svg),
+        };
+        sections.push(Section::default().with_all(report));
+        sections.push(Section::new("Notes").with(Block::list(Tone::Plain, notes)));
+        Document {
+            name: format!("{}: gate – cachebench", self.workload),
+            title: title.into(),
+            verdict: Some((mark(self.verdict), self.workload.clone())),
+            subject: subject + &self.candidate + against + detail("."),
+            answer: match context.has_evicted_others {
+                true => format!("{EVICTED_OTHERS} {}", self.sentence()).into(),
+                false => self.sentence().into(),
+            },
+            caveat: context
+                .other_release
+                .as_ref()
+                .map(|why| Notice::caution("another release", why)),
+            sections,
+            ..Document::default()
+        }
+    }
+
+    fn results(&self, context: &Context, svg: Option<String>) -> Vec<Section> {
+        let checks = |kind: Kind| with_checks(Section::headed(kind.name()), self.of_kind(kind));
+        let plot = svg.map(|svg| Block::Plot {
+            id: Some("pairs"),
+            svg,
+        });
+        vec![
+            settings(context).with_all(context.other_trace.as_deref().map(document::prose)),
+            match context.rows.as_slice() {
+                [] => checks(Kind::Exact),
+                rows => with_table(Section::headed(Kind::Exact.name()), rows),
+            },
+            checks(Kind::Objective),
+            match context.ab_test_of(self) {
+                Some(result) => self.ab_test(&result).with_all(plot),
+                None => checks(Kind::Comparison),
+            },
+        ]
+    }
+}
+
+fn settings(context: &Context) -> Section {
+    let section = Section::headed("What changed");
+    match context.settings.as_deref() {
+        None => section,
+        Some([]) => Section::default().with(Text::from("The settings are those of the baseline.")),
+        Some(settings) => section.with(
+            TableOf::new(settings)
+                .column("setting", |one| match one.aspect {
+                    Aspect::Tool => Text::from("cachebench"),
+                    _ => Text::from(&one.what),
+                })
+                .column(Column::words("baseline"), |one| literal(&one.first))
+                .column(Column::words("now"), |one| literal(&one.other)),
+        ),
+    }
+}
+
+pub(super) fn mark(passage: Passage) -> Mark {
+    match passage {
+        Passage::Passed => Mark::Passed,
+        Passage::Failed => Mark::Failed,
+        Passage::CannotTell => Mark::Inconclusive,
+    }
+}
+
+/// The failed and inconclusive checks come first.
+pub(super) fn with_checks<'a>(
+    section: Section,
+    checks: impl Iterator<Item = &'a Check>,
+) -> Section {
+    let checks = checks.map(|check| document::Check {
+        mark: mark(check.outcome),
+        name: Text::from(&check.name),
+        observed: Some(check.detail.clone()),
+    });
+    let (passed, others): (Vec<_>, Vec<_>) = checks.partition(|one| one.mark == Mark::Passed);
+    if passed.len() <= PASSED_SHOWN {
+        return section.with(Block::Checks([others, passed].concat()));
+    }
+    let more = if others.is_empty() { "" } else { " more" };
+    let count = document::Check {
+        mark: Mark::Passed,
+        name: format!("{}{more} passed", passed.len()).into(),
+        observed: None,
+    };
+    section
+        .with(Block::Checks(others))
+        .brief(Block::Checks(vec![count]))
+        .folded(format!("{} passed", passed.len()), Block::Checks(passed))
+}

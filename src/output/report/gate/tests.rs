@@ -1,0 +1,309 @@
+//! Tests the result of gates in every output format, with recordings and pairs that are made up.
+
+use super::{GateFigures, Kind, Parts, Passage, junit, markdown, text};
+use crate::model::recording::fixture::{hostile, lru_flood, zipf_read};
+use crate::model::recording::records::Outcome;
+use crate::verdicts::gate::ab_decision::{Figures, Pair, decide};
+use crate::verdicts::gate::{Contested, exact};
+
+fn contested(cost: f64) -> Contested {
+    let figures = |cost: f64| Figures {
+        throughput: 1e5 / cost,
+        mean_s: 1e-5 * cost,
+        p50_s: 9e-6 * cost,
+        p99_s: 4e-5 * cost,
+        used_memory_bytes: Some(1_000_000),
+        hit_ratio: None,
+        requests: 100_000,
+        errors: 0,
+        damaged_values: 0,
+    };
+    let wobble = |index: u32, phase: f64| 1.0 + 0.01 * (f64::from(index) * 2.4 + phase).sin();
+    let pair = |index| Pair {
+        baseline: figures(wobble(index, 0.0)),
+        again: Some(figures(wobble(index, 2.0))),
+        candidate: figures(cost * wobble(index, 4.0)),
+    };
+    let pairs: Vec<Pair> = (0..30).map(pair).collect();
+    let recording = lru_flood();
+    Contested {
+        outcome: Outcome::Complete,
+        baseline: recording.server.clone(),
+        candidate: recording.server,
+        machine: recording.machine,
+        phase: "read".to_owned(),
+        variant: "allkeys-lru".to_owned(),
+        slice_s: 0.005,
+        decision: decide(&pairs),
+        pairs,
+        replays: Vec::new(),
+    }
+}
+
+fn whole_gate(cost: f64) -> GateFigures {
+    let (baseline, mut recording) = (lru_flood(), lru_flood());
+    recording.variants[0].repetitions[0]
+        .samples
+        .last_mut()
+        .unwrap()
+        .evicted_keys += 3;
+    let exact = exact::decide(&baseline, &recording, &[]);
+    GateFigures::of(&Parts {
+        recording: Some(&recording),
+        baseline: Some(&baseline),
+        exact: &exact,
+        contest: Some(&contested(cost)),
+        ..Parts::default()
+    })
+}
+
+#[test]
+fn the_page_lists_failed_checks_and_plots_the_pairs() {
+    let folder = tempfile::tempdir().unwrap();
+    let files = super::write(&whole_gate(1.2), folder.path()).unwrap();
+    assert_eq!(files.len(), 2);
+    let page = std::fs::read_to_string(folder.path().join("gate.html")).unwrap();
+    for words in [
+        "</span>Failed</h1>",
+        "6 of 49 checks failed.",
+        "evicted keys",
+        "<b>worse</b>",
+        "Change from baseline to candidate",
+        "throughput",
+    ] {
+        assert!(page.contains(words), "no {words}");
+    }
+    let hostile = GateFigures::of(&Parts {
+        recording: Some(&hostile()),
+        ..Parts::default()
+    });
+    let files = super::write(&hostile, folder.path()).unwrap();
+    let page = std::fs::read_to_string(&files[0]).unwrap();
+    assert_eq!((files.len(), page.matches("<script").count()), (1, 1));
+}
+
+#[test]
+fn every_format_lists_failed_checks() {
+    let figures = whole_gate(1.2);
+    assert_eq!(figures.verdict, Passage::Failed);
+    assert_eq!(figures.sentence(), "6 of 49 checks failed.");
+    let plain = anstream::adapter::strip_str(&text::summary(&figures, 80)).to_string();
+    for line in [
+        "FAILED 6 of 49 checks failed.",
+        "✗ allkeys-lru: evicted keys (",
+        "✓ 35 more passed",
+        "throughput −16",
+        "worse",
+    ] {
+        assert!(in_one_line(&plain).contains(line), "{line:?} in\n{plain}");
+    }
+    assert!(
+        plain.lines().all(|line| line.chars().count() <= 80),
+        "{plain}"
+    );
+    let page = markdown::summary(&figures);
+    assert!(
+        page.starts_with("### ❌ cachebench lru\\_flood: failed\n"),
+        "{page}"
+    );
+    let row = page
+        .lines()
+        .find(|row| row.starts_with("| ❌ throughput | −16"));
+    assert!(
+        row.is_some_and(|row| row.ends_with("| **worse** |")),
+        "{page}"
+    );
+    let xml = junit::report(&figures, false).unwrap();
+    assert!(
+        xml.contains("failures=\"6\"") && xml.contains("name=\"throughput\""),
+        "{xml}"
+    );
+}
+
+#[test]
+fn every_format_names_the_errors_of_an_ab_test() {
+    let mut contest = contested(1.0);
+    contest
+        .pairs
+        .iter_mut()
+        .for_each(|pair| pair.candidate.errors = 50_000);
+    let figures = GateFigures::of(&Parts {
+        contest: Some(&contest),
+        ..Parts::default()
+    });
+    let page = crate::output::report::document::html::render(&figures.describe(None));
+    for shown in [
+        text::summary(&figures, 200),
+        markdown::summary(&figures),
+        page,
+    ] {
+        assert!(
+            shown.contains("1,500,000 of 3,000,000 requests got an error reply"),
+            "{shown}"
+        );
+    }
+}
+
+#[test]
+fn inconclusive_checks_fail_only_with_strict() {
+    let figures = GateFigures::of(&Parts {
+        contest: Some(&contested(1.03)),
+        ..Parts::default()
+    });
+    assert_eq!(figures.verdict, Passage::CannotTell, "{figures:?}");
+    let failures = |is_strict| {
+        junit::report(&figures, is_strict)
+            .unwrap()
+            .contains("<failure")
+    };
+    assert_eq!((failures(false), failures(true)), (false, true));
+    let plain = anstream::adapter::strip_str(&text::summary(&figures, 80)).to_string();
+    assert!(
+        in_one_line(&plain).contains("only a regression of"),
+        "{plain}"
+    );
+}
+
+#[test]
+fn an_incomplete_gate_does_not_pass() {
+    let mut recording = lru_flood();
+    recording.plan.expect.clear();
+    recording.expectations.clear();
+    let mut contest = contested(1.0);
+    let verdict = |contest: &Contested, stopped| {
+        let figures = GateFigures::of(&Parts {
+            recording: Some(&recording),
+            contest: Some(contest),
+            stopped,
+            ..Parts::default()
+        });
+        (figures.verdict, figures.sentence())
+    };
+    let (complete, _) = verdict(&contest, None);
+    assert_eq!(complete, Passage::Passed);
+    let failed = Outcome::Failed("disk full".into());
+    assert_eq!(verdict(&contest, Some(&failed)).0, Passage::CannotTell);
+    contest.outcome = Outcome::Interrupted;
+    let (verdict, sentence) = verdict(&contest, None);
+    assert_eq!(verdict, Passage::CannotTell);
+    assert!(
+        sentence.starts_with("The gate was interrupted. The result so far: All "),
+        "{sentence}"
+    );
+}
+
+/// The results of the recording vary by chance, so only metrics with a tolerance are compared.
+#[test]
+fn a_tolerance_is_recommended_only_if_none_was_given() {
+    let mut recording = zipf_read();
+    let clock = crate::model::plan::ClockKind::Real;
+    recording.plan.target = crate::model::plan::Target::Embedded { clock };
+    let advice = |has_tolerance| {
+        let figures = GateFigures::of(&Parts {
+            recording: Some(&recording),
+            baseline: Some(&recording),
+            has_tolerance,
+            ..Parts::default()
+        });
+        let check = figures.of_kind(Kind::Exact).next().unwrap();
+        assert_eq!(check.outcome, Passage::CannotTell);
+        check.detail.clone()
+    };
+    assert!(advice(false).contains("add an option such as --tolerance"));
+    let given = advice(true);
+    assert!(
+        given.contains("does not contain the metric of --tolerance"),
+        "{given}"
+    );
+    assert!(!given.contains("add an option"), "{given}");
+}
+
+#[test]
+fn a_noisy_machine_makes_the_verdict_inconclusive() {
+    let mut contest = contested(1.2);
+    for pair in &mut contest.pairs {
+        pair.again.as_mut().unwrap().throughput *= 0.8;
+    }
+    contest.decision = decide(&contest.pairs);
+    let figures = GateFigures::of(&Parts {
+        contest: Some(&contest),
+        ..Parts::default()
+    });
+    let throughput = figures.of_kind(Kind::Comparison).next().unwrap();
+    assert!(
+        throughput
+            .detail
+            .starts_with("inconclusive, noisy machine: "),
+        "{throughput:?}"
+    );
+    assert!(figures.notes[0].starts_with(
+        "The machine is too noisy for a verdict: two instances of the baseline differ in throughput"
+    ));
+}
+
+/// On a noisy machine, the A/B test finds no difference between two instances of the baseline server either. So this
+/// alone does not show that the machine is quiet enough for small changes.
+#[test]
+fn a_machine_is_quiet_only_if_it_can_show_small_changes() {
+    let note = |spread: f64| {
+        let mut contest = contested(1.0);
+        for (index, pair) in (0_u32..).zip(&mut contest.pairs) {
+            pair.again.as_mut().unwrap().throughput *=
+                1.0 + spread * (f64::from(index) * 2.4).sin();
+        }
+        contest.decision = decide(&contest.pairs);
+        let figures = GateFigures::of(&Parts {
+            contest: Some(&contest),
+            ..Parts::default()
+        });
+        figures.notes[0].clone()
+    };
+    let (fit, noisy) = (note(0.0), note(0.5));
+    assert!(fit.starts_with("The machine is quiet enough: "), "{fit}");
+    assert!(noisy.starts_with("The machine is too noisy"), "{noisy}");
+    for text in [&fit, &noisy] {
+        assert!(text.contains("30 pairs can detect: "), "{text}");
+        assert!(text.contains("% in throughput, "), "{text}");
+    }
+}
+
+#[test]
+fn names_are_escaped_in_every_format() {
+    let recording = hostile();
+    let figures = GateFigures::of(&Parts {
+        recording: Some(&recording),
+        ..Parts::default()
+    });
+    assert!(!markdown::summary(&figures).contains("<script"));
+    assert!(!junit::report(&figures, true).unwrap().contains("<script"));
+    assert!(!text::summary(&figures, 80).contains("\n]]>"));
+}
+
+/// The JSON output must be valid under the schema that `cachebench schema` prints.
+#[test]
+fn the_json_output_matches_its_schema() {
+    let schema = crate::output::report::schema_of::<GateFigures>();
+    let printed = serde_json::to_value(whole_gate(1.2)).unwrap();
+    jsonschema::validate(&schema.to_value(), &printed).unwrap();
+}
+
+fn in_one_line(text: &str) -> String {
+    text.split_whitespace().collect::<Vec<_>>().join(" ")
+}
+
+#[test]
+fn a_gate_names_differences_in_the_configuration() {
+    let (baseline, mut recording) = (lru_flood(), lru_flood());
+    let configuration = &mut recording.server.configuration;
+    configuration.insert("maxmemory-samples".to_owned(), "64".to_owned());
+    let figures = |recording| {
+        GateFigures::of(&Parts {
+            recording: Some(recording),
+            baseline: Some(&baseline),
+            ..Parts::default()
+        })
+    };
+    let is_named = |note: &String| note.contains("maxmemory-samples 64 instead of ");
+    assert!(figures(&recording).notes.iter().any(is_named));
+    assert!(!figures(&baseline).notes.iter().any(is_named));
+}

@@ -1,0 +1,276 @@
+//! The result of a gate of two traces: its checks, the causes, and the table of before and after.
+
+use schemars::JsonSchema;
+use serde::Serialize;
+
+use super::sections::mark;
+use super::{Check, Context, Explained, GateFigures, Kind, Passage, SCHEMA, passage};
+use crate::model::recording::records::Outcome;
+use crate::model::stats::format;
+use crate::model::usage::{NO_KEY, PatternUsage, Usage};
+use crate::output::report::document::{
+    self, Block, Cell, Column, MISSING, Section, TableOf, Text, Tone, literal, prose,
+};
+use crate::output::report::key_patterns::ttls;
+use crate::prediction::usage::table::PatternRow;
+use crate::verdicts::gate::traces::{Comparison, Finding, Pair, Verdict, counted};
+
+/// Of the patterns without a finding, the terminal shows so many, and pages fold the others.
+const PATTERNS_SHOWN: usize = 15;
+
+const MONITOR_NOTE: &str = "A log of MONITOR shows neither pipelines nor replies. So each command counts as a round trip, a pipeline \
+    that became single calls is not noticed, errors are not checked, and hits are those of a server that starts empty. `cachebench \
+    record` writes a trace that has all of this.";
+
+/// The comparison of two traces.
+#[derive(Debug, Clone, Serialize, JsonSchema)]
+pub(crate) struct ByPattern {
+    /// Whether both traces show round trips and replies, which a log of MONITOR does not.
+    has_round_trips: bool,
+    /// What has changed, regressions first.
+    findings: Vec<Finding>,
+    /// The figures of all patterns.
+    patterns: Vec<BeforeAndAfter>,
+}
+
+/// A key pattern in both traces.
+#[derive(Debug, Clone, Serialize, JsonSchema)]
+struct BeforeAndAfter {
+    /// Absent if the pattern is new. It has another name if the pattern was renamed.
+    baseline: Option<PatternRow>,
+    /// Absent if the pattern is no longer used.
+    candidate: Option<PatternRow>,
+}
+
+impl Explained {
+    pub(crate) fn of_traces(name: &str, comparison: &Comparison<'_>) -> Self {
+        let Comparison {
+            baseline,
+            candidate,
+            findings,
+            ..
+        } = comparison;
+        let pairs = || comparison.pairs.iter().filter(|pair| pair.name() != NO_KEY);
+        let is_judged = |one: &&Finding| one.verdict != Verdict::Harmless;
+        let mut checks: Vec<Check> = findings.iter().filter(is_judged).map(check).collect();
+        let has_finding = |name: &str| {
+            findings
+                .iter()
+                .filter(is_judged)
+                .any(|one| one.subject == name)
+        };
+        checks.extend(pairs().filter(|pair| !has_finding(pair.name())).map(passed));
+        let outcome = match &candidate.gaps {
+            Some(gaps) => Outcome::Failed(gaps.trim_end_matches('.').to_owned()),
+            None => Outcome::Complete,
+        };
+        let incomplete = candidate.gaps.as_ref().map(|_| Passage::CannotTell);
+        let row = |one: &PatternUsage| one.is_used().then(|| PatternRow::of(one).without_names());
+        let patterns = pairs().map(|pair| BeforeAndAfter {
+            baseline: row(pair.before),
+            candidate: row(pair.now),
+        });
+        let by_pattern = ByPattern {
+            has_round_trips: baseline.is_recorded && candidate.is_recorded,
+            findings: findings.clone(),
+            patterns: patterns.collect(),
+        };
+        let figures = GateFigures {
+            schema: SCHEMA.to_owned(),
+            workload: name.to_owned(),
+            candidate: trace(candidate),
+            baseline: Some(trace(baseline)),
+            outcome,
+            verdict: passage(checks.iter().map(|check| check.outcome).chain(incomplete)),
+            checks,
+            exact: Vec::new(),
+            contest: None,
+            notes: notes(comparison, by_pattern.has_round_trips),
+            files: Vec::new(),
+        };
+        let context = Context {
+            traces: Some(by_pattern),
+            ..Context::default()
+        };
+        Self { figures, context }
+    }
+}
+
+fn trace(usage: &Usage) -> String {
+    format!("{} ({})", usage.file, counted(usage.commands, "command"))
+}
+
+fn outcome(finding: &Finding) -> Passage {
+    match finding.verdict {
+        Verdict::Failed => Passage::Failed,
+        Verdict::Inconclusive => Passage::CannotTell,
+        Verdict::Accepted | Verdict::Harmless => Passage::Passed,
+    }
+}
+
+fn name(finding: &Finding) -> String {
+    format!("{}.{}", finding.subject, finding.metric.name())
+}
+
+fn observed(finding: &Finding) -> Option<String> {
+    let accepted = (finding.verdict == Verdict::Accepted).then_some("accepted");
+    let figures = Some(finding.figures.as_str()).filter(|text| !text.is_empty());
+    let parts: Vec<&str> = figures.into_iter().chain(accepted).collect();
+    (!parts.is_empty()).then(|| parts.join("; "))
+}
+
+fn check(finding: &Finding) -> Check {
+    let observed = observed(finding).map_or(String::new(), |text| format!(" ({text})"));
+    Check {
+        kind: Kind::Exact,
+        name: name(finding),
+        outcome: outcome(finding),
+        detail: format!("{}{observed}", finding.sentence),
+    }
+}
+
+fn passed(pair: &Pair<'_>) -> Check {
+    let detail = match pair.both(PatternUsage::is_used) {
+        [false, _] => "new".to_owned(),
+        [_, false] => "no longer used".to_owned(),
+        _ if pair.is_renamed() => format!("not worse than `{}` in the baseline", pair.before.name),
+        _ => "not worse than in the baseline".to_owned(),
+    };
+    Check {
+        kind: Kind::Exact,
+        name: pair.name().to_owned(),
+        outcome: Passage::Passed,
+        detail,
+    }
+}
+
+fn notes(comparison: &Comparison<'_>, has_round_trips: bool) -> Vec<String> {
+    let mut notes = Vec::new();
+    let polled = comparison
+        .pairs
+        .iter()
+        .filter(|pair| pair.is_polled() && pair.name() != NO_KEY);
+    let polled: Vec<String> = polled.map(|pair| format!("`{}`", pair.name())).collect();
+    if !polled.is_empty() {
+        notes.push(format!(
+            "Clients poll {}, so the numbers of their commands and misses depend on timing, and are not judged.",
+            format::list(&polled, 4)
+        ));
+    }
+    notes.extend((!has_round_trips).then(|| MONITOR_NOTE.to_owned()));
+    notes.extend(comparison.candidate.left_out.clone());
+    if let Some(code) = comparison.baseline.exit_code.filter(|code| *code != 0) {
+        notes.push(format!(
+            "The command of the baseline has ended with exit code {code}, so it may lack tests."
+        ));
+    }
+    let unused = comparison.unused.iter();
+    notes.extend(unused.map(|name| format!("The option for `{name}` has no effect, because the traces have no such pattern or finding.")));
+    notes
+}
+
+impl ByPattern {
+    pub(super) fn sections(&self) -> [Section; 2] {
+        let checks = self.findings.iter().map(|finding| document::Check {
+            mark: mark(outcome(finding)),
+            name: prose(&finding.sentence),
+            observed: observed(finding),
+        });
+        let failed = self
+            .findings
+            .iter()
+            .filter(|one| one.verdict == Verdict::Failed);
+        let options = failed.map(|one| format!("--accept '{}'", name(one).replace('\'', r"'\''")));
+        let options = options.collect::<Vec<_>>().join(" ");
+        let advice = (!options.is_empty()).then(|| {
+            let advice = "If that is intended, make this trace the baseline, or accept it with these options:";
+            [Block::from(Text::from(advice)), Block::Listing(options)]
+        });
+        let causes = Section::headed("What changed").with(Block::Checks(checks.collect()));
+        [causes.with_all(advice.into_iter().flatten()), self.table()]
+    }
+
+    fn table(&self) -> Section {
+        let has_finding = |one: &&BeforeAndAfter| {
+            self.findings
+                .iter()
+                .any(|finding| finding.subject == one.name())
+        };
+        let (mut shown, mut others): (Vec<_>, Vec<_>) = self.patterns.iter().partition(has_finding);
+        shown.extend(others.drain(..PATTERNS_SHOWN.min(others.len())));
+        let section = Section::headed("Key patterns, baseline → now").with(self.rows(shown));
+        if others.is_empty() {
+            return section;
+        }
+        let more = counted(others.len() as u64, "more pattern");
+        section
+            .brief(Block::Sentence(
+                Tone::Quiet,
+                format!("{more} passed.").into(),
+            ))
+            .folded(more, self.rows(others))
+    }
+
+    fn rows<'a>(&self, rows: Vec<&'a BeforeAndAfter>) -> TableOf<&'a BeforeAndAfter> {
+        let count = |of: fn(&PatternRow) -> u64| {
+            move |one: &&BeforeAndAfter| one.change(|row| Some(format::count(of(row))))
+        };
+        let bytes = |of: fn(&PatternRow) -> u64| {
+            move |one: &&BeforeAndAfter| {
+                one.change(|row| (of(row) > 0).then(|| format::bytes(of(row) as f64)))
+            }
+        };
+        let requests = Column::figures("commands");
+        let requests = if self.has_round_trips {
+            requests.if_room()
+        } else {
+            requests
+        };
+        TableOf::new(rows)
+            .column("pattern", |one| literal(one.name()) + one.remark())
+            .column_if(
+                self.has_round_trips,
+                "round trips",
+                count(|row| row.round_trips),
+            )
+            .column(requests, count(|row| row.requests))
+            .column("misses", count(|row| row.misses))
+            .column(
+                Column::figures("bytes").if_room(),
+                bytes(|row| row.read_bytes + row.written_bytes),
+            )
+            .column("memory", bytes(|row| row.memory_bytes))
+            .column("TTL", |one| one.change(ttls))
+    }
+}
+
+impl BeforeAndAfter {
+    fn name(&self) -> &str {
+        let row = self.candidate.as_ref().or(self.baseline.as_ref());
+        row.map_or("", |row| &row.pattern)
+    }
+
+    fn remark(&self) -> Text {
+        match (&self.baseline, &self.candidate) {
+            (None, _) => " (new)".into(),
+            (_, None) => " (gone)".into(),
+            (Some(before), _) if before.pattern != self.name() => {
+                Text::from(" (was ") + literal(&before.pattern) + ")"
+            }
+            _ => Text::default(),
+        }
+    }
+
+    /// A figure, or both if they differ.
+    fn change(&self, of: impl Fn(&PatternRow) -> Option<String>) -> Cell {
+        let text = |row: &PatternRow| of(row).unwrap_or_else(|| MISSING.to_owned());
+        let mut texts: Vec<String> = self
+            .baseline
+            .iter()
+            .chain(&self.candidate)
+            .map(text)
+            .collect();
+        texts.dedup();
+        texts.join(" → ").into()
+    }
+}

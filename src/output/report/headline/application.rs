@@ -1,0 +1,249 @@
+//! Whether an application held its objective, and what that cost its database.
+
+use super::draft::Draft;
+use super::model::Rating;
+use super::phases;
+use super::ranking::{self, Entry, labels, listing};
+use super::run::{Run, Variant};
+use super::subject::Subject;
+use super::words::{capitalized, list, quoted};
+use crate::model::plan::metric::PhaseMeasure;
+use crate::model::plan::{Phase, Unit};
+use crate::model::recording::records::Repetition;
+use crate::model::stats::{Summary, format};
+use crate::output::report::application::ApplicationFigures;
+
+pub(super) fn tell(run: &Run<'_>, draft: &mut Draft) {
+    let has_run = |phase: &&Phase| !entries(run, phase, |_| Some(0.0)).is_empty();
+    let all = run.plan.phases.iter().enumerate();
+    let eventful = all.filter(|(index, _)| phases::has_events(run.plan, *index));
+    let eventful = eventful.rev().find(|(_, phase)| has_run(phase));
+    let last = phases::measured(run.plan).into_iter().rfind(has_run);
+    let Some(phase) = eventful.map(|(_, phase)| phase).or(last) else {
+        return;
+    };
+    draft.about(Some(&phase.name));
+    let outage = eventful.and_then(|(index, _)| outage(run, index, draft));
+    let objective = objective(run, phase, draft);
+    if outage.is_some() {
+        draft.say(outage);
+        draft.add(objective);
+    } else {
+        draft.say(objective);
+        let is_told = |variant: &Variant<'_>| {
+            variant.total(PhaseMeasure::Errors) == 0.0
+                || figures(*variant, phase).is_some_and(ApplicationFigures::has_failed)
+        };
+        let are_unanswered = |one: &Variant<'_>| {
+            one.total(PhaseMeasure::Errors) == one.total(PhaseMeasure::Unanswered)
+        };
+        draft.has_failures = run
+            .variants
+            .iter()
+            .all(|one| is_told(one) && are_unanswered(one));
+    }
+    let costs = costs(run, phase, draft);
+    draft.add(costs);
+    let mut stale = entries(run, phase, |one| Some(one.stale_share?.mean));
+    stale.retain(|one| one.value > 0.0);
+    stale.reverse();
+    if let Some(most) = stale.first() {
+        let variant = run.is_compared.then_some(most.variant.label);
+        draft.figure(
+            "stale page views",
+            format::percent(most.value),
+            variant,
+            Rating::Bad,
+        );
+        draft.add(format!(
+            "Stale page views: {}.",
+            listing(run, &stale, format::percent)
+        ));
+    }
+}
+
+fn figures<'a>(variant: Variant<'a>, phase: &Phase) -> Option<&'a ApplicationFigures> {
+    variant.phase(&phase.name)?.application.as_ref()
+}
+
+/// Returns a figure of each variant, from low to high.
+fn entries<'a>(
+    run: &Run<'a>,
+    phase: &Phase,
+    figure: impl Fn(&ApplicationFigures) -> Option<f64>,
+) -> Vec<Entry<'a>> {
+    let entry = |variant: &Variant<'a>| {
+        let value = figure(figures(*variant, phase)?)?;
+        Some(Entry {
+            variant: *variant,
+            value,
+        })
+    };
+    let mut entries: Vec<Entry<'a>> = run.variants.iter().filter_map(entry).collect();
+    entries.sort_by(|a, b| a.value.total_cmp(&b.value));
+    entries
+}
+
+/// Says which variants held the objective. A busy machine can only slow them down, so only a miss is in doubt.
+fn objective(run: &Run<'_>, phase: &Phase, draft: &mut Draft) -> Option<String> {
+    let all = entries(run, phase, |one| Some(one.response_p95_s));
+    let objective = format::seconds(figures(all.first()?.variant, phase)?.objective_s);
+    let (mut held, mut missed, mut unknown) = (Vec::new(), Vec::new(), Vec::new());
+    for Entry { variant, .. } in &all {
+        let one = figures(*variant, phase)?;
+        let starved = run.recording.starved(variant.record, Some(&phase.name));
+        let (group, rating) = match starved {
+            _ if one.holds_objective() => (&mut held, Rating::Good),
+            None => (&mut missed, Rating::Bad),
+            Some(share) => {
+                draft.starved = Some(draft.starved.map_or(share, |most| most.max(share)));
+                (&mut unknown, Rating::Neutral)
+            }
+        };
+        if group.is_empty() {
+            let label = run.is_compared.then_some(variant.label);
+            draft.figure("p95 response time", one.response(), label, rating);
+        }
+        group.push(match run.is_compared {
+            true => format!("{} ({})", variant.label, one.response()),
+            false => one.response(),
+        });
+    }
+    let with = if run.is_compared { "with" } else { "at" };
+    let groups = [
+        (held, "was held"),
+        (missed, "was missed"),
+        (unknown, "is inconclusive"),
+    ];
+    let told = groups.iter().filter(|(group, _)| !group.is_empty());
+    let told: Vec<String> = told
+        .map(|(group, verb)| format!("{verb} {with} {}", list(group)))
+        .collect();
+    Some(format!(
+        "The objective of {objective} (p95){} {}.",
+        run.in_phase(&phase.name),
+        told.join("; it ")
+    ))
+}
+
+/// Gives the load of the database and the memory of the caches.
+fn costs(run: &Run<'_>, phase: &Phase, draft: &mut Draft) -> Option<String> {
+    let ends = |mut entries: Vec<Entry<'_>>, say: fn(f64) -> String| {
+        let (least, most) = (entries.first()?.value, entries.last()?.value);
+        if entries.len() <= 2 || say(least) == say(most) {
+            return Some(listing(run, &entries, say));
+        }
+        let most = entries.split_off(entries.len() - 1);
+        Some(format!(
+            "from {} to {}",
+            listing(run, &entries[..1], say),
+            listing(run, &most, say)
+        ))
+    };
+    let queries = entries(run, phase, |one| Some(one.queries_per_s?.mean));
+    let fewest = queries.first()?;
+    let variant = run.is_compared.then_some(fewest.variant.label);
+    draft.figure(
+        "database queries",
+        format!("{}/s", format::short(fewest.value)),
+        variant,
+        Rating::Neutral,
+    );
+    let mut told = vec![format!(
+        "database queries per second: {}",
+        ends(queries, format::short)?
+    )];
+    let single_flight = run
+        .plan
+        .variants
+        .iter()
+        .filter_map(|one| Some(run.plan.application_of(Some(one))?.single_flight));
+    if single_flight.clone().any(|is_on| is_on) && single_flight.clone().any(|is_on| !is_on) {
+        let mut duplicates = ranking::values(
+            run,
+            &Subject::of_phase(run.plan, &phase.name, PhaseMeasure::DuplicateQueries),
+        );
+        duplicates.sort_by(|a, b| a.value.total_cmp(&b.value));
+        let say = |count| Unit::Count.format(count);
+        told.extend(ends(duplicates, say).map(|told| format!("duplicate queries: {told}")));
+    } else {
+        let memory = entries(run, phase, |one| {
+            Some(one.memory_bytes?.mean).filter(|bytes| *bytes > 0.0)
+        });
+        told.extend(
+            ends(memory, format::bytes).map(|told| format!("memory of the caches: {told}")),
+        );
+    }
+    Some(format!("{}.", capitalized(&told.join("; "))))
+}
+
+/// Says for how long after the first event of a phase users were slowed down, which a percentile of the whole phase can hide.
+fn outage(run: &Run<'_>, index: usize, draft: &mut Draft) -> Option<String> {
+    let application = run.plan.application.as_ref()?;
+    let events = application
+        .events
+        .iter()
+        .filter(|event| event.phase == index);
+    let first = events.min_by_key(|event| event.at)?;
+    let objective_s = application.objective.as_secs_f64();
+    let slow_s = |repetition: &Repetition| {
+        let phase = repetition.phases.get(index)?;
+        let from_s = phase.started_s + first.at.as_secs_f64();
+        let after = repetition
+            .timeline
+            .iter()
+            .filter(|one| one.phase == index && one.at_s + one.length_s > from_s);
+        let slow = after.filter(|one| one.p99_s > objective_s || one.errors > 0);
+        (phase.started_s + phase.elapsed_s > from_s)
+            .then(|| slow.map(|one| one.length_s).sum::<f64>())
+    };
+    let entry = |variant: &Variant<'_>| {
+        let times: Vec<f64> = variant
+            .record
+            .repetitions
+            .iter()
+            .filter_map(slow_s)
+            .collect();
+        Summary::of(&times).map(|summary| summary.mean)
+    };
+    let entries = run.variants.iter().filter_map(|variant| {
+        Some(Entry {
+            variant: *variant,
+            value: entry(variant)?,
+        })
+    });
+    let mut entries: Vec<Entry<'_>> = entries.collect();
+    entries.sort_by(|a, b| b.value.total_cmp(&a.value));
+    let worst = *entries.first()?;
+    let (slow, fine) = entries.split_at(entries.partition_point(|one| one.value > 0.0));
+    let (what, objective) = (
+        quoted(&first.action.to_string()),
+        format::seconds(objective_s),
+    );
+    if slow.is_empty() {
+        return Some(format!(
+            "After {what}, no request failed, and the p99 stayed within {objective}{}.",
+            run.with(&labels(fine))
+        ));
+    }
+    let name = &run.plan.phases.get(index)?.name;
+    let starved = slow
+        .iter()
+        .filter_map(|one| run.recording.starved(one.variant.record, Some(name)));
+    draft.starved = starved.reduce(f64::max);
+    let variant = run.is_compared.then_some(worst.variant.label);
+    draft.figure(
+        "time with slow or failed requests",
+        format::seconds(worst.value),
+        variant,
+        Rating::Bad,
+    );
+    let never = match fine {
+        [] => String::new(),
+        _ => format!("; never{}", run.with(&labels(fine))),
+    };
+    Some(format!(
+        "After {what}, requests failed or the p99 was above {objective} for {}{never}.",
+        listing(run, slow, format::seconds).trim_start_matches("from ")
+    ))
+}

@@ -1,0 +1,269 @@
+//! What went wrong in a run, and what limits its answer.
+
+use super::draft::Draft;
+use super::model::{Rating, Topic};
+use super::ranking::{self, Entry, labels};
+use super::run::{Run, Variant};
+use super::words::{capitalized, counted, join, list, quoted};
+use super::{hit_ratio, lost_writes, outage, phases, speed};
+use crate::model::plan::Unit;
+use crate::model::plan::metric::PhaseMeasure;
+use crate::model::recording::metric::Scope;
+use crate::model::stats::format;
+use crate::verdicts::gate::exact::SAMPLE;
+
+/// It comes before everything else, also in the verdict of a gate.
+pub(crate) const EVICTED_OTHERS: &str =
+    "The server evicted keys during the run, and keys of others may be among them; see below.";
+
+/// With more failed requests than this share, they are the result of a run.
+const MOSTLY_FAILED: f64 = 0.5;
+
+pub(super) fn tell(run: &Run<'_>, draft: &mut Draft) {
+    let has_result = !draft.is_empty();
+    lost_writes::tell(run, draft);
+    corruption(run, draft);
+    deliveries(run, draft);
+    failures(run, draft);
+    draft.say(events(run));
+    if !run.is_complete() {
+        draft.begin_with(ended_early(run, has_result));
+    } else if draft.is_empty() {
+        draft.say("The measured phases have no result.".to_owned());
+    }
+    if run.recording.has_evicted_others() {
+        draft.begin_with(EVICTED_OTHERS.to_owned());
+    }
+    if let Some((variant, pause_s)) = draft.pause.take().filter(|_| draft.starved.is_none()) {
+        let pause = Unit::Seconds.format(pause_s);
+        draft.say(format!("{variant} is behind only because of one pause of {pause}; `repeat` shows whether it comes again."));
+    }
+    if run.recording.has_unequal_starts() {
+        draft.say("The variants had different amounts of free memory, so none is ranked; see the warning.".to_owned());
+    } else if let Some(share) = draft.starved {
+        draft.say(format!(
+            "The machine was too busy for a verdict on speed: cachebench waited for a CPU for up to {:.0}% of the time.",
+            100.0 * share
+        ));
+    } else if draft.is_doubted {
+        draft.say("See the warning about these figures.".to_owned());
+    }
+    let sample = run.recording.server.configuration.get(SAMPLE);
+    let sample = sample.filter(|_| run.is_simulated());
+    draft.say(sample.map(|share| format!("These are estimates from {share} of the keys.")));
+}
+
+/// Returns the variants whose `count` is above 0, from high to low.
+fn concerned<'a>(run: &Run<'a>, count: impl Fn(Variant<'a>) -> f64) -> Vec<Entry<'a>> {
+    let entries = run.variants.iter().map(|variant| Entry {
+        variant: *variant,
+        value: count(*variant),
+    });
+    let mut entries: Vec<Entry<'a>> = entries.filter(|one| one.value > 0.0).collect();
+    entries.sort_by(|a, b| b.value.total_cmp(&a.value));
+    entries
+}
+
+/// Lists counts, and makes the largest a deciding figure.
+fn counts(run: &Run<'_>, label: &str, entries: &[Entry<'_>], draft: &mut Draft) -> Option<String> {
+    let most = entries.first()?;
+    let variant = run.is_compared.then_some(most.variant.label);
+    draft.figure(label, Unit::Count.format(most.value), variant, Rating::Bad);
+    Some(ranking::counts(run, entries))
+}
+
+/// Returns the number of values that were checked against their checksums, in all variants and repetitions.
+pub(super) fn verified(run: &Run<'_>) -> f64 {
+    let phases = run.variants.iter().flat_map(|one| &one.figures.phases);
+    phases
+        .filter_map(|phase| Some(phase.verified?.values as f64))
+        .sum()
+}
+
+fn wrong_values(variant: Variant<'_>) -> f64 {
+    variant.total(PhaseMeasure::Corrupt) + variant.total(PhaseMeasure::Foreign)
+}
+
+/// Says what did not go wrong, where that is the result.
+pub(super) fn tell_absence(run: &Run<'_>, draft: &mut Draft) {
+    if verified(run) > 0.0 {
+        if concerned(run, wrong_values).is_empty() {
+            draft.figure("corrupt values", "0".to_owned(), None, Rating::Good);
+            let values = counted(verified(run), "value");
+            draft.say(format!(
+                "All {values} that were read were intact and belonged to their key."
+            ));
+        }
+        let hits = hit_ratio::subjects(run).pop();
+        let hits = hits.and_then(|one| ranking::list(run, &one, draft));
+        return draft.add(hits);
+    }
+    let accepting = concerned(run, |one| f64::from(one.total(PhaseMeasure::Errors) == 0.0));
+    let evicted = accepting
+        .iter()
+        .filter_map(|one| Some(one.variant.figures.evicted_keys?.mean));
+    let evicted = match evicted.reduce(f64::max) {
+        None => String::new(),
+        Some(0.0) => "; no key was evicted".to_owned(),
+        Some(keys) => {
+            let most = if accepting.len() > 1 { "up to " } else { "" };
+            format!(
+                "; {most}{} had to be evicted{}",
+                counted(keys, "key"),
+                run.each()
+            )
+        }
+    };
+    if !accepting.is_empty() {
+        draft.say(format!(
+            "Every request succeeded{}{evicted}.",
+            run.with(&labels(&accepting))
+        ));
+    }
+    speed::add_ranking(run, draft);
+}
+
+fn corruption(run: &Run<'_>, draft: &mut Draft) {
+    if let Some(counts) = counts(run, "wrong values", &concerned(run, wrong_values), draft) {
+        draft.begin_with(format!(
+            "Values that were read were corrupt or belonged to another key: {counts}{}.",
+            run.each()
+        ));
+    }
+}
+
+fn deliveries(run: &Run<'_>, draft: &mut Draft) {
+    let lost = concerned(run, |one| one.total(PhaseMeasure::Lost));
+    if let Some(counts) = counts(run, "lost deliveries", &lost, draft) {
+        let sentence = format!("Lost deliveries of messages{}: {counts}.", run.each());
+        // Subscribers are expected to miss messages while their node is down.
+        return match draft.topic {
+            Topic::Outage => draft.add(sentence),
+            _ => draft.say(sentence),
+        };
+    }
+    let phases = run
+        .variants
+        .iter()
+        .flat_map(|one| Scope::ALL.phases(&one.record.repetitions));
+    let records: Vec<_> = phases.filter_map(|phase| phase.fan_out.as_ref()).collect();
+    if draft.topic == Topic::Delivery && !records.is_empty() {
+        let delivered = records.iter().map(|one| one.delivered as f64).sum();
+        draft.say(
+            match records
+                .iter()
+                .all(|one| !one.is_partial && one.undetermined == 0)
+            {
+                true => format!("All {} deliveries arrived.", Unit::Count.format(delivered)),
+                false => "It is unknown whether all deliveries arrived.".to_owned(),
+            },
+        );
+    }
+}
+
+fn failures(run: &Run<'_>, draft: &mut Draft) {
+    let failed = concerned(run, |one| one.total(PhaseMeasure::Errors));
+    let are_refusals = failed
+        .iter()
+        .all(|one| one.variant.refused() + 0.5e-3 > one.value);
+    let label = if are_refusals {
+        "refused writes"
+    } else {
+        "failed requests"
+    };
+    let Some(counts) = counts(run, label, &failed, draft).filter(|_| !draft.has_failures) else {
+        return;
+    };
+    let kinds = failed
+        .iter()
+        .flat_map(|one| one.variant.figures.total.failure_kinds());
+    let mut kinds: Vec<&str> = kinds.collect();
+    kinds.sort_unstable();
+    kinds.dedup();
+    // The errors of an outage are as many as there are ways to notice it.
+    let kinds = match draft.topic {
+        Topic::Outage => String::new(),
+        _ => format!(" ({})", list(&kinds)),
+    };
+    let is_unranked = |label: &&str| draft.unranked.iter().any(|one| one == label);
+    let unranked: Vec<&str> = labels(&failed).into_iter().filter(is_unranked).collect();
+    let consequence = match unranked.as_slice() {
+        [] => String::new(),
+        [_] if failed.len() == 1 => ", which is therefore not ranked".to_owned(),
+        _ if unranked.len() == failed.len() => ", which are therefore not ranked".to_owned(),
+        _ => format!("; not ranked for this reason: {}", list(&unranked)),
+    };
+    let label = capitalized(label);
+    let sentence = format!("{label}{}{kinds}: {counts}{consequence}.", run.each());
+    let share = |one: &Variant<'_>| one.total(PhaseMeasure::ErrorRate);
+    let least = run.variants.iter().map(share).fold(1.0, f64::min);
+    match least > MOSTLY_FAILED && draft.topic != Topic::Outage && draft.topic != Topic::Application
+    {
+        true => {
+            let least = format::percent(least);
+            let most = if run.is_compared { "at least " } else { "" };
+            draft.begin_with(format!(
+                "{}, {most}{least} of all requests.",
+                sentence.trim_end_matches('.')
+            ));
+        }
+        false => draft.say(sentence),
+    }
+}
+
+/// Names events that failed or were never due, because the run then does not show what the workload asks.
+fn events(run: &Run<'_>) -> Option<String> {
+    let repetitions = || run.variants.iter().flat_map(|one| &one.record.repetitions);
+    let failed = repetitions()
+        .flat_map(|one| &one.events)
+        .find(|event| event.failure.is_some());
+    if let Some(event) = failed {
+        let why = event
+            .failure
+            .as_deref()
+            .unwrap_or_default()
+            .trim_end_matches('.');
+        return Some(format!("The event {} failed: {why}.", quoted(&event.what)));
+    }
+    let planned = run.plan.events.len();
+    let fewest = repetitions().map(|one| one.events.len()).min()?;
+    if fewest >= planned || !run.is_complete() {
+        return None;
+    }
+    Some(match outage::has_happened(run) {
+        false if run.is_simulated() => "The events were not simulated.".to_owned(),
+        false => "No event happened, because the phase ended before its time.".to_owned(),
+        true => {
+            format!("Only {fewest} of the {planned} events happened before the end of their phase.")
+        }
+    })
+}
+
+fn ended_early(run: &Run<'_>, has_result: bool) -> String {
+    let measured = phases::measured(run.plan);
+    let last = measured.last().map_or("", |phase| phase.name.as_str());
+    let has_reached = |label: &String| {
+        run.variants
+            .iter()
+            .any(|one| one.label == label && one.phase(last).is_some())
+    };
+    let all = run.recording.variants.iter().map(|one| &one.label);
+    let missing: Vec<&String> = all.filter(|label| !has_reached(label)).collect();
+    let mut gaps = vec![
+        if has_result {
+            "these figures are incomplete"
+        } else {
+            "it has no answer"
+        }
+        .to_owned(),
+    ];
+    let before = match missing.len() {
+        0 => "early".to_owned(),
+        count if count == run.recording.variants.len() => format!("before phase {}", quoted(last)),
+        _ => {
+            gaps.push(format!("lack {}", list(&missing)));
+            "early".to_owned()
+        }
+    };
+    format!("The run ended {before}, so {}.", join(&gaps))
+}

@@ -1,0 +1,139 @@
+//! The highest rate within an objective: its interval, and what prevented a higher one.
+
+use super::draft::Draft;
+use super::model::Rating;
+use super::run::Run;
+use super::words::capitalized;
+use super::{ranking, speed};
+use crate::model::plan::metric::PhaseMeasure;
+use crate::model::recording::search::{Found, Limit};
+use crate::model::stats::format::short;
+
+/// The results of all searches that are no warm-up.
+pub(super) fn found(run: &Run<'_>) -> Vec<Found> {
+    let all = run.variants.iter().flat_map(|one| Found::all(one.record));
+    all.filter(|one| !run.plan.is_warm_up(&one.phase)).collect()
+}
+
+/// Gives the results of the last searches. Returns false if there are none.
+pub(super) fn tell(run: &Run<'_>, draft: &mut Draft) -> bool {
+    let found = found(run);
+    if !run.is_compared {
+        for one in found.iter().rev().take(speed::PHASES_MAX).rev() {
+            tell_single(run, one, draft);
+        }
+        return !found.is_empty();
+    }
+    let mut phases = run.plan.phases.iter();
+    let Some(phase) = phases.rfind(|phase| found.iter().any(|one| one.phase == phase.name)) else {
+        return false;
+    };
+    let mut subject = run.subject(phase, PhaseMeasure::HighestRate);
+    let of_phase: Vec<&Found> = found.iter().filter(|one| one.phase == phase.name).collect();
+    if let Some(first) = of_phase
+        .first()
+        .filter(|first| of_phase.iter().all(|one| one.objective == first.objective))
+    {
+        subject.noun = format!("rate within {}", first.objective);
+    }
+    let ranked = ranking::rank(run, &subject, draft);
+    draft.say(ranked);
+    tell_limits(run, draft);
+    true
+}
+
+fn tell_single(run: &Run<'_>, found: &Found, draft: &mut Draft) {
+    let Found {
+        objective, phase, ..
+    } = found;
+    let (place, rate) = (run.in_phase(phase), short(found.highest_rate));
+    let label = format!("highest rate with {objective}{place}");
+    draft.about(Some(phase));
+    if found.highest_rate == 0.0 {
+        let lowest = short(found.high.unwrap_or_default());
+        draft.figure(&label, "none".to_owned(), None, Rating::Bad);
+        let cause = match found.limit {
+            Limit::Server => String::new(),
+            other => format!(" The reason was {}, not the server.", other.name()),
+        };
+        return draft.say(format!(
+            "No rate met {objective}{place}, not even {lowest} requests/s.{cause}"
+        ));
+    }
+    draft.figure(&label, format!("{rate}/s"), None, Rating::Neutral);
+    let interval = match (found.high, found.repetitions) {
+        (None, _) => String::new(),
+        (Some(high), 1) => format!("; {}/s missed it", short(high)),
+        (Some(high), count) => format!(
+            ", between {} and {} in {count} repetitions",
+            short(found.low),
+            short(high)
+        ),
+    };
+    let least = if found.high.is_none() {
+        "at least "
+    } else {
+        ""
+    };
+    draft.say(format!(
+        "The highest rate with {objective}{place} was {least}{rate} requests/s{interval}. {}",
+        limit(found.limit, "")
+    ));
+    let mut phases = run.plan.phases.iter();
+    if let Some(phase) = phases.find(|one| one.name == *phase) {
+        for percentile in [50.0, 99.0] {
+            let subject = run.subject(phase, PhaseMeasure::LatencyPercentile(percentile));
+            for entry in ranking::values(run, &subject) {
+                draft.value(&subject, entry.value);
+            }
+        }
+    }
+}
+
+/// `with` names the variants to which the sentence applies.
+fn limit(limit: Limit, with: &str) -> String {
+    match limit {
+        Limit::Server => format!("The server was the limit{with}."),
+        Limit::Maximum => format!("The search ended at its maximum rate{with}."),
+        Limit::Connections => {
+            format!("Too few clients or too small a pipeline were the limit{with}, not the server.")
+        }
+        other => format!(
+            "{} was the limit{with}, not the server.",
+            match other {
+                Limit::Generator => other.name().to_owned(),
+                _ => capitalized(other.name()),
+            }
+        ),
+    }
+}
+
+/// Names the variants in which no rate met the objective, or in which the server was not the limit.
+pub(super) fn tell_limits(run: &Run<'_>, draft: &mut Draft) {
+    let found = found(run);
+    let with = |is_wanted: &dyn Fn(&Found) -> bool| {
+        let mut labels: Vec<&str> = found
+            .iter()
+            .filter(|one| is_wanted(one))
+            .map(|one| one.variant.as_str())
+            .collect();
+        labels.dedup();
+        (!labels.is_empty()).then(|| run.with(&labels))
+    };
+    draft.say(
+        with(&|one| one.highest_rate == 0.0)
+            .map(|with| format!("No rate met the objective{with}.")),
+    );
+    for cause in [
+        Limit::Connections,
+        Limit::Generator,
+        Limit::Machine,
+        Limit::Maximum,
+    ] {
+        draft.say(with(&|one| one.limit == cause).map(|with| limit(cause, &with)));
+    }
+    draft.add(
+        with(&|one| one.limit == Limit::Server && one.highest_rate > 0.0)
+            .map(|with| limit(Limit::Server, &with)),
+    );
+}

@@ -1,0 +1,110 @@
+//! The answer to a workload's question, in two or three sentences.
+//!
+//! What it is about follows from the metrics that the workload names, from what its variants vary and from what happened
+//! ([`topic`]). What went wrong, such as failed requests and lost writes, is always part of it ([`faults`]).
+
+mod application;
+mod balance;
+mod draft;
+mod faults;
+mod highest_rate;
+mod hit_ratio;
+mod loads;
+mod lost_writes;
+mod model;
+mod outage;
+pub(super) mod phases;
+mod ranking;
+mod replica_lag;
+pub(super) mod resize;
+mod run;
+mod sizes;
+mod speed;
+pub(super) mod subject;
+mod survival;
+mod topic;
+mod words;
+
+pub(crate) use self::faults::EVICTED_OTHERS;
+pub(crate) use self::model::{Headline, Rating, Topic};
+
+use self::draft::Draft;
+use self::run::Run;
+use self::subject::Subject;
+use super::figures::{VariantFigures, variants_of};
+use crate::model::recording::records::Recording;
+
+pub(crate) fn of(recording: &Recording) -> Headline {
+    with_figures(recording, &variants_of(recording))
+}
+
+/// Like [`of`], for a caller that has the figures of the recording's variants.
+pub(super) fn with_figures(recording: &Recording, figures: &[VariantFigures]) -> Headline {
+    let run = Run::new(recording, figures);
+    if run.variants.is_empty() {
+        let nothing = "Nothing was measured, because the run ended before a phase sent requests.";
+        return Headline {
+            sentences: vec![nothing.to_owned()],
+            ..Headline::default()
+        };
+    }
+    let mut draft = Draft::default();
+    let named = Subject::named_by(run.plan);
+    match named.first() {
+        Some(first) => {
+            draft.topic = first.topic();
+            tell_named(&run, &named, &mut draft);
+            highest_rate::tell_limits(&run, &mut draft);
+        }
+        None if highest_rate::tell(&run, &mut draft) => draft.topic = Topic::Speed,
+        None => {
+            draft.topic = topic::choose(&run);
+            tell(&run, &mut draft);
+        }
+    }
+    draft.add(replica_lag::longest(&run));
+    faults::tell(&run, &mut draft);
+    draft.finish()
+}
+
+fn tell(run: &Run<'_>, draft: &mut Draft) {
+    match draft.topic {
+        Topic::Survival => survival::tell(run, draft),
+        Topic::HitRatio => hit_ratio::tell(run, draft),
+        Topic::Outage => outage::tell(run, draft),
+        Topic::Resize => resize::tell(run, draft),
+        Topic::Balance => balance::tell(run, draft),
+        Topic::Application => application::tell(run, draft),
+        Topic::Delivery => speed::tell_deliveries(run, draft),
+        Topic::Errors => faults::tell_absence(run, draft),
+        Topic::Memory => speed::tell_memory(run, draft),
+        Topic::Speed => speed::tell(run, draft),
+        Topic::Nothing => {}
+    }
+}
+
+/// Gives the metrics that the workload names. The first one decides which variant is the best.
+fn tell_named(run: &Run<'_>, named: &[Subject<'_>], draft: &mut Draft) {
+    if run.is_compared {
+        for (index, subject) in named.iter().enumerate() {
+            let sentence = match index {
+                0 => ranking::rank(run, subject, draft),
+                _ => ranking::list(run, subject, draft),
+            };
+            draft.say(sentence);
+        }
+    } else {
+        for alike in named.chunk_by(|a, b| a.noun == b.noun) {
+            let sentence = ranking::side_by_side(run, alike, draft);
+            draft.say(sentence);
+        }
+    }
+    let missing = named.iter().filter(|one| !run.has_measured(one));
+    let missing: Vec<String> = missing.map(Subject::title).collect();
+    if !missing.is_empty() {
+        draft.say(format!("Not measured: {}.", words::list(&missing)));
+    }
+    if draft.topic != Topic::Outage {
+        draft.add(outage::empty_master(run).or_else(|| outage::interruption(run)));
+    }
+}

@@ -1,0 +1,299 @@
+//! What clients noticed of events in a cluster: how long keys were not served, and what the cache held afterwards.
+
+use super::draft::Draft;
+use super::model::Rating;
+use super::ranking::{self, Entry, labels, listing, values};
+use super::run::{Run, Variant};
+use super::subject::Subject;
+use super::words::{counted, join, quoted};
+use super::{hit_ratio, phases, survival};
+use crate::model::plan::metric::PhaseMeasure;
+use crate::model::plan::{ClusterAction, ClusterNode, Phase};
+use crate::model::recording::metric::Scope;
+use crate::model::recording::records::{EventRecord, RecoveryRecord};
+use crate::model::stats::format;
+
+/// A smaller fall of the hit ratio is no effect of an event.
+const FALL_MIN: f64 = 0.01;
+
+fn events<'a>(run: &Run<'a>) -> Vec<&'a EventRecord> {
+    let repetitions = run.variants.iter().flat_map(|one| &one.record.repetitions);
+    repetitions.flat_map(|one| &one.events).collect()
+}
+
+pub(super) fn has_happened(run: &Run<'_>) -> bool {
+    !events(run).is_empty()
+}
+
+/// Returns the phases with events, and those that run in parallel with them.
+fn eventful<'a>(run: &Run<'a>) -> Vec<&'a Phase> {
+    let indices: Vec<usize> = (0..run.plan.phases.len()).collect();
+    let steps =
+        indices.chunk_by(|_, next| run.plan.phases.get(*next).is_some_and(|one| one.beside));
+    // Sentinels and external clusters can fail over in a phase without planned events.
+    let has_recovered = |phase: &Phase| {
+        run.has_measured(&Subject::of_phase(
+            run.plan,
+            &phase.name,
+            PhaseMeasure::Recovery,
+        ))
+    };
+    let is_eventful = |index: &usize| {
+        phases::has_events(run.plan, *index)
+            || run.plan.phases.get(*index).is_some_and(has_recovered)
+    };
+    let steps = steps.filter(|step| step.iter().any(is_eventful));
+    steps
+        .flatten()
+        .filter_map(|index| run.plan.phases.get(*index))
+        .collect()
+}
+
+/// Returns the largest value of `measure` in any phase with events, for each variant that has one, from low to high.
+fn longest<'a>(run: &Run<'a>, measure: PhaseMeasure) -> Vec<Entry<'a>> {
+    let phases = eventful(run);
+    let entry = |variant: &Variant<'a>| {
+        let times = phases
+            .iter()
+            .filter_map(|phase| variant.value(Scope::phase(&phase.name).metric(measure)));
+        Some(Entry {
+            variant: *variant,
+            value: times.reduce(f64::max)?,
+        })
+    };
+    let mut entries: Vec<Entry<'a>> = run.variants.iter().filter_map(entry).collect();
+    entries.sort_by(|a, b| a.value.total_cmp(&b.value));
+    entries
+}
+
+fn time_s(recovery: &RecoveryRecord) -> f64 {
+    recovery.first_success_s.unwrap_or(f64::INFINITY)
+}
+
+/// The time from `event` until the keys of all masters were served again.
+fn worst(event: &EventRecord) -> f64 {
+    event.recoveries.iter().map(time_s).fold(0.0, f64::max)
+}
+
+/// Returns the event with the longest interruption. One that lasts until the end belongs to the first event, not to later ones.
+fn longest_cause<'a>(events: impl Iterator<Item = &'a EventRecord>) -> Option<&'a EventRecord> {
+    let causes = events.filter(|event| !event.recoveries.is_empty());
+    causes.min_by(|a, b| worst(b).total_cmp(&worst(a)))
+}
+
+/// Explains the loss of keys in spite of replicas: a master that was restarted kept its slots.
+pub(super) fn empty_master(run: &Run<'_>) -> Option<String> {
+    let (_, replicas) = run.plan.target.cluster_size()?;
+    let repetition = run.variants.first()?.record.repetitions.first()?;
+    let load = repetition
+        .cluster
+        .as_ref()
+        .filter(|_| replicas > 0 && !run.is_compared)?;
+    let kept = if load.has_hash_slots() {
+        "kept its slots"
+    } else {
+        "stayed the master"
+    };
+    run.plan.events.iter().find_map(|event| {
+        let ClusterAction::Restart(node @ ClusterNode::Master(_)) = &event.deed else {
+            return None;
+        };
+        let name = node.to_string();
+        let mut done = repetition.events.iter().filter(|one| one.failure.is_none());
+        let restart = done.find(|one| one.what == event.deed.to_string())?;
+        let index = load.nodes.iter().position(|one| *one == name)?;
+        let own = load.owners.iter().find(|slots| slots.node == index)?;
+        let mut owners = load.owners.iter().filter(|slots| (slots.first..=slots.last).contains(&own.first));
+        let is_served = restart.recoveries.iter().all(|one| one.first_success_s.is_some());
+        (owners.all(|slots| slots.node == index) && is_served)
+            .then(|| format!("After its restart, {name} came back empty and {kept}, because no replica had taken over yet."))
+    })
+}
+
+/// Names the events, as in `“kill master 1”`.
+fn named<'a>(events: impl Iterator<Item = &'a EventRecord>) -> Vec<String> {
+    let mut names: Vec<String> = Vec::new();
+    for name in events.map(|event| quoted(&event.what)) {
+        if !names.contains(&name) {
+            names.push(name);
+        }
+    }
+    names
+}
+
+pub(super) fn tell(run: &Run<'_>, draft: &mut Draft) {
+    eventful(run)
+        .iter()
+        .for_each(|phase| draft.about(Some(&phase.name)));
+    let recoveries = longest(run, PhaseMeasure::Recovery);
+    let subject = Subject {
+        place: String::new(),
+        ..Subject::of_phase(run.plan, "", PhaseMeasure::Recovery)
+    };
+    ranking::show(run, &subject, &recoveries, false, draft);
+    let sentence = match (interruption(run), run.variants.as_slice()) {
+        (Some(sentence), [only]) if !run.is_compared && only.total(PhaseMeasure::Errors) > 0.0 => {
+            draft.has_failures = true;
+            let failed = counted(only.total(PhaseMeasure::Errors), "request");
+            format!(
+                "{}; {failed} failed{}.",
+                sentence.trim_end_matches('.'),
+                run.each()
+            )
+        }
+        (Some(sentence), _) => sentence,
+        (None, _) => undisturbed(run, &recoveries, draft),
+    };
+    draft.say(sentence);
+    let losses = survival::losses(run, draft);
+    let told = losses.or_else(|| hits_afterwards(run, draft));
+    draft.say(told);
+    draft.add(empty_master(run));
+}
+
+/// Says for how long events interrupted the requests; `None` if they did not.
+pub(super) fn interruption(run: &Run<'_>) -> Option<String> {
+    let causes = || {
+        events(run)
+            .into_iter()
+            .filter(|event| !event.recoveries.is_empty())
+    };
+    let cause = longest_cause(causes())?;
+    let entries = longest(run, PhaseMeasure::Recovery);
+    if run.is_compared && !entries.is_empty() {
+        let repetitions = run.variants.iter().flat_map(|one| &one.record.repetitions);
+        let names = named(repetitions.filter_map(|one| longest_cause(one.events.iter())));
+        let after = match names.as_slice() {
+            [only] => only.as_str(),
+            _ => "an event",
+        };
+        return Some(of_variants(run, &entries, after));
+    }
+    // While a cluster is down, the keys of the other masters are not served either.
+    let keys = match cause.recoveries.as_slice() {
+        [only] => format!("the keys of {}", only.node),
+        _ => "all keys".to_owned(),
+    };
+    let what = quoted(&cause.what);
+    let longest = match named(causes()).len() {
+        1 => "",
+        _ => ", the longest time after any event",
+    };
+    let time = entries.first().map_or(worst(cause), |one| one.value);
+    let repetitions = &run.variants.first()?.record.repetitions;
+    let is_down = |event: &EventRecord| worst(event).is_infinite();
+    let down = repetitions
+        .iter()
+        .filter(|one| one.events.iter().any(is_down))
+        .count();
+    let (mean, some) = match repetitions.len() {
+        1 => ("", String::new()),
+        all => (" on average", format!(" in {down} of {all} repetitions")),
+    };
+    Some(match time.is_finite() {
+        true => format!(
+            "After {what}, it took {}{mean} until {keys} were served again{longest}.",
+            format::seconds(time)
+        ),
+        false => {
+            format!("After {what}, the phase ended before {keys} were served again{some}.")
+        }
+    })
+}
+
+fn of_variants(run: &Run<'_>, entries: &[Entry<'_>], after: &str) -> String {
+    let (served, down) = entries.split_at(entries.partition_point(|one| one.value.is_finite()));
+    let say = |time: f64| match time > 0.0 {
+        true => format::seconds(time),
+        false => "no interruption".to_owned(),
+    };
+    let never = format!("never before the phase ended{}", run.with(&labels(down)));
+    let times = match (listing(run, served, say), down) {
+        (_, _) if served.is_empty() => never,
+        (times, []) => times,
+        (times, _) => format!("{times}; {never}"),
+    };
+    format!("Time from {after} until all keys were served again: {times}.")
+}
+
+/// Describes events that interrupted no requests, as far as the run can know that.
+fn undisturbed(run: &Run<'_>, recoveries: &[Entry<'_>], draft: &mut Draft) -> String {
+    let events = events(run);
+    let names = named(events.iter().copied());
+    let names = if names.len() > 2 {
+        counted(names.len() as f64, "event")
+    } else {
+        join(&names)
+    };
+    if events.iter().all(|event| event.failure.is_some()) {
+        return "No event succeeded, so the run shows no outage.".to_owned();
+    }
+    if recoveries.is_empty() {
+        return format!(
+            "The outage after {names} is unknown, because no request went to the keys that it concerned."
+        );
+    }
+    let mut slowest = longest(run, PhaseMeasure::LatencyMax);
+    slowest.reverse();
+    let failed = run
+        .variants
+        .iter()
+        .any(|one| one.total(PhaseMeasure::Errors) > 0.0);
+    let what = if failed {
+        "Keys were served without an interruption"
+    } else {
+        "No request failed"
+    };
+    let Some(Entry { variant, value }) = slowest.first().copied() else {
+        return format!("{what} during {names}.");
+    };
+    let label = run.is_compared.then_some(variant.label);
+    draft.figure(
+        "slowest request",
+        format::seconds(value),
+        label,
+        Rating::Neutral,
+    );
+    let is_starved = |phase: &&Phase| {
+        run.recording
+            .starved(variant.record, Some(&phase.name))
+            .is_some()
+    };
+    let busy = if eventful(run).iter().any(is_starved) {
+        ", on a busy machine"
+    } else {
+        ""
+    };
+    format!(
+        "{what} during {names}; the slowest request took {}{}{busy}.",
+        format::seconds(value),
+        run.with(&[variant.label])
+    )
+}
+
+/// Gives the hit ratio of the last phase with or after events, if it is lower than before them.
+fn hits_afterwards(run: &Run<'_>, draft: &mut Draft) -> Option<String> {
+    let first = run.plan.events.iter().map(|event| event.phase).min()?;
+    let is_before = |subject: &Subject<'_>| {
+        let mut before = run.plan.phases.iter().take(first);
+        before.any(|phase| Some(phase.name.as_str()) == subject.phase)
+    };
+    let (before, after): (Vec<_>, Vec<_>) =
+        hit_ratio::subjects(run).into_iter().partition(is_before);
+    let lowest = |subject: &Subject<'_>| {
+        values(run, subject)
+            .iter()
+            .map(|one| one.value)
+            .fold(1.0, f64::min)
+    };
+    let after = after
+        .iter()
+        .rev()
+        .find(|one| lowest(one) < before.last().map_or(1.0, lowest) - FALL_MIN)?;
+    match before.last() {
+        Some(before) if !run.is_compared => {
+            ranking::side_by_side(run, &[before.clone(), after.clone()], draft)
+        }
+        _ => ranking::list(run, after, draft),
+    }
+}

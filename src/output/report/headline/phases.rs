@@ -1,0 +1,76 @@
+//! Tells the phases that a workload measures from those that prepare the cache for them.
+
+use crate::model::plan::{KeyDistribution, Load, Phase, PhaseEnd, Plan, Rate};
+
+/// Beginnings of words with which people name a phase that prepares the cache.
+const PREPARING: [&str; 8] = [
+    "warm", "prewarm", "preload", "prefill", "prime", "priming", "populate", "setup",
+];
+
+/// Returns the phases that send requests and are no warm-up. If the workload marks none, these count as one, unless they are
+/// the last: a phase with a name such as `warm`, one that writes each key once, and one whose requests the next phase repeats.
+pub(in crate::output::report) fn measured(plan: &Plan) -> Vec<&Phase> {
+    let has_marks = plan.phases.iter().any(|phase| plan.is_warm_up(&phase.name));
+    let is_measured = |(index, phase): &(usize, &Phase)| {
+        let Some(load) = phase.load() else {
+            return false;
+        };
+        let later = plan.phases.iter().skip(index + 1);
+        let next = later.skip_while(|one| one.beside).find_map(Phase::load);
+        let is_guessed = next.is_some_and(|next| {
+            let is_first = plan
+                .loads()
+                .next()
+                .is_some_and(|first| std::ptr::eq(first, load));
+            saves(load) || !has_marks && (is_named_so(phase) || repeats(load, next, is_first))
+        });
+        !plan.is_warm_up(&phase.name) && (!is_guessed || has_events(plan, *index))
+    };
+    let phases = plan.phases.iter().enumerate();
+    phases.filter(is_measured).map(|(_, one)| one).collect()
+}
+
+/// Returns the measured phases that read keys.
+pub(super) fn reading(plan: &Plan) -> Vec<&Phase> {
+    let reads = |phase: &&Phase| phase.load().is_some_and(Load::reads);
+    measured(plan).into_iter().filter(reads).collect()
+}
+
+pub(super) fn has_events(plan: &Plan, phase: usize) -> bool {
+    let mut of_application = plan.application.iter().flat_map(|one| &one.events);
+    plan.events.iter().any(|event| event.phase == phase)
+        || of_application.any(|event| event.phase == phase)
+}
+
+fn is_named_so(phase: &Phase) -> bool {
+    let name = phase.name.to_lowercase();
+    let mut words = name.split(|letter: char| !letter.is_alphabetic());
+    // In `after_warm_up` and `warmed`, the warm-up is over.
+    let first = words.next().filter(|word| !word.ends_with("ed"));
+    first.is_some_and(|word| PREPARING.iter().any(|one| word.starts_with(one)))
+}
+
+/// Whether the load writes each of its keys once, as fast as it can.
+fn saves(load: &Load) -> bool {
+    let each_once = PhaseEnd::Count(load.keys.end.saturating_sub(load.keys.start));
+    load.writes()
+        && !load.reads()
+        && load.recorded.is_none()
+        && load.order == KeyDistribution::Sequential
+        && load.pace == Rate::Closed
+        && load.until == each_once
+}
+
+/// Whether `next` only continues `load`. A first phase finds an empty cache, so its pace and its share of writes do not matter.
+fn repeats(load: &Load, next: &Load, is_first: bool) -> bool {
+    let continued = Load {
+        until: load.until,
+        ..next.clone()
+    };
+    let fills_same_keys = load.reads()
+        && load.writes()
+        && next.reads()
+        && (&load.keys, &load.order) == (&next.keys, &next.order)
+        && load.recorded == next.recorded;
+    continued == *load || is_first && fills_same_keys
+}

@@ -1,0 +1,55 @@
+//! What it costs to add or remove a server: moved keys, and the hit ratio and the balance afterwards.
+
+use super::draft::Draft;
+use super::ranking;
+use super::run::Run;
+use super::subject::Subject;
+use crate::model::plan::Phase;
+use crate::model::plan::metric::PhaseMeasure;
+
+/// The metrics of the answer. The first is that of the phase with the events, the others those of the first phase that shows their result.
+pub(in crate::output::report) const MEASURES: [PhaseMeasure; 3] = [
+    PhaseMeasure::MovedKeys,
+    PhaseMeasure::HitRatio,
+    PhaseMeasure::BusiestNodeShare,
+];
+
+/// Returns the metrics of the answer, or nothing unless all events add or remove servers.
+pub(super) fn subjects<'a>(run: &Run<'a>) -> Vec<Subject<'a>> {
+    let [moved, afterwards @ ..] = MEASURES;
+    let has = |measure| move |phase: &'a Phase| run.has_measured(&run.subject(phase, measure));
+    let phases = &run.plan.phases;
+    let is_resized = run
+        .plan
+        .events
+        .iter()
+        .all(|event| event.deed.resize().is_some());
+    let Some(index) = phases.iter().rposition(has(moved)).filter(|_| is_resized) else {
+        return Vec::new();
+    };
+    let eventful = phases.get(index);
+    let reads = has(PhaseMeasure::HitRatio);
+    let later = phases
+        .iter()
+        .skip(index + 1)
+        .find(|&phase| reads(phase))
+        .or(eventful);
+    let afterwards = later
+        .into_iter()
+        .flat_map(|phase| afterwards.map(|measure| run.subject(phase, measure)));
+    eventful
+        .map(|phase| run.subject(phase, moved))
+        .into_iter()
+        .chain(afterwards)
+        .collect()
+}
+
+pub(super) fn tell(run: &Run<'_>, draft: &mut Draft) {
+    for subject in subjects(run) {
+        let sentence = match run.is_compared {
+            true => ranking::list(run, &subject, draft),
+            false => ranking::side_by_side(run, &[subject], draft),
+        };
+        draft.say(sentence);
+    }
+}

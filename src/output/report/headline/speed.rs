@@ -1,0 +1,187 @@
+//! Throughput and latency, the delivery of messages, and memory.
+
+use super::draft::Draft;
+use super::ranking::{self, note, values};
+use super::run::Run;
+use super::subject::Subject;
+use super::words::join;
+use super::{balance, hit_ratio, loads, phases};
+use crate::model::plan::metric::{PhaseMeasure, RunMeasure};
+use crate::model::plan::{Load, Phase};
+use crate::model::stats::format;
+
+/// The number of phases that a sentence lists.
+pub(super) const PHASES_MAX: usize = 3;
+
+/// A server that answers less than this share of the scheduled requests does not keep up with them.
+const KEEPS_UP: f64 = 0.95;
+
+const P99: PhaseMeasure = PhaseMeasure::LatencyPercentile(99.0);
+
+/// Returns the last measured phases that have a value of `measure`.
+fn last_phases<'a>(run: &Run<'a>, measure: PhaseMeasure) -> Vec<&'a Phase> {
+    let mut phases = phases::measured(run.plan);
+    phases.retain(|phase| run.has_measured(&run.subject(phase, measure)));
+    phases.split_off(phases.len().saturating_sub(PHASES_MAX))
+}
+
+/// The metrics of speed in a phase, the deciding one first. In an open loop, the throughput is only what the workload asks for.
+fn of_phase<'a>(run: &Run<'a>, phase: &'a Phase) -> [Subject<'a>; 2] {
+    let mut measures = [PhaseMeasure::Throughput, P99];
+    if phase.load().is_some_and(Load::is_open_loop) {
+        measures.reverse();
+    }
+    measures.map(|measure| run.subject(phase, measure))
+}
+
+pub(super) fn tell(run: &Run<'_>, draft: &mut Draft) {
+    let phases = last_phases(run, PhaseMeasure::Throughput);
+    let Some((last, earlier)) = phases.split_last() else {
+        return;
+    };
+    if run.is_compared {
+        let [deciding, other] = of_phase(run, last);
+        let ranked = ranking::rank(run, &deciding, draft);
+        draft.say(ranked);
+        draft.say(loads::overloaded(run, last, KEEPS_UP));
+        let before = earlier.last().map(|phase| of_phase(run, phase));
+        let second = match before {
+            Some([deciding, _]) => ranking::rank(run, &deciding, draft),
+            None => ranking::list(run, &other, draft),
+        };
+        return draft.add(second);
+    }
+    let told = phases
+        .iter()
+        .filter_map(|phase| of_single(run, phase, draft));
+    let told: Vec<String> = told.collect();
+    draft.say(format!("The server answered {}.", told.join("; ")));
+    let hits = hit_ratio::subjects(run).pop();
+    let hits = hits.filter(|one| values(run, one).iter().any(|entry| entry.value < 1.0));
+    let hits = hits.and_then(|one| ranking::list(run, &one, draft));
+    draft.add(hits);
+    draft.add(balance::imbalance(run));
+}
+
+/// Adds the speed of a phase to an answer about something else, unless the machine spoilt it.
+pub(super) fn add_to(run: &Run<'_>, name: Option<&str>, draft: &mut Draft) {
+    let mut phases = run.plan.phases.iter();
+    let phase = phases.find(|phase| Some(phase.name.as_str()) == name);
+    let mut own = Draft::default();
+    let Some(told) = phase.and_then(|phase| of_single(run, phase, &mut own)) else {
+        return;
+    };
+    if own.starved.is_some() {
+        return draft.add("The machine was too busy to measure the speed.".to_owned());
+    }
+    draft.add(format!("The server answered {told}."));
+    draft.take_figures(own);
+}
+
+/// Returns text such as `50k requests/s with a p99 latency of 47 µs in phase “mix”`.
+fn of_single(run: &Run<'_>, phase: &Phase, draft: &mut Draft) -> Option<String> {
+    let load = run.variants.first()?.phase(&phase.name)?;
+    let rate = load.throughput?.mean;
+    for measure in [PhaseMeasure::Throughput, P99] {
+        let subject = Subject::of_phase(run.plan, &phase.name, measure);
+        let entries = values(run, &subject);
+        note(run, &subject, &entries, draft);
+        entries
+            .iter()
+            .for_each(|one| draft.value(&subject, one.value));
+    }
+    let rate = match load.offered_rate {
+        Some(offered)
+            if rate < KEEPS_UP * offered && !run.variants.first()?.has_only_paused(&phase.name) =>
+        {
+            format!(
+                "only {} of the scheduled {}",
+                format::short(rate),
+                format::short(offered)
+            )
+        }
+        _ => format::short(rate),
+    };
+    let p99 = load
+        .latency
+        .map(|one| format!(" with a p99 latency of {}", format::seconds(one.p99_s)));
+    Some(format!(
+        "{rate} requests/s{}{}",
+        p99.unwrap_or_default(),
+        run.in_phase(&phase.name)
+    ))
+}
+
+pub(super) fn tell_deliveries(run: &Run<'_>, draft: &mut Draft) {
+    let p99 = PhaseMeasure::DeliveryPercentile(99.0);
+    let phases = last_phases(run, PhaseMeasure::Delivered);
+    if run.is_compared {
+        let last = phases.last().map(|phase| run.subject(phase, p99));
+        let ranked = last.and_then(|subject| ranking::rank(run, &subject, draft));
+        return draft.say(ranked);
+    }
+    let mut told = Vec::new();
+    for phase in phases {
+        let mut times = Vec::new();
+        for percentile in [50.0, 99.0] {
+            let subject = run.subject(phase, PhaseMeasure::DeliveryPercentile(percentile));
+            let entries = values(run, &subject);
+            note(run, &subject, &entries, draft);
+            for entry in entries {
+                draft.value(&subject, entry.value);
+                times.push(format!("{} (p{percentile})", subject.format(entry.value)));
+            }
+        }
+        if !times.is_empty() {
+            told.push(format!("{}{}", join(&times), run.in_phase(&phase.name)));
+        }
+    }
+    draft.say((!told.is_empty()).then(|| {
+        format!(
+            "Time until a subscriber had a message: {}.",
+            told.join("; ")
+        )
+    }));
+}
+
+pub(super) fn tell_memory(run: &Run<'_>, draft: &mut Draft) {
+    let evicted = Subject::of_run(run.plan, RunMeasure::EvictedKeys);
+    let is_full = ranking::contenders(run, &evicted)
+        .iter()
+        .any(|one| one.value > 0.0);
+    if !is_full {
+        let peak = Subject::of_run(run.plan, RunMeasure::UsedMemory);
+        let ranked = ranking::rank(run, &peak, draft);
+        draft.say(ranked);
+    }
+    let per_key = Subject::of_run(run.plan, RunMeasure::BytesPerKey);
+    let entries = ranking::contenders(run, &per_key);
+    let sizes = ranking::listing(run, &entries, format::bytes);
+    let per_key = (!entries.is_empty()).then(|| format!("Memory per key at the end: {sizes}."));
+    if is_full {
+        draft.say("Keys were evicted, so the peak memory only shows the limit.".to_owned());
+        draft.say(per_key);
+        hit_ratio::tell(run, draft);
+    } else {
+        draft.add(per_key);
+    }
+    if draft.is_empty() {
+        draft.say("The server does not tell its memory.".to_owned());
+    }
+}
+
+/// Ranks the speed of the last measured phase as a detail.
+pub(super) fn add_ranking(run: &Run<'_>, draft: &mut Draft) {
+    let Some(phase) = last_phases(run, PhaseMeasure::Throughput).pop() else {
+        return;
+    };
+    let [deciding, _] = of_phase(run, phase);
+    let mut own = Draft::default();
+    let ranked = ranking::rank(run, &deciding, &mut own);
+    if own.starved.is_some() {
+        return draft.add("The machine was too busy to compare the speed.".to_owned());
+    }
+    draft.about(deciding.phase);
+    draft.add(ranked);
+    draft.take_figures(own);
+}

@@ -1,0 +1,109 @@
+//! Which keys are left at the end.
+
+use super::draft::Draft;
+use super::hit_ratio;
+use super::ranking::{self, contenders, tells_apart};
+use super::run::{Run, Variant};
+use super::subject::Subject;
+use super::words::{list, quoted};
+use crate::model::plan::compared::Dimension;
+use crate::model::plan::metric::RunMeasure;
+use crate::model::stats::format;
+
+/// Returns the survival rates that were measured, in the order of the workload.
+pub(super) fn groups<'a>(run: &Run<'a>) -> Vec<Subject<'a>> {
+    let groups = (0..run.plan.survival.groups.len()).map(RunMeasure::GroupSurvival);
+    let subjects = groups.map(|group| Subject::of_run(run.plan, group));
+    subjects.filter(|one| run.has_measured(one)).collect()
+}
+
+pub(super) fn tell(run: &Run<'_>, draft: &mut Draft) {
+    let groups = groups(run);
+    if !run.is_compared {
+        for group in &groups {
+            if let Some(entry) = ranking::values(run, group).first() {
+                draft.value(group, entry.value);
+            }
+        }
+        draft.say(of_single(run));
+        return draft.say(evicted_nothing(run));
+    }
+    let differing = groups.iter().find(|group| tells_apart(run, group));
+    let Some(group) = differing.or(groups.first()) else {
+        return;
+    };
+    let ranked = ranking::rank(run, group, draft);
+    draft.say(ranked);
+    draft.say(hit_ratio::never_full(run));
+    draft.say(
+        run.variants
+            .iter()
+            .find_map(|one| of_memcached(run, *one))
+            .filter(|_| run.matrix.varies(Dimension::TARGET)),
+    );
+    let most = contenders(run, group).first().map(|one| one.variant);
+    let most = most.filter(|_| groups.len() > 1);
+    draft.add(most.and_then(|one| Some(format!("With {}, {} remained.", one.label, shares(one)?))));
+}
+
+/// Explains the survival rates of a variant on memcached with its default queues, which surprise those who know the LRU of Redis.
+fn of_memcached(run: &Run<'_>, variant: Variant<'_>) -> Option<String> {
+    let plan = run.plan.of_variant(variant.index);
+    let mut directives = plan.directives.iter().chain(&variant.record.directives);
+    let changes_queues =
+        directives.any(|one| one.name.contains("lru") || one.name.contains("modern"));
+    let mut samples = variant
+        .record
+        .repetitions
+        .iter()
+        .flat_map(|one| &one.samples);
+    if !plan.is_on_memcached() || changes_queues || !samples.any(|sample| sample.evicted_keys > 0) {
+        return None;
+    }
+    Some(format!(
+        "With {}, {} remained, because memcached by default protects a key only from its second read on.",
+        variant.label,
+        shares(variant)?
+    ))
+}
+
+fn evicted_nothing(run: &Run<'_>) -> Option<String> {
+    let repetitions = &run.variants.first()?.record.repetitions;
+    let had_room = repetitions
+        .iter()
+        .all(|one| one.is_flood_without_evictions(run.plan));
+    (had_room && !repetitions.is_empty())
+        .then(|| "The flood evicted nothing, so this run does not test eviction.".to_owned())
+}
+
+/// Gives the survival rates of a workload that compares nothing.
+pub(super) fn of_single(run: &Run<'_>) -> Option<String> {
+    let shares = shares(*run.variants.first()?)?;
+    Some(format!("Still present at the end: {shares}."))
+}
+
+/// Gives the survival rates that are below 100%, for an answer about something else.
+pub(super) fn losses(run: &Run<'_>, draft: &mut Draft) -> Option<String> {
+    let has_lost = |group: &Subject<'_>| {
+        ranking::values(run, group)
+            .iter()
+            .any(|one| one.value < 1.0)
+    };
+    let group = groups(run).into_iter().find(has_lost)?;
+    match run.is_compared {
+        true => ranking::list(run, &group, draft),
+        false => of_single(run),
+    }
+}
+
+fn shares(variant: Variant<'_>) -> Option<String> {
+    let shares = variant.figures.survival.iter().filter_map(|group| {
+        let share = format::percent(group.present?.mean);
+        Some(match group.name.as_str() {
+            "all" => format!("{share} of all keys"),
+            name => format!("{share} of the {} keys", quoted(name)),
+        })
+    });
+    let shares: Vec<String> = shares.collect();
+    (!shares.is_empty()).then(|| list(&shares))
+}

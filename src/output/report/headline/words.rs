@@ -1,0 +1,36 @@
+//! Lists and names in sentences.
+
+use crate::model::stats::format;
+use crate::output::report::unit::Unit;
+
+/// More items than these make a sentence unreadable. The tables have all.
+pub(super) const LISTED_MAX: usize = 5;
+
+pub(super) fn join(items: &[impl AsRef<str>]) -> String {
+    format::list(items, usize::MAX)
+}
+
+pub(super) fn list(items: &[impl AsRef<str>]) -> String {
+    format::list(items, LISTED_MAX)
+}
+
+pub(super) fn quoted(name: &str) -> String {
+    format!("\u{201c}{name}\u{201d}")
+}
+
+pub(super) fn capitalized(text: &str) -> String {
+    // A percentile is written `p99` also at the beginning of a sentence.
+    let mut letters = text.chars();
+    match (letters.next(), letters.clone().next()) {
+        (Some(first), Some(second)) if !second.is_ascii_digit() => {
+            first.to_uppercase().chain(letters).collect()
+        }
+        _ => text.to_owned(),
+    }
+}
+
+/// Formats a count, which may be a mean, with its noun: `1 write`, `3,997 writes`.
+pub(super) fn counted(count: f64, noun: &str) -> String {
+    let plural = if count == 1.0 { "" } else { "s" };
+    format!("{} {noun}{plural}", Unit::Count.format(count))
+}

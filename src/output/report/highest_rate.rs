@@ -1,0 +1,92 @@
+//! The results of searches for the highest rate within an objective, and their trials.
+
+use super::document::{Column, Section, TableOf};
+use crate::model::recording::records::Recording;
+use crate::model::recording::search::{Found, Purpose, Trial};
+use crate::model::stats::format;
+
+const CAPTION: &str = "The highest rate met the objective in a long trial, whose results are those of the phase. The upper end of the interval \
+    missed it at least twice. With repetitions, the interval covers all of them.";
+
+struct TrialRow<'a> {
+    variant: &'a str,
+    phase: &'a str,
+    repetition: usize,
+    trial: Trial,
+}
+
+pub(super) fn section(recording: &Recording) -> Section {
+    let found: Vec<Found> = recording.variants.iter().flat_map(Found::all).collect();
+    let interval = |one: &Found| match one.high {
+        Some(high) if one.highest_rate == 0.0 => format!("below {}", format::short(high)),
+        Some(high) => format!("{} to {}", format::short(one.low), format::short(high)),
+        None => format!("{} or more", format::short(one.low)),
+    };
+    let results = TableOf::new(found)
+        .by_variant(|one| &one.variant)
+        .column(Column::words("phase"), |one| one.phase.clone())
+        .column(Column::words("objective").if_room(), |one| {
+            one.objective.clone()
+        })
+        .column("highest rate", |one| match one.highest_rate > 0.0 {
+            true => format!("{}/s", format::short(one.highest_rate)),
+            false => "none".to_owned(),
+        })
+        .column("interval", interval)
+        .column(Column::words("limit"), |one| one.limit.name());
+    let section = Section::new("Highest rate").caption(CAPTION).with(results);
+    let rows = trials(recording);
+    if rows.is_empty() {
+        return section;
+    }
+    let table = TableOf::new(rows)
+        .by_variant(|row| row.variant)
+        .column(Column::words("phase"), |row| row.phase.to_owned())
+        .column("repetition", |row| row.repetition.to_string())
+        .column(Column::words("purpose"), |row| {
+            purpose(row.trial.purpose).to_owned()
+        })
+        .column("scheduled/s", |row| format::short(row.trial.rate))
+        .column("answered/s", |row| format::short(row.trial.answered_rate))
+        .column("latency", |row| {
+            row.trial.latency_s.map(format::seconds).unwrap_or_default()
+        })
+        .column(Column::words("objective"), |row| {
+            outcome(&row.trial).to_owned()
+        });
+    section.folded("All trials", table)
+}
+
+fn trials(recording: &Recording) -> Vec<TrialRow<'_>> {
+    let mut rows = Vec::new();
+    for variant in &recording.variants {
+        for (repetition, record) in (1..).zip(&variant.repetitions) {
+            for phase in &record.phases {
+                let trials = phase.search().into_iter().flat_map(|search| search.trials);
+                rows.extend(trials.map(|trial| TrialRow {
+                    variant: &variant.label,
+                    phase: &phase.name,
+                    repetition,
+                    trial,
+                }));
+            }
+        }
+    }
+    rows
+}
+
+fn purpose(purpose: Purpose) -> &'static str {
+    match purpose {
+        Purpose::Search => "search",
+        Purpose::Confirm => "confirm",
+        Purpose::MoreInFlight => "more in flight",
+    }
+}
+
+fn outcome(trial: &Trial) -> &'static str {
+    match trial.missed {
+        None => "met",
+        Some(_) if trial.kept_up => "missed",
+        Some(_) => "missed, requests piled up",
+    }
+}

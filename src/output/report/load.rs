@@ -1,0 +1,150 @@
+//! The requests of each phase: their number and rate, the hit ratio, the latency and the errors.
+
+use super::cells::{count, mean, range_note, with_latency, with_range};
+use super::document::{Cell, Column, RowStyle, Section, TableOf, either};
+use super::figures::{KindFigures, LoadFigures, SpaceFigures, VariantFigures};
+use crate::model::stats::format;
+
+struct Row<'a> {
+    variant: &'a str,
+    name: &'a str,
+    of: Requests<'a>,
+}
+
+/// Which requests a row counts.
+#[derive(Clone, Copy)]
+enum Requests<'a> {
+    All(&'a LoadFigures),
+    Kind(&'a KindFigures),
+    Space(&'a SpaceFigures),
+}
+
+/// The terminal compares several variants by all of their phases together. Pages compare them in the `measured` phases, and fold
+/// the rest. If the variants have different loads, which `has_loads` says, the terminal also leaves out the phases that prepare them.
+pub(super) fn section(
+    variants: &[VariantFigures],
+    measured: &[String],
+    has_loads: bool,
+) -> Section {
+    let section = Section::new("Load").caption(format!(
+        "Latency percentiles cover all repetitions.{}",
+        range_note(variants)
+    ));
+    let phases = variants.iter().flat_map(|variant| {
+        let phases = variant.phases.iter();
+        phases.flat_map(|phase| rows(&variant.label, &phase.name, phase, &phase.kinds))
+    });
+    let phases = table("phase", phases).by_variant(|row| row.variant);
+    if variants.len() == 1 || variants.iter().all(|one| one.total.operations.is_none()) {
+        return section.with(phases);
+    }
+    let totals = variants.iter();
+    let totals = totals.flat_map(|one| rows(&one.label, &one.label, &one.total, &[]));
+    let section = match measured {
+        [only] if has_loads => section.brief(of_loads(variants, only)),
+        _ => section.brief(table("all phases", totals)),
+    };
+    if measured.is_empty() {
+        return section.detail(phases);
+    }
+    let main = variants.iter().flat_map(|variant| {
+        let phases = variant
+            .phases
+            .iter()
+            .filter(|phase| measured.contains(&phase.name));
+        phases.flat_map(|phase| rows(&variant.label, &phase.name, phase, &[]))
+    });
+    let main = table("phase", main).by_variant(|row| row.variant);
+    section
+        .detail(main)
+        .folded("All phases and operations", phases)
+}
+
+/// The labels of variants with different loads are long, so this table has few columns.
+fn of_loads<'a>(
+    variants: &'a [VariantFigures],
+    phase: &str,
+) -> TableOf<(&'a str, &'a LoadFigures)> {
+    let rows = variants.iter().filter_map(|variant| {
+        let load = variant.phases.iter().find(|one| one.name == phase)?;
+        Some((variant.label.as_str(), load))
+    });
+    let seconds = |value: Option<f64>| Cell::or_missing(value.map(format::seconds));
+    TableOf::new(rows)
+        .column(Column::words(phase), |(label, _)| *label)
+        .column("req/s", |(_, load)| mean(load.throughput, format::short))
+        .column("hit ratio", |(_, load)| {
+            mean(load.hit_ratio, format::percent)
+        })
+        .column("p50", |(_, load)| {
+            seconds(load.latency.map(|one| one.p50_s))
+        })
+        .column("p99", |(_, load)| {
+            seconds(load.latency.map(|one| one.p99_s))
+        })
+        .column("errors", |(_, load)| mean(load.errors, count))
+}
+
+fn rows<'a>(
+    variant: &'a str,
+    name: &'a str,
+    load: &'a LoadFigures,
+    kinds: &'a [KindFigures],
+) -> impl Iterator<Item = Row<'a>> {
+    let kinds = kinds.iter().map(|one| (&*one.name, Requests::Kind(one)));
+    let spaces = load.spaces.iter();
+    let spaces = spaces.map(|one| (&*one.name, Requests::Space(one)));
+    let all = std::iter::once((name, Requests::All(load)));
+    all.chain(kinds)
+        .chain(spaces)
+        .map(move |(name, of)| Row { variant, name, of })
+}
+
+fn table<'a>(title: &str, rows: impl Iterator<Item = Row<'a>>) -> TableOf<Row<'a>> {
+    let table = TableOf::new(rows)
+        .styles(|row| match row.of {
+            Requests::All(_) => RowStyle::Plain,
+            _ => RowStyle::Part,
+        })
+        .column(Column::words(title), |row| row.name)
+        .column("requests", |row| match row.of {
+            Requests::All(load) => with_range(load.operations, count),
+            Requests::Kind(kind) => with_range(kind.operations, count),
+            Requests::Space(space) => with_range(space.reads, count),
+        })
+        .column(either("requests/s", "req/s"), |row| match row.of {
+            Requests::All(load) => {
+                let offered = load.offered_rate.map(format::short);
+                mean(load.throughput, format::short).note(offered.map(|rate| rate + " scheduled"))
+            }
+            _ => Cell::default(),
+        })
+        .column("hit ratio", |row| match row.of {
+            Requests::All(load) => with_range(load.hit_ratio, format::percent),
+            Requests::Kind(_) => Cell::default(),
+            Requests::Space(space) => with_range(space.hit_ratio, format::percent),
+        });
+    let table = with_latency(table, |row| match row.of {
+        Requests::All(load) => Some(load.latency),
+        Requests::Kind(kind) => Some(kind.latency),
+        Requests::Space(_) => None,
+    });
+    let table = table.column(
+        Column::figures("sent late (p99)").detail(),
+        |row| match row.of {
+            Requests::All(load) => Cell::or_missing(
+                load.lateness_p99_s
+                    .filter(|late_s| *late_s > 0.0)
+                    .map(format::seconds),
+            ),
+            _ => Cell::default(),
+        },
+    );
+    table.column("errors", |row| match row.of {
+        Requests::All(load) => {
+            let failures = Some(load.failures()).filter(|kinds| !kinds.is_empty());
+            mean(load.errors, count).remarks(failures)
+        }
+        _ => Cell::default(),
+    })
+}

@@ -1,0 +1,65 @@
+//! Lists the value of every metric under its name in expectations, for the JSON output of `run` and `report`.
+
+use std::collections::BTreeMap;
+
+use schemars::JsonSchema;
+use serde::Serialize;
+
+use super::figures::Figures;
+use crate::model::plan::Plan;
+use crate::model::plan::metric::{PhaseMeasure, RunMeasure};
+use crate::model::recording::metric::{Scope, Selector, phase_names};
+use crate::model::recording::records::{Recording, VariantRecord};
+use crate::model::recording::search::Found;
+use crate::prediction::usage::table::KeyTable;
+
+/// The results of a run. Times are in seconds, sizes in bytes, ratios from 0 to 1.
+#[derive(Debug, Serialize, JsonSchema)]
+#[schemars(title = "Figures")]
+pub(crate) struct WithMetrics {
+    #[serde(flatten)]
+    figures: Figures,
+    /// For the label of each variant, the metrics that it has measured, by their names in expectations, such as
+    /// `mix.latency.p99`. The time of a recovery that did not happen, or of a lost delivery, is null.
+    metrics: BTreeMap<String, BTreeMap<String, Option<f64>>>,
+    /// The result of each search for the highest rate; absent without one.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    highest_rates: Vec<Found>,
+    /// Whose bytes the sizes in bytes are, and how to get those of a real server; absent if they are a real server's.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    memory_note: Option<&'static str>,
+    /// The table by key pattern of each trace or log of MONITOR that was replayed.
+    pub(crate) key_patterns: Vec<KeyTable>,
+}
+
+impl WithMetrics {
+    pub(crate) fn of(recording: &Recording, figures: Figures) -> Self {
+        let variants = recording.variants.iter();
+        let metrics = variants.map(|one| (one.label.clone(), values(&recording.plan, one)));
+        Self {
+            figures,
+            metrics: metrics.collect(),
+            highest_rates: recording.variants.iter().flat_map(Found::all).collect(),
+            memory_note: super::whose_bytes::note(recording),
+            key_patterns: Vec::new(),
+        }
+    }
+}
+
+fn values(plan: &Plan, variant: &VariantRecord) -> BTreeMap<String, Option<f64>> {
+    let phases = phase_names(&variant.repetitions).into_iter();
+    let of_phases = phases.flat_map(|phase| {
+        PhaseMeasure::usual().map(move |measure| {
+            let name = format!("{phase}.{}", measure.name());
+            (name, Scope::phase(phase).metric(measure))
+        })
+    });
+    let groups = &plan.survival.group_names();
+    let of_run = RunMeasure::with_groups(groups).into_iter();
+    let of_run = of_run.map(|measure| (measure.name(groups), Selector::Run(measure)));
+    let measured = of_phases.chain(of_run).filter_map(|(name, metric)| {
+        let value = metric.value(variant)?;
+        Some((name, value.is_finite().then_some(value)))
+    });
+    measured.collect()
+}

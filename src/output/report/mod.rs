@@ -1,0 +1,204 @@
+//! Creates reports from recordings. Only [`write`] accesses files.
+//!
+//! [`figures`] computes all numbers once, and `--output-format json` prints them. Each section of a report is described once, and
+//! `document` renders it for the terminal ([`text`]), as a page ([`html`]) and as Markdown. [`comparison`] compares several
+//! recordings, [`trend`] shows one metric over many, [`gate`] shows the result of a gate, and [`plan`] the answer of
+//! `cachebench plan`. Since a report depends only on recordings, it can be created again at any time.
+
+mod application;
+mod cells;
+mod clients;
+mod cluster_balance;
+mod cluster_events;
+pub(crate) mod comparison;
+#[cfg(test)]
+mod damaged_recordings;
+pub(crate) mod document;
+mod environment;
+mod expectations;
+pub(crate) mod export;
+pub(crate) mod figures;
+pub(crate) mod gate;
+pub(crate) mod headline;
+mod highest_rate;
+pub(crate) mod html;
+mod key_frequency;
+pub(crate) mod key_patterns;
+mod layout;
+mod load;
+mod lost_writes;
+pub(crate) mod metric_values;
+#[cfg(test)]
+mod one_value_tests;
+mod parts;
+mod phase_rows;
+pub(crate) mod plan;
+mod pubsub;
+pub(crate) mod replayed_log;
+mod sampled_lru;
+pub(crate) mod simulation;
+mod summary;
+mod survival;
+#[cfg(test)]
+mod tests;
+pub(crate) mod text;
+mod totals;
+pub(crate) mod trend;
+pub(crate) mod unit;
+mod verified_values;
+pub(crate) mod whose_bytes;
+
+use std::io::Write as _;
+use std::path::{Path, PathBuf};
+
+use self::document::{Document, Notice, Section, Text, Tone, detail};
+use self::headline::Topic;
+use crate::model::recording::records::{Outcome, Recording};
+use crate::model::recording::write::{WriteError, write_file};
+use crate::output::plot;
+use crate::output::plot::{Plot, PlotError};
+use crate::output::tables::write_tables_with_progress;
+use crate::prediction::usage::table::KeyTable;
+
+pub use figures::Figures;
+
+/// Describes the report of a run. Pages fold the sections that are not about its answer.
+pub(crate) fn describe(
+    recording: &Recording,
+    figures: &Figures,
+    plots: Option<&[Plot]>,
+) -> Document {
+    let variants = &figures.variants;
+    let headline = headline::with_figures(recording, variants);
+    let is_about = |topics: &[Topic]| topics.contains(&headline.topic);
+    let is_page = plots.is_some();
+    let plots = layout::Plots::of(plots.unwrap_or_default(), headline.topic);
+    let is_summed_up = clients::compares_libraries(recording);
+    let is_outage = is_about(&[Topic::Outage]) && !is_summed_up;
+    let is_load = is_about(&[Topic::Speed, Topic::HitRatio, Topic::Errors, Topic::Memory]);
+    let [deciding_bytes, other_bytes] = whose_bytes::sections(recording, headline.topic);
+    let sections = vec![
+        layout::tiles(&headline),
+        plots.deciding,
+        deciding_bytes,
+        Section::notices(figures.warnings.iter().map(Notice::warning)),
+        expectations::section(figures),
+        highest_rate::section(recording),
+        application::section(variants),
+        clients::section(recording),
+        survival::section(recording, variants).folded_if(!is_about(&[Topic::Survival])),
+        load::section(variants, &headline.phases, recording.plan.has_own_plans())
+            .folded_if(!is_load),
+        totals::transactions(recording),
+        totals::connections(recording),
+        totals::bytes(recording, &headline),
+        replayed_log::section(recording),
+        pubsub::section(variants)
+            .detail_if(is_summed_up)
+            .folded_if(is_summed_up),
+        verified_values::section(variants).folded_if(!is_about(&[Topic::Errors])),
+        lost_writes::section(variants)
+            .detail_if(is_summed_up)
+            .folded_if(!is_outage),
+        lost_writes::counters_section(variants)
+            .detail_if(is_summed_up)
+            .folded_if(!is_outage),
+        cluster_events::section(recording)
+            .detail_if(is_summed_up)
+            .folded_if(is_summed_up),
+        cluster_balance::section(recording).folded_if(!is_about(&[Topic::Balance, Topic::Resize])),
+        key_frequency::section(variants).folded_if(true),
+        plots.supporting,
+        plots.others,
+        other_bytes,
+        environment::section(recording, is_page),
+    ];
+    Document {
+        name: format!("{} – cachebench", figures.workload),
+        title: title(&figures.question, &figures.workload),
+        verdict: None,
+        subject: detail(format!("{} on {}", figures.workload, figures.server)),
+        answer: Text::from(&figures.answer),
+        caveat: caveat(&figures.outcome),
+        sections,
+        version: Some(recording.cachebench.clone()),
+    }
+}
+
+fn title(question: &str, workload: &str) -> Text {
+    if question.is_empty() {
+        workload
+    } else {
+        question
+    }
+    .into()
+}
+
+fn caveat(outcome: &Outcome) -> Option<Notice> {
+    match outcome {
+        Outcome::Complete => None,
+        Outcome::Interrupted => Some(Notice::caution(
+            "interrupted",
+            "the results so far are below",
+        )),
+        Outcome::Failed(why) => Some(Notice {
+            tone: Tone::Bad,
+            label: "failed",
+            text: Text::from(why) + detail(". The results so far are below."),
+        }),
+    }
+}
+
+/// Returns the JSON Schema (draft 7) of a result that a subcommand prints as JSON.
+#[must_use]
+pub fn schema_of<T: schemars::JsonSchema>() -> schemars::Schema {
+    schemars::generate::SchemaSettings::draft07()
+        .for_serialize()
+        .into_generator()
+        .into_root_schema_for::<T>()
+}
+
+/// The file name of the HTML page in the folder of a report.
+pub const PAGE_FILE: &str = "report.html";
+
+/// Why a report could not be created.
+#[derive(Debug, thiserror::Error)]
+pub enum ReportError {
+    /// A file could not be written.
+    #[error(transparent)]
+    Write(#[from] WriteError),
+    /// A plot could not be drawn.
+    #[error(transparent)]
+    Plot(#[from] PlotError),
+}
+
+/// Writes the CSV files, `plots/NAME.svg` and finally `report.html` into `folder`. Returns the names of the files.
+///
+/// # Errors
+/// When a file cannot be written. Files written before that are kept.
+pub fn write(recording: &Recording, folder: &Path) -> Result<Vec<PathBuf>, ReportError> {
+    write_with_progress(recording, &[], folder, &mut |_| {})
+}
+
+/// Like [`write`](fn@write). The page also shows `tables`. `progress` gets the share of the work that is done, if there is much of it.
+pub(crate) fn write_with_progress(
+    recording: &Recording,
+    tables: &[KeyTable],
+    folder: &Path,
+    progress: &mut dyn FnMut(f64),
+) -> Result<Vec<PathBuf>, ReportError> {
+    let mut files = write_tables_with_progress(recording, folder, progress)?;
+    let plots = layout::plots(recording, &headline::of(recording))?;
+    for plot in &plots {
+        let path = folder.join("plots").join(format!("{}.svg", plot.name));
+        files.push(write_file(&path, |out| {
+            out.write_all(plot::for_file(&plot.svg).as_bytes())
+        })?);
+    }
+    let page = describe(recording, &Figures::of(recording), Some(&plots));
+    let page = document::html::render(&key_patterns::added_to(page, tables));
+    files.push(write_file(&folder.join(PAGE_FILE), |out| {
+        out.write_all(page.as_bytes())
+    })?);
+    Ok(files)
+}

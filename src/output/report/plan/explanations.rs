@@ -1,0 +1,241 @@
+//! The sections that explain an order: the open questions, the check against today, the patterns of keys, other TTLs and policies,
+//! and the warming of empty nodes.
+
+use super::sections::{layout, rate};
+use super::sentence::duration;
+use crate::model::stats::format;
+use crate::output::plot::plan::words;
+use crate::output::report::document::{
+    Block, Cell, Column, MISSING, RowStyle, Section, TableOf, Text, Tone, detail, either, literal,
+    prose,
+};
+use crate::prediction::sizing::answer::{Answer, Order};
+use crate::prediction::sizing::details::{
+    Compared, Details, PatternFigures, PatternResult, TodayCheck,
+};
+
+/// Fewer keys per second are shown as none.
+const RATE_MIN: f64 = 0.001;
+
+/// Adds the columns that say what to order in each case, and what that achieves.
+fn with_orders<T>(
+    table: TableOf<T>,
+    answer: &Answer,
+    of: impl Fn(&T) -> (&Order, Option<f64>),
+) -> TableOf<T> {
+    table
+        .column("order", |row| match of(row).0 {
+            order if order.satisfies_goal => Cell::from(either(words::order(order), layout(order))),
+            _ => Cell::from("none is enough"),
+        })
+        .column(Column::figures("keys need").if_room(), |row| {
+            Cell::or_missing(of(row).1.map(format::redis_memory))
+        })
+        .column(Column::figures("hit ratio").if_room(), |row| {
+            words::hit_ratio(of(row).0.hit_ratio.value)
+        })
+        .column("database", |row| rate(of(row).0.database_per_s.value))
+        .column_if(
+            answer.question.has_price_list,
+            detail("price ") + "per month",
+            |row| words::price(answer, of(row).0),
+        )
+}
+
+fn style(is_planned: bool) -> RowStyle {
+    if is_planned {
+        RowStyle::Chosen
+    } else {
+        RowStyle::Other
+    }
+}
+
+pub(super) fn questions(answer: &Answer, details: &Details) -> Section {
+    if details.open_questions.is_empty() {
+        return Section::default();
+    }
+    let mut section = Section::headed("Open questions");
+    for open in &details.open_questions {
+        let table = TableOf::new(open.answers.iter().enumerate())
+            .styles(|(place, _)| style(*place == 0))
+            .column(Column::words("answer").detail(), |(_, one)| {
+                one.answer.clone()
+            })
+            .column(Column::words("say it with"), |(_, one)| {
+                literal(&one.options)
+            });
+        let table = with_orders(table, answer, |(_, one)| {
+            (&one.order, one.needed_cache_bytes)
+        });
+        section = section.with(prose(&open.question)).with(table);
+    }
+    section.caption("No source shows this. The order is for the first answer to each question, which is the worse one.")
+}
+
+/// `more` is a further row: its name, and the figures of the server and of the model.
+pub(super) fn today(check: &TodayCheck, more: Option<(&'static str, String, String)>) -> Section {
+    let row = |name: &'static str, figure: Option<Compared>, shown: fn(f64) -> String| {
+        figure.map(|figure| (name, shown(figure.server), shown(figure.model)))
+    };
+    let rows = [
+        row("hit ratio", check.hit_ratio, words::hit_ratio),
+        row("keys", check.keys, format::short),
+        row("evicted and expired keys", check.removed_per_s, small_rate),
+        more,
+    ];
+    let rows: Vec<_> = rows.into_iter().flatten().collect();
+    if rows.is_empty() {
+        return Section::default();
+    }
+    let table = TableOf::new(rows)
+        .column(Column::words("today"), |(name, ..)| *name)
+        .column("server", |(_, server, _)| server.clone())
+        .column("model", |(.., model)| model.clone());
+    Section::new("Check against today").with(table).caption(
+        "The model is fitted to today's traffic and must reproduce what the server has counted. This is necessary for a good \
+         prediction, but does not prove it.",
+    )
+}
+
+pub(super) fn small_rate(per_s: f64) -> String {
+    match per_s {
+        ..RATE_MIN => "0/s".to_owned(),
+        ..10.0 => format!("{}/s", format::short((per_s * 1000.0).round() / 1000.0)),
+        _ => rate(per_s),
+    }
+}
+
+pub(super) fn patterns(details: &Details) -> Section {
+    if details.patterns.is_empty() {
+        return Section::default();
+    }
+    let both = |figure: fn(&PatternFigures) -> Option<f64>, shown: fn(f64) -> String| {
+        move |one: &&PatternResult| match [&one.today, &one.sale]
+            .map(|figures| figure(figures).map(shown))
+        {
+            [None, None] => MISSING.to_owned(),
+            [today, sale] => format!(
+                "{} → {}",
+                today.as_deref().unwrap_or(MISSING),
+                sale.as_deref().unwrap_or(MISSING)
+            ),
+        }
+    };
+    let lost = |one: &&PatternResult| match one.is_never_evicted {
+        true => "never evicted".to_owned(),
+        false => both(|figures| figures.lost_per_s, small_rate)(one),
+    };
+    let has_hit_ratios = details
+        .patterns
+        .iter()
+        .any(|one| one.sale.hit_ratio.is_some());
+    let table = TableOf::new(&details.patterns)
+        .column(Column::words(either("pattern", "today → sale")), |one| {
+            literal(&one.pattern)
+        })
+        .column(Column::figures("TTL").detail(), |one| {
+            one.ttl_s.map_or("none".to_owned(), format::long_seconds)
+        })
+        .column(
+            Column::figures("keys").if_room(),
+            both(|figures| figures.keys.map(f64::round), format::short),
+        )
+        .column(
+            "memory",
+            both(|figures| figures.memory_bytes, format::redis_memory),
+        )
+        .column_if(
+            has_hit_ratios,
+            "hit ratio",
+            both(|figures| figures.hit_ratio, words::hit_ratio),
+        )
+        .column(
+            "database",
+            both(|figures| figures.database_per_s, small_rate),
+        )
+        .column(Column::figures("lost").if_room(), lost);
+    let without_log = if has_hit_ratios {
+        ""
+    } else {
+        " The hit ratio of each pattern needs a log."
+    };
+    Section::new("By pattern, today → at the sale").with(table).caption(format!(
+        "Lost keys are evicted although they are used again before their TTL ends. For a page that is one more miss; for a session or \
+         a cart it is a visitor who has to start again.{without_log}"
+    ))
+}
+
+/// Names the cheapest change that satisfies the goal, with what else it does, if that is cheaper than no change.
+pub(super) fn cheapest_change(answer: &Answer, details: &Details) -> Option<String> {
+    let change = details
+        .changes
+        .get(details.cheapest_change.filter(|place| *place > 0)?)?;
+    let price = change
+        .order
+        .price_per_month
+        .map(|_| format!(" for {} per month", words::price(answer, &change.order)));
+    let sentence = format!(
+        "The cheapest change that meets the goal is `{}`, with {}{}.",
+        change.options,
+        words::order(&change.order),
+        price.unwrap_or_default()
+    );
+    Some([&[sentence][..], &change.consequences].concat().join(" "))
+}
+
+pub(super) fn changes(answer: &Answer, details: &Details) -> Section {
+    if details.changes.is_empty() {
+        return Section::default();
+    }
+    let table = TableOf::new(&details.changes)
+        .styles(|one| style(one.is_planned))
+        .column(Column::words("what if"), |one| match one.options.as_str() {
+            "" => Text::from("no change"),
+            options => literal(options),
+        });
+    let table = with_orders(table, answer, |one| (&one.order, one.needed_cache_bytes));
+    let verdict =
+        cheapest_change(answer, details).unwrap_or_else(|| match details.cheapest_change {
+            Some(_) => "None of these changes makes the order cheaper.".to_owned(),
+            None => "None of these changes meets the goal.".to_owned(),
+        });
+    let others = details.changes.iter().enumerate();
+    let others = others.filter(|(place, one)| {
+        Some(*place) != details.cheapest_change && !one.consequences.is_empty() && !one.is_planned
+    });
+    let others =
+        others.map(|(_, one)| format!("`{}`: {}", one.options, one.consequences.join(" ")));
+    Section::new("What if")
+        .with(table)
+        .with(prose(&verdict))
+        .with(Block::list(Tone::Quiet, others))
+}
+
+pub(super) fn warming(details: &Details) -> Section {
+    let Some(warming) = details
+        .warming
+        .filter(|warming| warming.extra_requests >= 1.0)
+    else {
+        return Section::default();
+    };
+    let time = |seconds: f64| duration(seconds.max(1.0));
+    let mut text = format!(
+        "Empty nodes are warm after {} of the sale's traffic. The database gets {} at first, and {} requests more than with warm \
+         nodes.",
+        time(warming.seconds),
+        rate(warming.peak_per_s),
+        format::estimated_count(warming.extra_requests)
+    );
+    if let Some((over_s, preload_s)) = warming
+        .over_limit_s
+        .filter(|seconds| *seconds > 0.0)
+        .zip(warming.preload_s)
+    {
+        text += &format!(
+            " It is above its limit for {}. To avoid that, fill the nodes before the sale, which takes at least {} at that limit.",
+            time(over_s),
+            time(preload_s)
+        );
+    }
+    Section::new("Warming empty nodes").with(Text::from(text))
+}

@@ -1,0 +1,38 @@
+//! The page of a plan whose model does not reproduce today's server. It has both side by side, and no order.
+
+use std::path::{Path, PathBuf};
+
+use super::explanations;
+use crate::model::stats::format;
+use crate::output::plot::{self, Plot};
+use crate::output::report::ReportError;
+use crate::output::report::document::{Document, Section, detail, prose};
+use crate::prediction::sizing::details::{Mismatch, Quantity};
+
+const TITLE: &str = "No order: the sources disagree";
+
+/// Writes the page and its plot into `folder`. Returns the names of the files, that of the page first.
+pub(crate) fn write(mismatch: &Mismatch, folder: &Path) -> Result<Vec<PathBuf>, ReportError> {
+    let plots = plot::plan::of_mismatch(mismatch);
+    super::write_page(&describe(mismatch, &plots), &plots, folder)
+}
+
+fn describe(mismatch: &Mismatch, plots: &[Plot]) -> Document {
+    let cause = mismatch.cause.map(|(name, quantity, figure)| {
+        let shown = match quantity {
+            Quantity::Bytes => format::redis_memory,
+            Quantity::PerSecond => explanations::small_rate,
+        };
+        (name, shown(figure.server), shown(figure.model))
+    });
+    Document {
+        title: detail(TITLE),
+        name: TITLE.to_owned(),
+        answer: prose(&format!("There is no order, because {}.", mismatch.reason)),
+        sections: vec![
+            explanations::today(&mismatch.check, cause),
+            Section::plots(plots),
+        ],
+        ..Document::default()
+    }
+}

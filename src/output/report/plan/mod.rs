@@ -1,0 +1,60 @@
+//! Shows the answer of `cachebench plan`: [`sentence`] says what to order, `steps` what to do next, and `sections` describes the whole
+//! answer, for the terminal ([`text`]) and as an HTML page for somebody who signs orders ([`page`]).
+
+mod explanations;
+pub(crate) mod mismatch;
+pub(crate) mod page;
+pub(crate) mod sections;
+pub(crate) mod sentence;
+mod steps;
+#[cfg(test)]
+mod tests;
+pub(crate) mod text;
+
+use std::io::Write as _;
+use std::path::{Path, PathBuf};
+
+use super::ReportError;
+use super::document::Document;
+use crate::model::recording::write::write_file;
+use crate::output::plot::{self, Plot};
+use crate::prediction::sizing::answer::Answer;
+use crate::prediction::sizing::details::Details;
+
+/// The file name of the HTML page.
+pub const PAGE_FILE: &str = "plan.html";
+
+/// Writes the page and the plots into `folder`. Returns the names of the files.
+///
+/// # Errors
+/// When a file cannot be written. Files written before that are kept.
+pub fn write(answer: &Answer, folder: &Path) -> Result<Vec<PathBuf>, ReportError> {
+    write_detailed(answer, &Details::default(), folder)
+}
+
+pub(crate) fn write_detailed(
+    answer: &Answer,
+    details: &Details,
+    folder: &Path,
+) -> Result<Vec<PathBuf>, ReportError> {
+    let plots = plot::plan::with_details(answer, details)?;
+    write_page(&sections::describe(answer, details, &plots), &plots, folder)
+}
+
+fn write_page(
+    document: &Document,
+    plots: &[Plot],
+    folder: &Path,
+) -> Result<Vec<PathBuf>, ReportError> {
+    let page = super::document::html::render(document);
+    let mut files = vec![write_file(&folder.join(PAGE_FILE), |out| {
+        out.write_all(page.as_bytes())
+    })?];
+    for plot in plots {
+        let path = folder.join("plots").join(format!("{}.svg", plot.name));
+        files.push(write_file(&path, |out| {
+            out.write_all(plot::for_file(&plot.svg).as_bytes())
+        })?);
+    }
+    Ok(files)
+}

@@ -1,0 +1,249 @@
+//! Describes the answer of `cachebench plan`: the sentence, the possible orders, the assumptions, and what to do next.
+
+use super::explanations;
+use super::sentence::{detailed_sentence, duration, recovery_s, second_answer};
+use super::steps::steps;
+use crate::model::stats::format;
+use crate::output::plot::Plot;
+use crate::output::plot::plan::{selection, words};
+use crate::output::report::document::{
+    Block, Cell, Column, Document, Notice, RowStyle, Section, TableOf, Text, Tile, Tone, detail,
+    either, prose, strong,
+};
+use crate::prediction::sizing::answer::{
+    Answer, Assumption, AssumptionCase, Goal, Order, SourceKind,
+};
+use crate::prediction::sizing::details::Details;
+
+const CAPTION: &str = "The hit ratio is the share of reads that find their key in the cache. All other reads reach the \
+    database, unless --database names only some keys. An interval such as 91.2 to 94.4 contains the true value nine times in ten. 1 GB is 1024³ bytes.";
+
+pub(crate) fn describe(answer: &Answer, details: &Details, plots: &[Plot]) -> Document {
+    let factor = words::traffic_factor(answer.question.traffic_factor);
+    let title = format!("How much cache for {factor} traffic?");
+    let notes = answer
+        .notes
+        .iter()
+        .map(|note| Notice::caution("note", note));
+    let steps = steps(answer, details)
+        .iter()
+        .map(|step| prose(step))
+        .collect();
+    let (first, others) = plots.split_at(plots.len().min(2));
+    Document {
+        title: detail(&title),
+        name: title,
+        answer: with_strong_order(answer, details),
+        sections: vec![
+            Section::default().detail(Block::Tiles(tiles(answer))),
+            Section::notices(notes),
+            orders(answer, details),
+            explanations::questions(answer, details),
+            Section::plots(first),
+            explanations::today(&details.today_check, None),
+            explanations::patterns(details),
+            explanations::changes(answer, details),
+            explanations::warming(details),
+            assumptions(answer).folded_if(true),
+            Section::headed("Next steps").with(Block::Steps(steps)),
+            Section::new("More plots").with_plots(others),
+            Section::background("Where the numbers come from")
+                .with(Block::Sentence(Tone::Quiet, basis(answer, details).into()))
+                .caption(CAPTION),
+        ],
+        ..Document::default()
+    }
+}
+
+fn with_strong_order(answer: &Answer, details: &Details) -> Text {
+    let (sentence, order) = (
+        detailed_sentence(answer, details),
+        words::order(&answer.order),
+    );
+    match sentence.split_once(&order) {
+        Some((before, after)) => Text::from(before) + strong(&order) + prose(after),
+        None => prose(&sentence),
+    }
+}
+
+/// Returns the most important numbers of the recommended order.
+fn tiles(answer: &Answer) -> Vec<Tile> {
+    let order = &answer.order;
+    let limit = match answer.question.goal {
+        Goal::DatabaseLimitPerS(limit) => format!("limit: {}", rate(limit)),
+        Goal::NearBestHitRatio(_) => format!(
+            "{} to {}",
+            format::estimated_count(order.database_per_s.low),
+            format::estimated_count(order.database_per_s.high)
+        ),
+    };
+    let recovery = recovery_s(answer).map(|time| format!(", for {}", duration(time)));
+    let recovery = format!("to the database{}", recovery.unwrap_or_default());
+    let tile = |name: &str, value, note| Tile {
+        name: name.to_owned(),
+        value,
+        note,
+        is_bad: false,
+    };
+    let price = order.price_per_month.map(|_| {
+        tile(
+            "price per month",
+            words::price(answer, order),
+            "all nodes, list price".to_owned(),
+        )
+    });
+    let others = [
+        tile(
+            "hit ratio",
+            words::hit_ratio(order.hit_ratio.value),
+            interval(order),
+        ),
+        tile("database", rate(order.database_per_s.value), limit),
+        tile(
+            "if a node is lost",
+            rate(answer.node_loss.peak_per_s),
+            recovery,
+        ),
+    ];
+    price.into_iter().chain(others).collect()
+}
+
+pub(super) fn rate(per_s: f64) -> String {
+    format!("{}/s", format::estimated_count(per_s))
+}
+
+fn interval(order: &Order) -> String {
+    words::percent_interval(order.hit_ratio.low, order.hit_ratio.high)
+}
+
+/// Describes the goal and the data from which the answer was computed.
+fn basis(answer: &Answer, details: &Details) -> String {
+    let (basis, question) = (&answer.basis, &answer.question);
+    let observed = format::short(basis.observations as f64);
+    let source = match basis.source {
+        SourceKind::Requests if basis.duration_s > 0.0 => {
+            format!("{observed} requests in {}", duration(basis.duration_s))
+        }
+        SourceKind::Requests => format!("{observed} requests"),
+        SourceKind::KeySample => format!("a sample of {observed} keys"),
+    };
+    format!(
+        "Goal: {}. Computed from {source}. Today: {} requests/s at the busiest time, and {} keys{} that need {} each. Server \
+         to order: {}.",
+        goal(answer),
+        format::estimated_count(basis.requests_per_s),
+        format::short(basis.keys as f64),
+        if basis.source == SourceKind::Requests {
+            " in these requests"
+        } else {
+            ""
+        },
+        format::redis_memory(basis.mean_key_bytes),
+        details.server_name.unwrap_or(question.server.name()),
+    )
+}
+
+/// Describes the goal of the order.
+fn goal(answer: &Answer) -> String {
+    match answer.question.goal {
+        Goal::DatabaseLimitPerS(limit) => {
+            format!(
+                "at most {} requests/s for the database",
+                format::estimated_count(limit)
+            )
+        }
+        Goal::NearBestHitRatio(difference) => format!(
+            "a hit ratio at most {} below the best possible, because no database limit was given",
+            words::points(difference)
+        ),
+    }
+}
+
+/// Returns in a few words how an order compares to the recommended one.
+fn verdict(answer: &Answer, order: &Order) -> &'static str {
+    if *order == answer.order {
+        if order.satisfies_goal {
+            "order this"
+        } else {
+            "the best"
+        }
+    } else if !order.satisfies_goal && selection::is_undecided(answer, order) {
+        "uncertain"
+    } else if !order.satisfies_goal {
+        "too small"
+    } else if answer.cautious_order.as_ref() == Some(order) {
+        "to be safe"
+    } else {
+        "enough"
+    }
+}
+
+/// The price and the type of the nodes are only known with a price list.
+fn orders(answer: &Answer, details: &Details) -> Section {
+    let mut candidates = answer.candidates.iter();
+    let has_prices = candidates.any(|order| order.price_per_month.is_some());
+    let name = Column::figures(either("order", "possible orders"));
+    let name = if has_prices {
+        name.notes("node type")
+    } else {
+        name
+    };
+    let table = TableOf::new(selection::orders(answer))
+        .styles(|order| match **order == answer.order {
+            true => RowStyle::Chosen,
+            false => RowStyle::Other,
+        })
+        .column(name, |order| {
+            Cell::from(either(words::order(order), layout(order))).note(Some(&order.node_type))
+        })
+        .column(
+            Column::figures("hit ratio").notes("90% interval"),
+            |order| Cell::from(words::hit_ratio(order.hit_ratio.value)).note(Some(interval(order))),
+        )
+        .column("database", |order| rate(order.database_per_s.value))
+        .column_if(has_prices, detail("price ") + "per month", |order| {
+            words::price(answer, order)
+        })
+        .column(Column::words(detail("verdict")), |order| {
+            verdict(answer, order)
+        });
+    let second = second_answer(answer)
+        .filter(|_| details.open_questions.is_empty())
+        .map(Text::from);
+    Section::new("Possible orders").with(table).with_all(second)
+}
+
+/// Returns the numbers of masters and replicas, and the size of the nodes: `3 + 3 of 26 GB`.
+pub(super) fn layout(order: &Order) -> String {
+    let replicas = match order.replicas {
+        0 => String::new(),
+        replicas => format!(" + {replicas}"),
+    };
+    let size = format::redis_memory(order.node_bytes as f64);
+    format!("{}{replicas} of {size}", order.masters)
+}
+
+/// Shows the memory that each node needs at the extreme values of each assumption, if any of them changes the answer.
+fn assumptions(answer: &Answer) -> Section {
+    if !selection::is_movable(answer) {
+        return Section::default();
+    }
+    let table = TableOf::new(&answer.assumptions)
+        .column("what moves the answer", |one| one.kind.name())
+        .column("assumed", |one| one.kind.value(one.assumed))
+        .column("a node needs at best", |one| needed(answer, one, &one.low))
+        .column("at worst", |one| needed(answer, one, &one.high));
+    Section::new("Assumptions").with(table)
+}
+
+/// Returns the memory that a node needs if an assumption has a given value: `38 GB at 30%`.
+fn needed(answer: &Answer, assumption: &Assumption, case: &AssumptionCase) -> String {
+    let value = assumption.kind.value(case.value);
+    match case.node_bytes {
+        Some(bytes) => format!("{} at {value}", format::redis_memory(bytes as f64)),
+        None if selection::is_undecided(answer, &answer.order) => {
+            format!("perhaps never enough at {value}")
+        }
+        None => format!("never enough at {value}"),
+    }
+}

@@ -1,0 +1,224 @@
+//! Says in a few sentences what to order, what that achieves, and what is least certain.
+
+use crate::model::stats::format;
+use crate::output::plot::plan::selection::{is_undecided, may_be_enough};
+use crate::output::plot::plan::words;
+use crate::prediction::sizing::answer::{
+    Answer, Assumption, AssumptionKind, Goal, Order, SourceKind, VisitorCase,
+};
+use crate::prediction::sizing::details::Details;
+
+/// The longest time in seconds that counts as a moment.
+const MOMENT_S: f64 = 60.0;
+/// The database load counts as normal if it is at most this number of times the load before the loss of a node.
+const RECOVERED: f64 = 1.25;
+
+/// Returns what to order and why, such as: "For 6x traffic (42k requests/s) order 3 masters + 3 replicas of 26 GB with
+/// allkeys-lfu: hit ratio 93.1% (91.2 to 94.4), 2,900 requests/s for the database, 16k/s for a moment if a node is lost."
+#[must_use]
+pub fn sentence(answer: &Answer) -> String {
+    detailed_sentence(answer, &Details::default())
+}
+
+/// Like [`sentence`], with the open questions and with a change that is better than the order.
+pub(super) fn detailed_sentence(answer: &Answer, details: &Details) -> String {
+    let traffic = format!(
+        "{} traffic ({} requests/s)",
+        words::traffic_factor(answer.question.traffic_factor),
+        format::estimated_count(answer.requests_per_s)
+    );
+    let (order, policy) = (words::order(&answer.order), &answer.question.policy);
+    let achieved = achieved(answer);
+    let main = if answer.order.satisfies_goal {
+        format!("For {traffic} order {order} with {policy}: {achieved}.")
+    } else {
+        let unsatisfied = unsatisfied(answer);
+        format!("For {traffic} {unsatisfied} is {order} with {policy}: {achieved}.")
+    };
+    let open = details.open_questions.iter().find(|open| {
+        open.answers[1].order.node_bytes != answer.order.node_bytes
+            || open.answers[1].order.masters != answer.order.masters
+    });
+    let uncertain = match open {
+        Some(open) => Some(format!(
+            "This is for the worse answer to an open question; with `{}`, {}.",
+            open.answers[1].options,
+            enough(&open.answers[1].order)
+        )),
+        None => least_certain(answer),
+    };
+    let change = super::explanations::cheapest_change(answer, details)
+        .filter(|_| !answer.order.satisfies_goal);
+    [Some(main), change.or(uncertain)]
+        .into_iter()
+        .flatten()
+        .collect::<Vec<_>>()
+        .join(" ")
+}
+
+fn enough(order: &Order) -> String {
+    match order.satisfies_goal {
+        true => format!("order {}", words::order(order)),
+        false => "no order is enough either".to_owned(),
+    }
+}
+
+/// Says that no order satisfies the goal, or that the data do not show whether one does. The best order follows.
+fn unsatisfied(answer: &Answer) -> String {
+    let goal = match answer.question.goal {
+        Goal::DatabaseLimitPerS(limit) => {
+            format!(
+                "keeps the database below {}/s",
+                format::estimated_count(limit)
+            )
+        }
+        Goal::NearBestHitRatio(_) => "comes close to the best hit ratio".to_owned(),
+    };
+    match answer.basis.source {
+        _ if !is_undecided(answer, &answer.order) => {
+            format!("no possible order {goal}. The best")
+        }
+        SourceKind::KeySample => format!(
+            "the sample of keys cannot tell whether any order {goal}; a trace of MONITOR can. The best guess"
+        ),
+        SourceKind::Requests => format!(
+            "the data cannot tell whether any order {goal}; a longer trace can. The best guess"
+        ),
+    }
+}
+
+/// Returns what the recommended order achieves.
+fn achieved(answer: &Answer) -> String {
+    let (order, loss) = (&answer.order, &answer.node_loss);
+    let peak = format::estimated_count(loss.peak_per_s);
+    let node_lost = match recovery_s(answer) {
+        Some(recovery_s) if recovery_s <= MOMENT_S => format!("{peak}/s for a moment"),
+        Some(recovery_s) => format!("up to {peak}/s for {}", duration(recovery_s)),
+        None => format!("up to {peak}/s for a long time"),
+    };
+    format!(
+        "hit ratio {} ({}), {} requests/s for the database, {node_lost} if a node is lost",
+        words::hit_ratio(order.hit_ratio.value),
+        words::percent_interval(order.hit_ratio.low, order.hit_ratio.high),
+        format::estimated_count(order.database_per_s.value),
+    )
+}
+
+/// Returns the seconds until the database load is nearly the same as before the loss of a master: until a replica has taken
+/// over if there are replicas, else until an empty node has enough keys.
+pub(super) fn recovery_s(answer: &Answer) -> Option<f64> {
+    let loss = &answer.node_loss;
+    if answer.order.replicas == 0 {
+        return loss.recovery_s;
+    }
+    let normal = RECOVERED * loss.series.first()?.promoted_replica_per_s;
+    let mut after = loss.series.iter().filter(|point| point.at_s > 0.0);
+    after
+        .find(|point| point.promoted_replica_per_s <= normal)
+        .map(|point| point.at_s)
+}
+
+/// Formats a time without more precision than an estimate has: `40 s`, `2 min`, `3 h`.
+pub(super) fn duration(seconds: f64) -> String {
+    match seconds {
+        short if short < 90.0 => format!("{short:.0} s"),
+        middle if middle < 3570.0 => format!("{:.0} min", middle / 60.0),
+        long => format!("{} h", format::short(long / 3600.0)),
+    }
+}
+
+/// Returns the assumption that changes the answer most if it is wrong, and what to order then. Returns `None` if no
+/// order is enough anyway.
+fn least_certain(answer: &Answer) -> Option<String> {
+    if !answer.order.satisfies_goal {
+        return None;
+    }
+    // An order that is already for the worse growth has nothing to fear from it.
+    let is_worst = |one: &&Assumption| {
+        one.kind == AssumptionKind::VisitorShare && one.assumed == one.high.value
+    };
+    let assumption = answer.assumptions.iter().find(|one| !is_worst(one))?;
+    let then = match (&answer.if_visitors, assumption.kind) {
+        (Some(case), AssumptionKind::VisitorShare) => if_visitors(case, answer),
+        _ => if_wrong(assumption, &answer.order),
+    };
+    Some(format!(
+        "Least certain: {}. {then}",
+        assumption.kind.question()
+    ))
+}
+
+/// Returns the second answer in detail: the order if many keys belong to one visitor each.
+pub(super) fn second_answer(answer: &Answer) -> Option<String> {
+    let case = answer
+        .if_visitors
+        .as_ref()
+        .filter(|case| case.order != answer.order)?;
+    let price = case.order.price_per_month;
+    let price = price.map(|_| format!(" for {} per month", words::price(answer, &case.order)));
+    let best = if case.order.satisfies_goal {
+        "order "
+    } else if may_be_enough(answer, &case.order) {
+        "the data cannot tell whether any order is enough; the best guess is "
+    } else {
+        "no possible order is enough; the best is "
+    };
+    Some(format!(
+        "If {} of the keys belong to one visitor each, as sessions and carts do, {best}{}{}: hit ratio {}, {} requests/s for the \
+         database.",
+        format::percent(case.visitor_share),
+        words::order(&case.order),
+        price.unwrap_or_default(),
+        words::hit_ratio(case.order.hit_ratio.value),
+        format::estimated_count(case.order.database_per_s.value),
+    ))
+}
+
+/// Returns the order for the case that many keys belong to one visitor each.
+fn if_visitors(case: &VisitorCase, answer: &Answer) -> String {
+    let share = format::percent(case.visitor_share);
+    let (order, recommended) = (&case.order, &answer.order);
+    let is_same_layout =
+        order.masters == recommended.masters && order.replicas == recommended.replicas;
+    if !order.satisfies_goal && may_be_enough(answer, order) {
+        format!("If {share} do, perhaps no order is enough.")
+    } else if !order.satisfies_goal {
+        format!("If {share} do, no possible order is enough.")
+    } else if is_same_layout && order.node_bytes == recommended.node_bytes {
+        format!("Even if {share} do, this order is enough.")
+    } else if is_same_layout {
+        format!(
+            "If {share} do, order nodes of {}.",
+            format::redis_memory(order.node_bytes as f64)
+        )
+    } else {
+        format!("If {share} do, order {}.", words::order(order))
+    }
+}
+
+/// Returns how much memory a node needs if the true value of the assumption is the plausible one that needs the most
+/// memory.
+fn if_wrong(assumption: &Assumption, order: &Order) -> String {
+    let (kind, case) = (assumption.kind, &assumption.high);
+    let value = kind.value(case.value);
+    let condition = match kind {
+        AssumptionKind::VisitorShare => format!("if {value} do"),
+        AssumptionKind::Prediction => format!(
+            "if it is {} lower than predicted",
+            words::points(case.value)
+        ),
+        AssumptionKind::TrafficFactor => format!("if it is {value}"),
+        AssumptionKind::KeyBytes => format!("if it is {value}"),
+        AssumptionKind::Fragmentation => format!("if the ratio is {value}"),
+    };
+    match case.node_bytes {
+        None => format!("No amount of memory is enough {condition}."),
+        Some(bytes) if bytes <= order.node_bytes => {
+            format!("This order is enough even {condition}.")
+        }
+        Some(bytes) => format!(
+            "Each node needs {} {condition}.",
+            format::redis_memory(bytes as f64)
+        ),
+    }
+}

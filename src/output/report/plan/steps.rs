@@ -1,0 +1,107 @@
+//! Lists what to do after the answer of `cachebench plan`. Backticks enclose what is typed.
+
+use crate::model::stats::format;
+use crate::prediction::sizing::answer::{Answer, Goal, Order};
+use crate::prediction::sizing::details::{Details, KeySpaceName};
+
+const MEGABYTE: u64 = 1 << 20;
+const GIGABYTE: u64 = 1 << 30;
+const PROOF: &str = "Check the order on the new nodes before the sale: `cachebench run sale.yaml --target redis://HOST`, in the folder \
+                     of this plan. `cachebench run sale-small.yaml` checks the hit ratio without nodes.";
+
+/// Returns the next steps, the most important first.
+pub(super) fn steps(answer: &Answer, details: &Details) -> Vec<String> {
+    let steps = [
+        Some(settings(answer, details)),
+        Some(proof(details)),
+        node_loss(answer),
+        growth(answer),
+        database_limit(answer),
+        price_list(answer),
+    ];
+    steps.into_iter().flatten().collect()
+}
+
+fn proof(details: &Details) -> String {
+    match details.key_spaces.as_slice() {
+        [] | [_] => PROOF.to_owned(),
+        several => format!("{PROOF} In these files, {}.", KeySpaceName::list(several)),
+    }
+}
+
+/// Returns the settings of the ordered nodes.
+fn settings(answer: &Answer, details: &Details) -> String {
+    let maxmemory = maxmemory(&answer.order);
+    let policy = &answer.question.policy;
+    let is_asked_for = details
+        .changes
+        .iter()
+        .any(|one| one.is_planned && one.options.contains("--policy"));
+    let has_lasting_keys = details.patterns.iter().any(|one| one.ttl_s.is_none());
+    match &details.policy_today {
+        Some(today) if today == policy => format!(
+            "Set `maxmemory {maxmemory}` on each node, and keep `maxmemory-policy {policy}`."
+        ),
+        None if has_lasting_keys && !is_asked_for && policy.starts_with("allkeys-") => format!(
+            "Set `maxmemory {maxmemory}` on each node. The plan assumes `{policy}`, which also deletes keys without a TTL. If \
+             today's policy is another one, keep it, and plan again with it, as in `--maxmemory-policy volatile-lru`."
+        ),
+        _ => format!("Set `maxmemory {maxmemory}` and `maxmemory-policy {policy}` on each node."),
+    }
+}
+
+/// Returns the `maxmemory` of an order as `redis.conf` expects it, rounded down to whole megabytes.
+fn maxmemory(order: &Order) -> String {
+    match order.maxmemory_bytes {
+        bytes if bytes >= GIGABYTE && bytes % GIGABYTE < MEGABYTE => {
+            format!("{}gb", bytes / GIGABYTE)
+        }
+        bytes if bytes >= MEGABYTE => format!("{}mb", bytes / MEGABYTE),
+        bytes => bytes.to_string(),
+    }
+}
+
+/// Warns if the loss of a master overloads the database.
+fn node_loss(answer: &Answer) -> Option<String> {
+    let Goal::DatabaseLimitPerS(limit) = answer.question.goal else {
+        return None;
+    };
+    let peak = answer.node_loss.peak_per_s;
+    (peak > limit).then(|| {
+        format!(
+            "Prepare for the loss of a master: {} requests/s would reach the database, {} times its limit. Let the application \
+             limit its requests to the database, or order more but smaller masters.",
+            format::estimated_count(peak),
+            times(peak / limit)
+        )
+    })
+}
+
+/// Formats a ratio with two significant digits: `5.4`, `16`.
+fn times(ratio: f64) -> String {
+    if ratio < 9.95 {
+        format!("{ratio:.1}")
+    } else {
+        format::estimated_count(ratio)
+    }
+}
+
+/// Asks which keys belong to one visitor each, if the answer contains a second order for the case that many do.
+fn growth(answer: &Answer) -> Option<String> {
+    let text = "Say which keys belong to one visitor each, such as `--growth 'session:*=per_visitor'`, and which do not, such as \
+                `--growth '*=same'`: `cachebench plan` then gives one answer instead of two.";
+    answer.if_visitors.is_some().then(|| text.to_owned())
+}
+
+fn database_limit(answer: &Answer) -> Option<String> {
+    let is_unknown = matches!(answer.question.goal, Goal::NearBestHitRatio(_));
+    let text = "Say how many requests per second the database can take, such as `--database-limit 3k/s`: a smaller order may be \
+                enough.";
+    is_unknown.then(|| text.to_owned())
+}
+
+fn price_list(answer: &Answer) -> Option<String> {
+    let text = "Give the price list of your provider with `--nodes nodes.csv` (columns `name,memory,price`): the answer then \
+                names the cheapest nodes.";
+    (!answer.question.has_price_list).then(|| text.to_owned())
+}

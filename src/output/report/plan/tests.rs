@@ -1,0 +1,192 @@
+//! Tests of the sentence in all its variants, of the width of the text, and of the parts of the page.
+
+use super::page::page;
+use super::sentence::sentence;
+use super::text::summary;
+use crate::output::plot;
+use crate::output::plot::plan::words;
+use crate::output::plot::svg_checks::elements;
+use crate::prediction::sizing::answer::{Answer, AssumptionKind, SourceKind};
+use crate::prediction::sizing::fixture;
+
+fn text(answer: &Answer, columns: usize) -> String {
+    anstream::adapter::strip_str(&summary(answer, columns)).to_string()
+}
+
+fn whole_page(answer: &Answer) -> String {
+    page(answer, &plot::plan::all(answer).unwrap())
+}
+
+#[test]
+fn the_sentence_says_what_to_order_and_why() {
+    assert_eq!(
+        sentence(&fixture::answer()),
+        "For 6x traffic (42k requests/s) order 3 masters + 3 replicas of 26 GB with allkeys-lfu: hit ratio 93.1% (91.2 to 94.4), \
+         2,900 requests/s for the database, 16k/s for a moment if a node is lost. Least certain: how many keys belong to one \
+         visitor each. If 30% do, order nodes of 40 GB."
+    );
+}
+
+#[test]
+fn the_sentence_names_the_order_for_keys_of_visitors() {
+    let end = |change: fn(&mut Answer)| {
+        let mut answer = fixture::answer();
+        change(&mut answer);
+        let sentence = sentence(&answer);
+        sentence.split_once("each. ").unwrap().1.to_owned()
+    };
+    fn case(answer: &mut Answer) -> &mut crate::prediction::sizing::answer::Order {
+        &mut answer.if_visitors.as_mut().unwrap().order
+    }
+    assert_eq!(
+        end(|answer| case(answer).masters = 4),
+        "If 30% do, order 4 masters + 3 replicas of 40 GB."
+    );
+    assert_eq!(
+        end(|answer| case(answer).node_bytes = 26 << 30),
+        "Even if 30% do, this order is enough."
+    );
+    assert_eq!(
+        end(|answer| case(answer).satisfies_goal = false),
+        "If 30% do, perhaps no order is enough."
+    );
+    assert_eq!(
+        end(|answer| {
+            case(answer).satisfies_goal = false;
+            case(answer).database_per_s.low = 3100.0;
+        }),
+        "If 30% do, no possible order is enough."
+    );
+}
+
+#[test]
+fn the_sentence_names_any_other_assumption() {
+    let end = |kind: AssumptionKind, node_gb: Option<u64>| {
+        let mut answer = fixture::answer();
+        answer.assumptions.retain(|one| one.kind == kind);
+        answer.assumptions[0].high.node_bytes = node_gb.map(|size| size << 30);
+        let sentence = sentence(&answer);
+        sentence.split_once("Least certain: ").unwrap().1.to_owned()
+    };
+    assert_eq!(
+        end(AssumptionKind::TrafficFactor, Some(35)),
+        "how much traffic comes. Each node needs 35 GB if it is 8x."
+    );
+    assert_eq!(
+        end(AssumptionKind::Prediction, None),
+        "how the hit ratio changes with more traffic. No amount of memory is enough if it is 1.9 points lower than predicted."
+    );
+    assert_eq!(
+        end(AssumptionKind::KeyBytes, Some(26)),
+        "how much memory a key needs. This order is enough even if it is 1.27 KB."
+    );
+}
+
+#[test]
+fn the_sentence_admits_that_no_order_is_enough() {
+    let mut answer = fixture::answer();
+    (answer.order.satisfies_goal, answer.order.replicas) = (false, 0);
+    answer.node_loss.recovery_s = Some(180.0);
+    answer.assumptions.clear();
+    assert_eq!(
+        sentence(&answer),
+        "For 6x traffic (42k requests/s) no possible order keeps the database below 3,000/s. The best is 3 masters of 26 GB with \
+         allkeys-lfu: hit ratio 93.1% (91.2 to 94.4), 2,900 requests/s for the database, up to 16k/s for 3 min if a node is \
+         lost."
+    );
+    answer.needed_cache_bytes = None;
+    let begins = |answer: &Answer, words: &str| {
+        sentence(answer).starts_with(&format!("For 6x traffic (42k requests/s) {words}"))
+    };
+    assert!(begins(
+        &answer,
+        "the data cannot tell whether any order keeps the database below 3,000/s; a longer trace can."
+    ));
+    answer.basis.source = SourceKind::KeySample;
+    assert!(begins(
+        &answer,
+        "the sample of keys cannot tell whether any order keeps"
+    ));
+    answer.order.database_per_s.low = 3100.0;
+    assert!(begins(&answer, "no possible order keeps"));
+}
+
+#[test]
+fn the_text_fits_its_columns_and_names_the_settings() {
+    for answer in [fixture::answer(), fixture::without_optional_parts()] {
+        for columns in [60, 80, 200] {
+            let text = text(&answer, columns);
+            let longest = text.lines().map(|line| line.chars().count()).max();
+            assert!(longest <= Some(columns), "{columns}: {text}");
+        }
+    }
+    let text = text(&fixture::answer(), 100);
+    assert!(text.contains("Set `maxmemory 18gb` and `maxmemory-policy allkeys-lfu`"));
+    assert!(text.contains("order this") && text.contains("--growth") && !text.contains("--nodes"));
+}
+
+#[test]
+fn an_undecided_answer_does_not_say_that_memory_is_never_enough() {
+    let mut answer = fixture::answer();
+    answer.assumptions[0].high.node_bytes = None;
+    let says_never = |answer: &Answer| text(answer, 200).contains("  never enough at");
+    assert!(says_never(&answer));
+    answer.order.satisfies_goal = false;
+    answer.needed_cache_bytes = None;
+    assert!(!says_never(&answer));
+    assert!(text(&answer, 200).contains("perhaps never enough at"));
+}
+
+#[test]
+fn all_prices_have_the_same_decimals() {
+    let prices = |first: f64| {
+        let mut answer = fixture::answer();
+        answer.candidates[0].price_per_month = Some(first);
+        let price = |order| words::price(&answer, order);
+        [price(&answer.candidates[0]), price(&answer.order)]
+    };
+    assert_eq!(prices(6.0), ["6", "2,940"]);
+    assert_eq!(prices(25.2), ["25.20", "2,940.00"]);
+}
+
+#[test]
+fn missing_inputs_are_asked_for() {
+    let text = text(&fixture::without_optional_parts(), 100);
+    assert!(text.contains("--nodes nodes.csv") && text.contains("--database-limit 3k/s"));
+    assert!(!text.contains("per month"));
+}
+
+/// HTML does not close some elements of the head, so only the body is checked as XML.
+#[test]
+fn the_page_is_well_formed_and_loads_nothing() {
+    for answer in [fixture::answer(), fixture::without_optional_parts()] {
+        let page = whole_page(&answer);
+        let (_, body) = page.split_once("<body>").unwrap();
+        let body = format!("<body>{}", body.strip_suffix("</html>").unwrap());
+        let pictures = elements(&body)
+            .iter()
+            .filter(|one| one.name == "figure")
+            .count();
+        assert_eq!(pictures, plot::plan::all(&answer).unwrap().len());
+        let markup = body
+            .replace("http://www.w3.org/2000/svg", "")
+            .replace("href=\"#", "");
+        for forbidden in [
+            "<script", "<link", "<img", "src=", "href=", "url(", "http:", "https:",
+        ] {
+            assert!(!markup.contains(forbidden), "{forbidden}");
+        }
+    }
+}
+
+#[test]
+fn markup_in_names_is_escaped() {
+    let mut answer = fixture::answer();
+    answer.order.node_type = "<script>alert(1)</script>".to_owned();
+    answer.candidates = vec![answer.order.clone()];
+    answer.question.policy = "<b>".to_owned();
+    answer.notes = vec!["<i>".to_owned()];
+    let page = whole_page(&answer);
+    assert!(page.contains("&lt;script&gt;alert(1)") && !page.contains("<script>alert"));
+    assert!(!page.contains("<i>") && page.contains("&lt;b&gt;"));
+}

@@ -1,0 +1,78 @@
+//! Explains why sampled LRU evicts some keys that exact LRU would have kept.
+
+use crate::model::recording::records::{Recording, VariantRecord};
+use crate::model::stats::Summary;
+
+/// The default value of `maxmemory-samples` in Redis.
+const SAMPLES: &str = "5";
+/// Agreement with exact LRU above which no explanation is shown.
+const AGREEMENT_MAX: f64 = 0.99;
+
+/// Returns a text that explains sampled LRU, with code between backticks. Returns `None` if no variant used sampled
+/// LRU, or if nearly the same keys survived as with exact LRU.
+pub(super) fn explanation(recording: &Recording) -> Option<String> {
+    let variant = recording
+        .variants
+        .iter()
+        .find(|variant| differs_from_lru(recording, variant))?;
+    let policy = directive(recording, variant, "maxmemory-policy")?;
+    let samples = directive(recording, variant, "maxmemory-samples");
+    let samples = samples.as_deref().unwrap_or(SAMPLES);
+    Some(format!(
+        "`{policy}` is an approximation of LRU: for each eviction it compares only {samples} random keys \
+         (`maxmemory-samples`) and evicts the one with the oldest last access. So it sometimes evicts a key that exact \
+         LRU would have kept."
+    ))
+}
+
+fn differs_from_lru(recording: &Recording, variant: &VariantRecord) -> bool {
+    let policy = directive(recording, variant, "maxmemory-policy");
+    let survivals = variant
+        .repetitions
+        .iter()
+        .filter_map(|one| one.survival.as_ref());
+    let agreement: Vec<f64> = survivals.map(|survival| survival.fidelity).collect();
+    policy.is_some_and(|policy| policy.ends_with("-lru"))
+        && Summary::of(&agreement).is_some_and(|agreement| agreement.mean < AGREEMENT_MAX)
+}
+
+/// Returns the value of the configuration directive `name` for a variant. A variant's own directives override the
+/// server's configuration.
+pub(super) fn directive(
+    recording: &Recording,
+    variant: &VariantRecord,
+    name: &str,
+) -> Option<String> {
+    let plan = recording.plan.of_label(&variant.label);
+    let mut set = variant.directives.iter().chain(&plan.directives);
+    let own = set
+        .find(|one| one.name == name)
+        .map(|one| one.value.clone());
+    own.or_else(|| {
+        recording
+            .server_of(&variant.label)
+            .configuration
+            .get(name)
+            .cloned()
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::model::recording::fixture;
+
+    #[test]
+    fn only_sampled_lru_is_explained() {
+        let mut recording = fixture::lru_flood();
+        let said = explanation(&recording).unwrap();
+        assert!(
+            said.contains("`allkeys-lru`") && said.contains("only 10 random keys"),
+            "{said}"
+        );
+        recording
+            .variants
+            .retain(|variant| variant.label != "allkeys-lru");
+        assert_eq!(explanation(&recording), None);
+    }
+}

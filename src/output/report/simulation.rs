@@ -1,0 +1,119 @@
+//! The results of simulated caches as a table and as JSON.
+
+use std::path::PathBuf;
+
+use schemars::JsonSchema;
+use serde::Serialize;
+
+use super::document::{Document, Notice, Section, TableOf, detail, terminal};
+use super::figures::ExpectationFigures;
+use crate::model::recording::records::{Reads, Recording, VariantRecord};
+use crate::model::stats::format;
+
+/// The misses of simulated caches.
+#[derive(Debug, Clone, PartialEq, Serialize, JsonSchema)]
+pub struct Simulation {
+    /// Number of reads that each cache received.
+    pub requests: u64,
+    /// The results of the simulated caches, one for each size and policy.
+    pub caches: Vec<CacheResult>,
+    /// The results of the workload's expectations, one per expectation and variant.
+    pub expectations: Vec<ExpectationFigures>,
+    /// Sentences that say how the results may differ from those of a server.
+    pub warnings: Vec<String>,
+    /// The paths of the written files.
+    pub files: Vec<String>,
+}
+
+/// The result of one simulated cache.
+#[derive(Debug, Clone, PartialEq, Serialize, JsonSchema)]
+pub struct CacheResult {
+    /// The number of keys for which the cache had room; absent if its size is in bytes or unlimited.
+    pub capacity_keys: Option<u64>,
+    /// The size of the cache in bytes; absent if it is a number of keys or unlimited.
+    pub capacity_bytes: Option<u64>,
+    /// The eviction policy, such as `lru`.
+    pub policy: String,
+    /// Number of reads of keys that were not in the cache.
+    pub misses: u64,
+    /// `misses` divided by the number of reads, from 0 to 1. Without reads there is no ratio: it is null in JSON, and NaN in Rust.
+    #[schemars(with = "Option<f64>")]
+    pub miss_ratio: f64,
+}
+
+impl Simulation {
+    /// Returns the results in `recording`, which was written to `files`.
+    #[must_use]
+    pub fn of(recording: &Recording, files: &[PathBuf]) -> Self {
+        let reads = recording.variants.first().map(VariantRecord::reads);
+        Self {
+            requests: reads.map_or(0, |reads| reads.hits + reads.misses),
+            caches: recording
+                .variants
+                .iter()
+                .map(|variant| CacheResult::of(recording, variant))
+                .collect(),
+            expectations: super::expectations::rows(recording),
+            warnings: recording.warnings.clone(),
+            files: files
+                .iter()
+                .map(|file| file.display().to_string())
+                .collect(),
+        }
+    }
+
+    /// Formats a table with a row for each cache, in lines of at most `columns` characters.
+    #[must_use]
+    pub fn text(&self, columns: usize) -> String {
+        terminal::render(&self.describe("", None), columns)
+    }
+
+    pub(crate) fn describe(&self, answer: &str, memory_note: Option<&str>) -> Document {
+        let table = TableOf::new(&self.caches)
+            .column("capacity", |cache| cache.size())
+            .column("policy", |cache| cache.policy.clone())
+            .column("requests", |_| format::count(self.requests))
+            .column("misses", |cache| format::count(cache.misses))
+            .column("miss ratio", |cache| match cache.miss_ratio.is_nan() {
+                true => "no reads".to_owned(),
+                false => format!("{:.2}%", 100.0 * cache.miss_ratio),
+            });
+        Document {
+            title: detail("Simulated caches"),
+            answer: answer.into(),
+            sections: vec![
+                Section::notices(self.warnings.iter().map(Notice::warning)),
+                Section::default().with(table),
+                super::whose_bytes::section(memory_note),
+            ],
+            ..Document::default()
+        }
+    }
+}
+
+impl CacheResult {
+    fn of(recording: &Recording, variant: &VariantRecord) -> Self {
+        let Reads { hits, misses } = variant.reads();
+        let repetition = variant.repetitions.first();
+        let mut directives = variant.directives.iter().chain(&recording.plan.directives);
+        let policy = directives.find(|one| one.name == "maxmemory-policy");
+        Self {
+            capacity_keys: repetition.and_then(|one| one.capacity_keys),
+            capacity_bytes: repetition
+                .map(|one| one.maxmemory_bytes)
+                .filter(|bytes| *bytes > 0),
+            policy: policy.map_or("noeviction", |one| &one.value).to_owned(),
+            misses,
+            miss_ratio: misses as f64 / (hits + misses) as f64,
+        }
+    }
+
+    fn size(&self) -> String {
+        match (self.capacity_keys, self.capacity_bytes) {
+            (Some(1), _) => "1 key".to_owned(),
+            (Some(keys), _) => format!("{} keys", format::count(keys)),
+            (None, Some(bytes)) => format::bytes(bytes as f64),
+            (None, None) => "unlimited".to_owned(),
+        }
+    }
+}

@@ -1,0 +1,27 @@
+//! Puts the figures of a run together with its answer and its expectations, which are made from them.
+
+use super::figures::{Figures, SCHEMA, variants_of};
+use super::{expectations, headline};
+use crate::model::recording::records::{Recording, Server};
+
+impl Figures {
+    /// Computes all numbers that a report about `recording` shows.
+    #[must_use]
+    pub fn of(recording: &Recording) -> Self {
+        let variants = variants_of(recording);
+        Self {
+            schema: SCHEMA.to_owned(),
+            workload: recording.plan.name.clone(),
+            question: recording.plan.question.clone(),
+            answer: headline::with_figures(recording, &variants).text(),
+            outcome: recording.outcome.clone(),
+            target: recording.of_all_servers(|server| server.target.clone()),
+            server: recording.of_all_servers(Server::product),
+            seed: recording.plan.seed,
+            variants,
+            expectations: expectations::rows(recording),
+            warnings: recording.warnings.clone(),
+            files: Vec::new(),
+        }
+    }
+}

@@ -1,0 +1,580 @@
+//! Shows one metric over many recordings and finds significant changes. This is for information only and not for gates,
+//! because changes of the machine look the same as changes of the server.
+
+use std::io::Write as _;
+use std::path::{Path, PathBuf};
+
+use schemars::JsonSchema;
+use serde::Serialize;
+
+use super::ReportError;
+use super::document::{
+    Block, Cell, Column, Document, MISSING, Section, TableOf, Text, Tone, html, literal, prose,
+    terminal, time,
+};
+use super::unit::Unit;
+use crate::model::plan::Metric;
+use crate::model::plan::metric::{AnyMetric, FigureKind, Topic};
+use crate::model::recording::metric::Selector;
+use crate::model::recording::provenance::Provenance;
+use crate::model::recording::records::{Outcome, Recording};
+use crate::model::recording::write::write_file;
+use crate::model::stats::change_points::{ChangePoint, MEASUREMENTS_MIN, change_points};
+use crate::output::plot;
+use crate::output::plot::PlotError;
+use crate::verdicts::gate::comparable::{matching_variants, plan_differences};
+use crate::verdicts::gate::exact::nondeterminism_reason_of_pair;
+
+const PAGE_FILE: &str = "trend.html";
+
+/// The name and version of the trend's JSON format.
+pub const SCHEMA: &str = "cachebench.trend/1";
+
+/// The trend of one metric over many recordings.
+#[derive(Debug, Clone, PartialEq, Serialize, JsonSchema)]
+pub struct TrendFigures {
+    /// The name and version of this JSON format, [`SCHEMA`].
+    pub schema: String,
+    /// Name of the workload.
+    pub workload: String,
+    /// The metric as written on the command line.
+    pub metric: String,
+    /// The label of the variant that the trend shows.
+    #[serde(rename = "cell")]
+    pub variant: String,
+    /// The unit of the measured values.
+    pub unit: Unit,
+    /// The measurements of the metric, one per recording, oldest first.
+    pub points: Vec<Point>,
+    /// The recordings at which the mean of the metric has changed significantly.
+    pub changes: Vec<Level>,
+    /// The recordings that the trend does not contain, each with the reason.
+    pub left_out: Vec<String>,
+    /// The paths of the files with the plot and the HTML page.
+    pub files: Vec<String>,
+}
+
+/// The measurement of the metric in one recording.
+#[derive(Debug, Clone, PartialEq, Serialize, JsonSchema)]
+pub struct Point {
+    /// The file of the recording.
+    pub path: String,
+    /// When the run that made the recording started.
+    pub started_at: String,
+    /// The name and version of the server.
+    pub server: String,
+    /// The value of the metric in the recording; absent if it is the time of a recovery that did not happen before
+    /// the end of the phase, or of a lost delivery.
+    pub value: Option<f64>,
+    /// The warnings of the run that concern this metric.
+    pub warnings: Vec<String>,
+}
+
+/// A significant change of the metric's mean.
+#[derive(Debug, Clone, PartialEq, Serialize, JsonSchema)]
+pub struct Level {
+    /// Index of the first measurement after the change, in the list of measurements.
+    pub index: usize,
+    /// When the first run after the change started.
+    pub started_at: String,
+    /// Mean of the metric between the previous change and this one; absent if a recovery did not happen or a delivery
+    /// was lost.
+    pub before: Option<f64>,
+    /// Mean of the metric between this change and the next one; absent if a recovery did not happen or a delivery was
+    /// lost.
+    pub after: Option<f64>,
+    /// The probability that such a difference occurs by chance.
+    pub p_value: f64,
+}
+
+/// The trend of one metric over many recordings.
+#[derive(Debug, Serialize, JsonSchema)]
+#[schemars(title = "TrendFigures")]
+pub(crate) struct History {
+    #[serde(flatten)]
+    pub(crate) figures: TrendFigures,
+    /// The commit and the branch of each of `points`.
+    commits: Vec<Provenance>,
+    /// Where each of `changes` has happened.
+    changed_at: Vec<Step>,
+}
+
+/// The commits on both sides of a change. If runs have skipped commits, one of those can be the cause.
+#[derive(Debug, Serialize, JsonSchema)]
+struct Step {
+    /// The first run after the change.
+    #[serde(flatten)]
+    first: Provenance,
+    /// The last run before the change.
+    previous: Provenance,
+}
+
+impl History {
+    /// `provenance` gives that of the recording with a path.
+    pub(crate) fn of(
+        figures: TrendFigures,
+        provenance: impl Fn(&str) -> Option<Provenance>,
+    ) -> Self {
+        let commits = figures.points.iter().map(|one| provenance(&one.path));
+        let commits: Vec<Provenance> = commits.map(Option::unwrap_or_default).collect();
+        let at = |index: usize| commits.get(index).cloned().unwrap_or_default();
+        let steps = figures.changes.iter().map(|change| Step {
+            first: at(change.index),
+            previous: at(change.index.saturating_sub(1)),
+        });
+        Self {
+            changed_at: steps.collect(),
+            commits,
+            figures,
+        }
+    }
+
+    fn without_commits(figures: &TrendFigures) -> Self {
+        Self::of(figures.clone(), |_| None)
+    }
+}
+
+impl Step {
+    fn place(&self) -> Option<String> {
+        let commit = self.first.revision()?;
+        Some(match self.previous.short_commit() {
+            _ if self.first.commit == self.previous.commit => {
+                format!("between two runs of commit {commit}")
+            }
+            Some(previous) => format!("at commit {commit}, after {previous}"),
+            None => format!("at commit {commit}"),
+        })
+    }
+}
+
+/// The metric and the variant that the trend shows.
+#[derive(Debug, Clone, Copy)]
+pub struct Question<'a, M = Metric> {
+    /// The metric that the trend shows.
+    pub metric: M,
+    /// The metric as written on the command line.
+    pub text: &'a str,
+    /// Index of the variant in the newest recording.
+    pub variant: usize,
+}
+
+impl TrendFigures {
+    /// Collects the values of the metric from `recordings`, which are in time order and given with their file names.
+    /// Skips recordings with another workload than the newest one, and those of another machine unless the metric repeats exactly.
+    #[must_use]
+    pub fn of(recordings: &[(String, Recording)], question: &Question<'_>) -> Option<Self> {
+        let question = Question {
+            metric: question.metric.into(),
+            text: question.text,
+            variant: question.variant,
+        };
+        Self::of_any(recordings, &question)
+    }
+
+    /// Like [`Self::of`], for all metrics of the catalogue.
+    pub(crate) fn of_any(
+        recordings: &[(String, Recording)],
+        question: &Question<'_, AnyMetric>,
+    ) -> Option<Self> {
+        let (_, newest) = recordings.last()?;
+        let (mut points, mut left_out) = (Vec::new(), Vec::new());
+        for (path, one) in recordings {
+            match value(newest, one, question) {
+                Ok(value) => points.push(Point {
+                    path: path.clone(),
+                    started_at: one.started_at.clone(),
+                    server: one.of_all_servers(|server| server.product()),
+                    value: finite(value),
+                    warnings: warnings(newest, one, question),
+                }),
+                Err(why) => left_out.push(format!("{path}: {why}")),
+            }
+        }
+        let changes = change_points(&values(&points));
+        Some(Self {
+            schema: SCHEMA.to_owned(),
+            workload: newest.plan.name.clone(),
+            metric: question.text.to_owned(),
+            variant: newest
+                .variants
+                .get(question.variant)
+                .map_or_else(String::new, |variant| variant.label.clone()),
+            unit: question.metric.definition().unit,
+            changes: changes
+                .iter()
+                .filter_map(|change| level(change, &points))
+                .collect(),
+            points,
+            left_out,
+            files: Vec::new(),
+        })
+    }
+
+    /// Draws the plot of the trend. Returns `None` for fewer than two measurements.
+    ///
+    /// # Errors
+    /// When the plot cannot be drawn, which would be a bug.
+    pub fn svg(&self) -> Result<Option<String>, PlotError> {
+        let values = values(&self.points);
+        let never = match values.contains(&f64::INFINITY) {
+            true => " Dots at the upper edge mean \u{201c}never\u{201d}.",
+            false => "",
+        };
+        let how_to_read = format!(
+            "{}, {}: each dot is one recording. The orange lines are the means between significant changes (p < 0.001).{never}",
+            self.workload, self.variant
+        );
+        let trend = plot::trend::Trend {
+            title: &self.metric,
+            how_to_read: &how_to_read,
+            values: &values,
+            changes: &change_points(&values),
+        };
+        plot::trend::draw(&trend, |value| self.say(finite(value)))
+    }
+
+    /// Formats a measurement or a mean.
+    fn say(&self, value: Option<f64>) -> String {
+        value.map_or_else(|| "never".to_owned(), |value| self.unit.format(value))
+    }
+}
+
+/// Returns `None` for an infinite value, which JSON cannot contain.
+fn finite(value: f64) -> Option<f64> {
+    Some(value).filter(|value| value.is_finite())
+}
+
+/// Returns the measurements. The time of a recovery that did not happen, or of a lost delivery, is infinite.
+fn values(points: &[Point]) -> Vec<f64> {
+    let values = points.iter().map(|point| point.value);
+    values.map(|value| value.unwrap_or(f64::INFINITY)).collect()
+}
+
+/// Writes the plot to `file` and an HTML page next to it. Writes nothing for fewer than two measurements. Returns the
+/// names of the files.
+///
+/// # Errors
+/// When a file cannot be written or the plot cannot be drawn.
+pub fn write(figures: &TrendFigures, file: &Path) -> Result<Vec<PathBuf>, ReportError> {
+    write_history(&History::without_commits(figures), file)
+}
+
+/// Like [`write`], with the commits.
+pub(crate) fn write_history(history: &History, file: &Path) -> Result<Vec<PathBuf>, ReportError> {
+    let Some(svg) = history.figures.svg()? else {
+        return Ok(Vec::new());
+    };
+    let page = file.with_file_name(PAGE_FILE);
+    let text = html::render(&describe(history, Some(svg.clone())));
+    Ok(vec![
+        write_file(file, |out| out.write_all(plot::for_file(&svg).as_bytes()))?,
+        write_file(&page, |out| out.write_all(text.as_bytes()))?,
+    ])
+}
+
+/// Describes the trend with its plot, the significant changes and all measurements.
+pub(crate) fn describe(history: &History, svg: Option<String>) -> Document {
+    let figures = &history.figures;
+    let has_commits = history.commits.iter().any(|one| one.commit.is_some());
+    let changes = TableOf::new(figures.changes.iter().zip(&history.changed_at))
+        .column_if(has_commits, "commit", |(_, step)| {
+            Cell::or_missing(step.first.short_commit().map(str::to_owned))
+        })
+        .column("first run after the change", |(one, _)| {
+            time(&one.started_at)
+        })
+        .column("mean before", |(one, _)| figures.say(one.before))
+        .column("mean after", |(one, _)| figures.say(one.after))
+        .column(Column::figures("p-value").if_room(), |(one, _)| {
+            format!("{:.1e}", one.p_value)
+        });
+    let measurements = TableOf::new((1_usize..).zip(&figures.points))
+        .column("recording", |(number, one)| {
+            Text::from(format!("{number} ")) + literal(&one.path)
+        })
+        .column_if(has_commits, "commit", |(number, _)| {
+            Cell::or_missing(
+                history
+                    .commits
+                    .get(number - 1)
+                    .and_then(Provenance::revision),
+            )
+        })
+        .column("started", |(_, one)| time(&one.started_at))
+        .column("server", |(_, one)| one.server.clone())
+        .column("value", |(_, one)| {
+            let warnings = one.warnings.iter();
+            let warnings = warnings.map(|warning| Text::from("Warning: ") + prose(warning));
+            Cell::from(figures.say(one.value)).remarks(warnings)
+        });
+    let plot = svg.map(|svg| Block::Plot {
+        id: Some("trend"),
+        svg,
+    });
+    let skipped = figures.left_out.iter().map(|why| format!("Skipped {why}"));
+    Document {
+        name: format!("{} over time – cachebench", figures.metric),
+        title: format!(
+            "{} of {} ({})",
+            figures.metric, figures.workload, figures.variant
+        )
+        .into(),
+        answer: (answer(figures) + &newest_change(history).unwrap_or_default()).into(),
+        sections: vec![
+            Section::default().with_all(plot),
+            Section::new("Significant changes").with(changes),
+            Section::new("Measurements")
+                .folded_if(figures.points.len() > 12)
+                .detail(measurements)
+                .brief(Block::list(Tone::Caution, newest_warning(figures)))
+                .with(Block::list(Tone::Quiet, skipped)),
+        ],
+        ..Document::default()
+    }
+}
+
+fn answer(figures: &TrendFigures) -> String {
+    let count = figures.points.len();
+    let newest = figures.points.last();
+    let newest = newest.map_or(MISSING.to_owned(), |point| figures.say(point.value));
+    let changes = match figures.changes.len() {
+        0 if count < MEASUREMENTS_MIN => {
+            format!("At least {MEASUREMENTS_MIN} recordings are needed to find a change.")
+        }
+        0 => "No significant change.".to_owned(),
+        1 => "One significant change.".to_owned(),
+        many => format!("{many} significant changes."),
+    };
+    format!("{count} recordings, newest value {newest}. {changes}")
+}
+
+/// A sentence that names the commit of the newest change.
+fn newest_change(history: &History) -> Option<String> {
+    let (figures, step) = (&history.figures, history.changed_at.last()?);
+    let change = figures.changes.last()?;
+    let release = match step.first.behaviour == step.previous.behaviour {
+        true => "",
+        false => {
+            " That run also had another release of cachebench, whose results can differ by design."
+        }
+    };
+    Some(format!(
+        " The mean {}went from {} to {} {}.{release}",
+        if figures.changes.len() > 1 {
+            "last "
+        } else {
+            ""
+        },
+        figures.say(change.before),
+        figures.say(change.after),
+        step.place()?
+    ))
+}
+
+fn newest_warning(figures: &TrendFigures) -> Option<String> {
+    let points = figures.points.iter();
+    let warnings: Vec<&String> = points.filter_map(|point| point.warnings.first()).collect();
+    Some(format!(
+        "{} of {} runs have a warning about this metric. The newest warning: {}",
+        warnings.len(),
+        figures.points.len(),
+        warnings.last()?
+    ))
+}
+
+fn level(change: &ChangePoint, points: &[Point]) -> Option<Level> {
+    Some(Level {
+        index: change.index,
+        started_at: points.get(change.index)?.started_at.clone(),
+        before: finite(change.before),
+        after: finite(change.after),
+        p_value: change.p_value,
+    })
+}
+
+/// Returns the value of the metric in the recording `one`, or the reason to skip this recording. The time of
+/// a recovery that did not happen, or of a lost delivery, is infinite.
+fn value(
+    newest: &Recording,
+    one: &Recording,
+    question: &Question<'_, AnyMetric>,
+) -> Result<f64, String> {
+    if let Some(difference) = plan_differences(&newest.plan, &one.plan).first() {
+        return Err(format!(
+            "its {}{} differs from that of the newest recording",
+            difference.aspect.name(),
+            match difference.what == difference.aspect.name() {
+                true => String::new(),
+                false => format!(" ({})", difference.what),
+            }
+        ));
+    }
+    // The runners of a CI system differ from job to job, which exact metrics do not notice.
+    let is_exact = question.metric.definition().kind != FigureKind::Speed
+        && nondeterminism_reason_of_pair(newest, one).is_none();
+    if newest.machine != one.machine && !is_exact {
+        return Err("it ran on another machine than the newest recording".to_owned());
+    }
+    if one.outcome != Outcome::Complete {
+        return Err("its run was interrupted or failed".to_owned());
+    }
+    let variants = matching_variants(newest, one);
+    let partner = variants.iter().find(|(mine, _)| *mine == question.variant);
+    let variant = partner
+        .and_then(|(_, theirs)| one.variants.get(*theirs))
+        .ok_or_else(|| {
+            let wanted = newest.variants.get(question.variant);
+            let label = wanted.map_or("", |variant| variant.label.as_str());
+            format!("it does not contain the variant `{label}`")
+        })?;
+    let value = Selector::of(&one.plan, question.metric).and_then(|metric| metric.value(variant));
+    value.ok_or_else(|| match question.metric {
+        AnyMetric::Phase(phase, _, measure) if measure.topic() == Topic::Recovery => {
+            let phase = one.plan.phases.get(phase);
+            let name = phase.map_or("", |phase| phase.name.as_str());
+            variant.why_no_recovery(name).to_owned()
+        }
+        _ => format!("it has no value for `{}`", question.text),
+    })
+}
+
+/// Returns the warnings in the recording `one` that concern the metric of the trend.
+fn warnings(
+    newest: &Recording,
+    one: &Recording,
+    question: &Question<'_, AnyMetric>,
+) -> Vec<String> {
+    let phase = question.metric.phase();
+    let phase = phase.and_then(|phase| newest.plan.phases.get(phase));
+    let phase = phase.map(|phase| phase.name.as_str());
+    let variant = newest.variants.get(question.variant);
+    let variant = variant.map_or("", |variant| variant.label.as_str());
+    let about = one.warnings_about(variant, phase, question.metric.definition().kind);
+    let texts = about.iter().filter_map(|index| one.warnings.get(*index));
+    texts.cloned().collect()
+}
+
+/// Formats the trend for the terminal in lines of at most `columns` characters.
+#[must_use]
+pub fn summary(figures: &TrendFigures, columns: usize) -> String {
+    terminal::render(&describe(&History::without_commits(figures), None), columns)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::model::plan::Measure;
+    use crate::model::recording::fixture::{failover, zipf_read};
+
+    fn recordings(count: usize) -> Vec<(String, Recording)> {
+        let recording = |index: usize| {
+            let mut one = zipf_read();
+            one.started_at = format!("2026-11-{:02}T13:00:00Z", index + 1);
+            let level = if index < count / 2 { 1.0 } else { 0.7 };
+            one.variants[0].repetitions[0].phases[0].throughput =
+                50_000.0 * level + (index % 3) as f64 * 100.0;
+            (format!("{index}/recording.json"), one)
+        };
+        (0..count).map(recording).collect()
+    }
+
+    fn question() -> Question<'static> {
+        Question {
+            metric: Metric::Phase(0, Measure::Throughput),
+            text: "save.throughput",
+            variant: 0,
+        }
+    }
+
+    /// Adds phases to the plan of the test recording, which has none. Metrics are looked up by the phase names in the
+    /// plan.
+    fn with_phase(mut recordings: Vec<(String, Recording)>) -> Vec<(String, Recording)> {
+        let plan = crate::requests::workload::parse("keys: { count: 9 }\nphases: [{ save: {} }]\n")
+            .unwrap();
+        recordings
+            .iter_mut()
+            .for_each(|(_, one)| one.plan.phases.clone_from(&plan.phases));
+        recordings
+    }
+
+    #[test]
+    fn a_significant_change_is_found_and_drawn() {
+        let figures = TrendFigures::of(&with_phase(recordings(30)), &question()).unwrap();
+        assert_eq!((figures.points.len(), figures.changes.len()), (30, 1));
+        assert_eq!(figures.changes[0].index, 15);
+        let plain = anstream::adapter::strip_str(&summary(&figures, 80)).to_string();
+        assert!(
+            plain.contains("2026-11-16T13:00:00Z") && plain.contains("35.1k/s"),
+            "{plain}"
+        );
+        assert!(
+            figures
+                .svg()
+                .unwrap()
+                .unwrap()
+                .contains("50.1k/s → 35.1k/s")
+        );
+        let folder = tempfile::tempdir().unwrap();
+        let files = write(&figures, &folder.path().join("picture.svg")).unwrap();
+        let page = std::fs::read_to_string(&files[1]).unwrap();
+        assert!(page.contains("One significant change.") && page.contains("<svg"));
+        let schema = crate::output::report::schema_of::<TrendFigures>().to_value();
+        jsonschema::validate(&schema, &serde_json::to_value(figures).unwrap()).unwrap();
+    }
+
+    #[test]
+    fn a_recovery_that_never_happened_is_the_worst_value() {
+        let yaml = "
+target: { embedded-cluster: { replicas: 1 } }
+keys: { count: 10 }
+phases: [ save, mix: { operations: get, for: 30s } ]
+events: [ { phase: mix, at: 7s, kill: master 1 } ]
+";
+        let mut one = failover();
+        one.plan = crate::requests::workload::parse(yaml).unwrap();
+        let recording = |index: u32| {
+            let mut one = one.clone();
+            let event = &mut one.variants[0].repetitions[0].events[0];
+            event.recoveries[0].first_success_s =
+                (index < 8).then(|| 2.4 + f64::from(index % 3) * 0.1);
+            (format!("{index}/recording.json"), one)
+        };
+        let recordings: Vec<_> = (0..12).map(recording).collect();
+        let recovery = Question {
+            metric: Metric::Phase(1, Measure::Recovery),
+            text: "mix.recovery",
+            variant: 0,
+        };
+        let figures = TrendFigures::of(&recordings, &recovery).unwrap();
+        assert_eq!((figures.points.len(), figures.changes.len()), (12, 1));
+        assert_eq!(
+            (figures.changes[0].index, figures.changes[0].after),
+            (8, None)
+        );
+        let plain = anstream::adapter::strip_str(&summary(&figures, 80)).to_string();
+        assert!(plain.contains("newest value never"), "{plain}");
+        let svg = figures.svg().unwrap().unwrap();
+        assert!(svg.contains("→ never"), "{svg}");
+        let schema = crate::output::report::schema_of::<TrendFigures>().to_value();
+        jsonschema::validate(&schema, &serde_json::to_value(figures).unwrap()).unwrap();
+    }
+
+    #[test]
+    fn incomparable_recordings_are_skipped_with_a_reason() {
+        let mut recordings = with_phase(recordings(5));
+        recordings[1].1.plan.seed = 7;
+        recordings[2].1.machine.cores = 64;
+        recordings[3].1.outcome = Outcome::Interrupted;
+        let figures = TrendFigures::of(&recordings, &question()).unwrap();
+        assert_eq!(figures.points.len(), 2);
+        assert_eq!(
+            figures.left_out,
+            [
+                "1/recording.json: its seed differs from that of the newest recording",
+                "2/recording.json: it ran on another machine than the newest recording",
+                "3/recording.json: its run was interrupted or failed"
+            ]
+        );
+        assert!(TrendFigures::of(&[], &question()).is_none());
+    }
+}

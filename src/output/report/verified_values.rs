@@ -1,0 +1,63 @@
+//! The result of checking read values against their checksums.
+
+use schemars::JsonSchema;
+use serde::Serialize;
+
+use super::document::Section;
+use super::figures::VariantFigures;
+use super::phase_rows;
+use crate::model::recording::records::{VariantRecord, Verified};
+use crate::model::stats::format;
+
+/// The result of checking the values that a phase has read, over all repetitions.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, JsonSchema)]
+pub struct VerifiedFigures {
+    /// Number of values that were read and checked against their checksums.
+    pub values: u64,
+    /// Number of values with a wrong checksum.
+    pub corrupt: u64,
+    /// Number of values with a correct checksum that had been written to another key.
+    pub foreign: u64,
+}
+
+impl VerifiedFigures {
+    /// Returns the results of the phase called `name`, or `None` if that phase did not check values.
+    pub(super) fn of(name: &str, variant: &VariantRecord) -> Option<Self> {
+        let phases = variant.repetitions.iter().flat_map(|one| &one.phases);
+        let phases = phases.filter(|phase| phase.name == name);
+        let mut all = Verified::default();
+        phases
+            .filter_map(|phase| phase.verified.as_ref())
+            .for_each(|one| all.add(one));
+        let Verified {
+            values,
+            corrupt,
+            foreign,
+        } = all;
+        (values > 0).then_some(Self {
+            values,
+            corrupt,
+            foreign,
+        })
+    }
+}
+
+const CAPTION: &str = "Each value contains a checksum and its key, and every value that was read was checked. Corrupt: the \
+    checksum is wrong. Wrong key: the value is intact, but was written to another key.";
+
+pub(super) fn section(variants: &[VariantFigures]) -> Section {
+    let table = phase_rows::table(variants, |phase| phase.verified.as_ref())
+        .column("verified", |row| format::count(row.figures.values))
+        .column("corrupt", |row| format::count(row.figures.corrupt))
+        .column("wrong key", |row| format::count(row.figures.foreign))
+        .sentences(|row| {
+            Some(format!(
+                "{}: {} values verified, {} with a wrong checksum, {} that belong to another key",
+                row.place(variants),
+                format::count(row.figures.values),
+                format::count(row.figures.corrupt),
+                format::count(row.figures.foreign)
+            ))
+        });
+    Section::new("Verified values").caption(CAPTION).with(table)
+}

@@ -1,0 +1,58 @@
+//! Says whose bytes a result counts if they are not those of a real server, since the same keys need other amounts of memory there.
+
+use super::document::{Block, Section, Tone, prose};
+use super::headline::Topic;
+use crate::model::plan::MEMORY_LIKE;
+use crate::model::recording::records::{Recording, VariantRecord};
+use crate::verdicts::gate::exact::is_simulated;
+
+const OF_THE_EMBEDDED_SERVER: &str = "Sizes in bytes are the embedded server's own, and the same keys need more or less memory in Redis \
+    or Valkey. To count as a real server does, give it the directive `memory-like: redis-8.8` (or redis-7.0, redis-7.4, valkey-9.1).";
+
+const OF_A_SIMULATION: &str = "Sizes in bytes are the embedded server's own, and the same keys need more or less memory in Redis or \
+    Valkey. To count as a real server does, add `--server redis-8.8` (or redis-7.0, redis-7.4, valkey-9.1).";
+
+const OF_NAMES_AND_VALUES: &str = "Sizes in bytes count only names and values, and the same keys need more memory in Redis or Valkey. \
+    To count as a real server does, add `--server redis-8.8` (or redis-7.0, redis-7.4, valkey-9.1).";
+
+/// Returns the note for a recording, or `None` if all its bytes are a real server's, or it has none.
+pub(crate) fn note(recording: &Recording) -> Option<&'static str> {
+    let configuration = &recording.server.configuration;
+    if is_simulated(recording) {
+        return match configuration.get("server").map(String::as_str) {
+            _ if !has_limit_in_bytes(recording) => None,
+            Some("embedded") => Some(OF_A_SIMULATION),
+            Some(_) => None,
+            None => Some(OF_NAMES_AND_VALUES),
+        };
+    }
+    let is_own = |variant: &VariantRecord| {
+        super::sampled_lru::directive(recording, variant, MEMORY_LIKE)
+            .is_none_or(|like| like == "none")
+    };
+    let is_embedded =
+        |variant: &&VariantRecord| recording.server_of(&variant.label).name == "cachebench";
+    let mut embedded = recording.variants.iter().filter(is_embedded).peekable();
+    (embedded.peek().is_some() && embedded.all(is_own)).then_some(OF_THE_EMBEDDED_SERVER)
+}
+
+/// Whether a cache had a size that was given in bytes, and not as a number of keys.
+fn has_limit_in_bytes(recording: &Recording) -> bool {
+    let mut repetitions = recording.variants.iter().flat_map(|one| &one.repetitions);
+    repetitions.any(|one| one.maxmemory_bytes > 0 && one.capacity_keys.is_none())
+}
+
+/// Returns a section with `note`, which is empty if there is none.
+pub(super) fn section(note: Option<&str>) -> Section {
+    Section::default().with_all(note.map(|note| Block::Sentence(Tone::Quiet, prose(note))))
+}
+
+/// Returns two sections for the report of a run, of which at most one has the note: the first if the answer depends on it, and
+/// otherwise the second, which only pages show, since they plot the memory.
+pub(super) fn sections(recording: &Recording, topic: Topic) -> [Section; 2] {
+    let section = section(note(recording));
+    match topic == Topic::Memory || has_limit_in_bytes(recording) {
+        true => [section, Section::default()],
+        false => [Section::default(), section.detail_if(true)],
+    }
+}

@@ -1,0 +1,130 @@
+//! Writes the tables of a run as comma-separated values (RFC 4180).
+
+pub(crate) mod hlog;
+pub(crate) mod lost_writes;
+pub(crate) mod survival;
+pub(crate) mod timeline;
+use crate::model::plan::SurvivalCsv;
+use crate::model::recording::records::Recording;
+use crate::model::recording::write::{WriteError, write_file};
+use flate2::Compression;
+use flate2::write::GzEncoder;
+use std::borrow::Cow;
+use std::fs;
+use std::path::{Path, PathBuf};
+
+/// Returns `text` as a field of a table, in quotes if it contains special characters. Where a spreadsheet would run the
+/// text as a formula, a `'` stands before it.
+pub(crate) fn field(text: &str) -> Cow<'_, str> {
+    let is_formula = text.trim_start().starts_with(['=', '+', '-', '@'])
+        && !text.parse().is_ok_and(f64::is_finite);
+    // Spreadsheets in many languages also end a field at a semicolon or a tab.
+    let needs_quotes = text.contains([',', '"', '\n', '\r', ';', '\t']);
+    let mark = if is_formula { "'" } else { "" };
+    if needs_quotes {
+        Cow::Owned(format!("\"{mark}{}\"", text.replace('"', "\"\"")))
+    } else if is_formula {
+        Cow::Owned(format!("{mark}{text}"))
+    } else {
+        Cow::Borrowed(text)
+    }
+}
+
+/// Writes `latency.hlog`, `timeline.csv`, `survival.csv` and `lost_writes.csv`, if there is data for them. Returns the
+/// paths of the written files.
+///
+/// # Errors
+/// When a file cannot be written.
+pub fn write_tables(recording: &Recording, folder: &Path) -> Result<Vec<PathBuf>, WriteError> {
+    write_tables_with_progress(recording, folder, &mut |_| {})
+}
+
+/// Like [`write_tables`]. `progress` gets the share of `survival.csv` that is written, because only this table takes long.
+pub(crate) fn write_tables_with_progress(
+    recording: &Recording,
+    folder: &Path,
+    progress: &mut dyn FnMut(f64),
+) -> Result<Vec<PathBuf>, WriteError> {
+    let repetitions = || {
+        recording
+            .variants
+            .iter()
+            .flat_map(|variant| &variant.repetitions)
+    };
+    let mut files = Vec::new();
+    let mut phases = repetitions().flat_map(|repetition| &repetition.phases);
+    if phases.any(|phase| phase.latency.count > 0) {
+        files.push(write_file(&folder.join("latency.hlog"), |out| {
+            hlog::write(recording, out)
+        })?);
+    }
+    if repetitions().any(|repetition| !repetition.timeline.is_empty()) {
+        files.push(write_file(&folder.join("timeline.csv"), |out| {
+            timeline::write(recording, out)
+        })?);
+    }
+    if repetitions().any(|repetition| repetition.survival.is_some()) {
+        files.extend(write_survival(recording, folder, progress)?);
+    }
+    let read_back = repetitions().filter_map(|repetition| repetition.read_back.as_ref());
+    if read_back.map(|record| record.lost).any(|lost| lost > 0) {
+        files.push(write_file(&folder.join("lost_writes.csv"), |out| {
+            lost_writes::write(recording, out)
+        })?);
+    }
+    Ok(files)
+}
+
+/// Writes the survival table in the form that the plan asks for, if any. It replaces the table of an earlier run in every form.
+fn write_survival(
+    recording: &Recording,
+    folder: &Path,
+    progress: &mut dyn FnMut(f64),
+) -> Result<Option<PathBuf>, WriteError> {
+    let form = recording.plan.survival_csv();
+    let written = form.file_name().map(|name| {
+        write_file(&folder.join(name), |out| match form {
+            SurvivalCsv::Gzip => {
+                let mut out = GzEncoder::new(out, Compression::fast());
+                survival::write(recording, &mut out, progress)?;
+                out.try_finish()
+            }
+            SurvivalCsv::Zstd => {
+                let mut out = zstd::Encoder::new(out, 1)?;
+                survival::write(recording, &mut out, progress)?;
+                out.do_finish()
+            }
+            SurvivalCsv::Plain | SurvivalCsv::None => survival::write(recording, out, progress),
+        })
+    });
+    let written = written.transpose()?;
+    for (_, name) in SurvivalCsv::FILES
+        .iter()
+        .filter(|(other, _)| *other != form)
+    {
+        // Usually there is no such file.
+        let _ = fs::remove_file(folder.join(name));
+    }
+    Ok(written)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn no_text_is_a_formula() {
+        assert_eq!(field("=1+0"), "'=1+0");
+        assert_eq!(field(" @SUM(A1,A2)"), "\"' @SUM(A1,A2)\"");
+        assert_eq!(field("-1+2"), "'-1+2");
+        assert_eq!(field("a;=1"), "\"a;=1\"");
+        assert_eq!(field("-12"), "-12");
+    }
+
+    #[test]
+    fn only_what_needs_quotes_gets_them() {
+        assert_eq!(field("allkeys-lru"), "allkeys-lru");
+        assert_eq!(field("a,b"), "\"a,b\"");
+        assert_eq!(field("say \"x\""), "\"say \"\"x\"\"\"");
+    }
+}

@@ -1,0 +1,98 @@
+//! Writes `survival.csv`, which says for each variant, repetition and key whether the key was present at the end.
+
+use std::io::{self, BufWriter, Write};
+
+use super::field;
+use crate::model::plan::Plan;
+use crate::model::recording::packed_columns::{unpack_bits, unpack_numbers};
+use crate::model::recording::records::{Recording, SurvivalRecord};
+use crate::requests::traffic::KeyNames;
+
+const HEADER: &str = "cell,repetition,key,name,groups,written,touches,last_access_rank,present";
+
+/// Number of rows between two reports of the progress.
+const PROGRESS_ROWS: u64 = 1 << 16;
+
+/// Writes the survival data of `recording` as a table. Repetitions are counted from 1, group names are separated by
+/// `|`, and booleans are 0 and 1. Rank 0 is the key with the most recent access; the rank is empty for a key without
+/// any access. `progress` gets the share of the rows that are written.
+///
+/// # Errors
+/// When `out` fails or the recording's data per key is corrupt.
+pub(crate) fn write(
+    recording: &Recording,
+    out: &mut impl Write,
+    progress: &mut dyn FnMut(f64),
+) -> io::Result<()> {
+    // Compressors are slow with the small pieces of a row.
+    let out = &mut BufWriter::with_capacity(1 << 16, out);
+    let repetitions = recording
+        .variants
+        .iter()
+        .flat_map(|variant| &variant.repetitions);
+    let tables = repetitions.filter(|one| one.survival.is_some()).count();
+    let (rows, mut written) = (tables as f64 * recording.plan.keys.count as f64, 0_u64);
+    let mut count_row = || {
+        written += 1;
+        if written.is_multiple_of(PROGRESS_ROWS) {
+            progress(written as f64 / rows);
+        }
+    };
+    writeln!(out, "{HEADER}")?;
+    for variant in &recording.variants {
+        for (number, repetition) in variant.repetitions.iter().enumerate() {
+            if let Some(survival) = &repetition.survival {
+                let prefix = format!("{},{}", field(&variant.label), number + 1);
+                let plan = recording.plan.of_label(&variant.label);
+                write_repetition(&plan, survival, &prefix, out, &mut count_row)?;
+            }
+        }
+    }
+    out.flush()
+}
+
+fn write_repetition(
+    plan: &Plan,
+    survival: &SurvivalRecord,
+    prefix: &str,
+    out: &mut impl Write,
+    count_row: &mut impl FnMut(),
+) -> io::Result<()> {
+    let count = plan.keys.count;
+    let present = unpack_bits(&survival.present_bits, count).map_err(io::Error::other)?;
+    let written = unpack_bits(&survival.written_bits, count).map_err(io::Error::other)?;
+    let ranks = unpack_numbers(&survival.last_access_ranks, count).map_err(io::Error::other)?;
+    let touches = unpack_numbers(&survival.touches, count).map_err(io::Error::other)?;
+    let name_of = KeyNames::new(&plan.keys);
+    let mut name = Vec::new();
+    let rows = present.iter().zip(&written).zip(ranks.iter().zip(&touches));
+    for (key, ((&present, &written), (&rank, touches))) in (0_u64..).zip(rows) {
+        count_row();
+        name.clear();
+        name_of.append(key, &mut name);
+        let name = String::from_utf8_lossy(&name);
+        let rank = if rank == u32::MAX {
+            String::new()
+        } else {
+            rank.to_string()
+        };
+        let (name, groups) = (field(&name), groups_of(plan, key));
+        let (written, present) = (u8::from(written), u8::from(present));
+        writeln!(
+            out,
+            "{prefix},{key},{name},{},{written},{touches},{rank},{present}",
+            field(&groups)
+        )?;
+    }
+    Ok(())
+}
+
+fn groups_of(plan: &Plan, key: u64) -> String {
+    let names = plan
+        .survival
+        .groups
+        .iter()
+        .filter(|group| group.keys.contains(&key))
+        .map(|group| group.name.as_str());
+    names.collect::<Vec<_>>().join("|")
+}

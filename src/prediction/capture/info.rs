@@ -1,0 +1,170 @@
+//! What replies to INFO tell about a server: those of a capture, and those that a user has saved in files.
+
+use std::collections::BTreeMap;
+
+use thiserror::Error;
+
+use super::key_memory;
+use super::node::Reads;
+use crate::load::targets::Info;
+use crate::prediction::sizing::capture::Activity;
+
+/// Maximum number of databases whose keys with a TTL are counted.
+const DATABASES: u32 = 256;
+
+/// Returns what a node did between two replies, or nothing if it does not count that or has reset its counters.
+pub(super) fn activity(before: &Info, after: &Info, seconds: f64) -> Option<Activity> {
+    let per_s = |name: &str| {
+        let more = after.count(name).checked_sub(before.count(name));
+        Some(more.filter(|_| after.has_field(name))? as f64 / seconds)
+    };
+    let [lasting_before, lasting] = [before, after].map(keys_without_ttl);
+    let keys_bytes = key_memory::of_all_keys(after).unwrap_or(0);
+    let counted_bytes = after
+        .count("used_memory")
+        .saturating_sub(after.count("mem_not_counted_for_evict"));
+    Some(Activity {
+        seconds,
+        evicted_per_s: per_s("evicted_keys")?,
+        expired_per_s: per_s("expired_keys")?,
+        new_without_ttl_per_s: after
+            .reports_keys()
+            .then(|| (lasting - lasting_before) / seconds),
+        new_keys: None,
+        slowed_to: None,
+        uptime_s: after.text("uptime_in_seconds").parse().ok(),
+        other_bytes: counted_bytes.saturating_sub(keys_bytes),
+        run_ids: after
+            .has_field("run_id")
+            .then(|| after.text("run_id").to_owned())
+            .into_iter()
+            .collect(),
+    })
+}
+
+fn keys_without_ttl(info: &Info) -> f64 {
+    let expiring = (0..DATABASES).filter_map(|number| {
+        let mut counts = info.text(&format!("db{number}")).split(',');
+        counts.find_map(|count| count.strip_prefix("expires=")?.parse::<f64>().ok())
+    });
+    info.keys() as f64 - expiring.sum::<f64>()
+}
+
+/// Whether a text that begins like this is the output of INFO.
+pub(crate) fn is_info(begin: &str) -> bool {
+    let mut lines = begin.lines().map(str::trim).filter(|line| !line.is_empty());
+    let headings = ["# Server", "# Clients", "# Memory", "# Stats"];
+    lines
+        .next()
+        .is_some_and(|line| headings.contains(&line) || line.starts_with("redis_version:"))
+}
+
+/// Why the output of INFO cannot be used.
+#[derive(Debug, Error)]
+pub(crate) enum InfoError {
+    #[error(
+        "an output of INFO lacks `keyspace_hits`, `maxmemory` or `uptime_in_seconds`; save all of it, as with `redis-cli INFO > info.txt`"
+    )]
+    Incomplete,
+    #[error("an output of INFO is that of a replica; save that of each master instead")]
+    Replica,
+    #[error("the counters of a server were reset between its outputs of INFO; save both again")]
+    Reset,
+}
+
+/// What the saved outputs of INFO say about all their nodes together.
+#[derive(Debug, Clone, Default)]
+pub(crate) struct Saved {
+    pub(crate) keys: u64,
+    pub(crate) maxmemory_bytes: u64,
+    pub(crate) policy: String,
+    pub(crate) reads_per_s: f64,
+    pub(crate) misses_per_s: f64,
+    /// Absent unless there are two outputs of each node. The rates are then means since the start of the server.
+    pub(crate) activity: Option<Activity>,
+}
+
+/// Evaluates outputs of INFO. Of those with the same `run_id`, the first and the last one give the rates of that node.
+pub(crate) fn saved(texts: &[String]) -> Result<Saved, InfoError> {
+    let uptime_s = |info: &Info| info.count("uptime_in_seconds");
+    let mut nodes = BTreeMap::<String, Vec<Info>>::new();
+    for info in texts.iter().map(|text| Info::parse(text)) {
+        if Reads::of(&info).is_none() || !info.has_field("maxmemory") || uptime_s(&info) == 0 {
+            return Err(InfoError::Incomplete);
+        }
+        if info.text("role") == "slave" {
+            return Err(InfoError::Replica);
+        }
+        nodes
+            .entry(info.text("run_id").to_owned())
+            .or_default()
+            .push(info);
+    }
+    let (mut all, mut activities) = (Saved::default(), Vec::new());
+    for outputs in nodes.values() {
+        let ends = outputs
+            .iter()
+            .min_by_key(|one| uptime_s(one))
+            .zip(outputs.iter().max_by_key(|one| uptime_s(one)));
+        let (first, last) = ends.ok_or(InfoError::Incomplete)?;
+        let before = Some(first).filter(|first| uptime_s(first) < uptime_s(last));
+        let seconds =
+            match before.map(|before| [before, last].map(|one| one.count("server_time_usec"))) {
+                Some([from, to]) if from < to => (to - from) as f64 / 1e6,
+                _ => (uptime_s(last) - before.map_or(0, uptime_s)) as f64,
+            };
+        let reads = Reads::of(last)
+            .and_then(|reads| reads.since(before.and_then(Reads::of).unwrap_or_default()));
+        let reads = reads.ok_or(InfoError::Reset)?;
+        all.keys = all.keys.saturating_add(last.keys());
+        all.maxmemory_bytes = all.maxmemory_bytes.saturating_add(last.count("maxmemory"));
+        last.text("maxmemory_policy").clone_into(&mut all.policy);
+        all.reads_per_s += (reads.hits as f64 + reads.misses as f64) / seconds;
+        all.misses_per_s += reads.misses as f64 / seconds;
+        activities.push(before.and_then(|before| activity(before, last, seconds)));
+    }
+    let activities: Option<Vec<Activity>> = activities.into_iter().collect();
+    all.activity = activities.and_then(|all| all.into_iter().reduce(Activity::with));
+    Ok(all)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn output(run_id: &str, uptime_s: u64) -> String {
+        format!(
+            "# Server\r\nrun_id:{run_id}\r\nuptime_in_seconds:{uptime_s}\r\nmaxmemory:1000\r\nmaxmemory_policy:volatile-lru\r\n\
+             keyspace_hits:{}\r\nkeyspace_misses:{}\r\nevicted_keys:{}\r\nexpired_keys:7\r\ndb0:keys={},expires=50,avg_ttl=1\r\n",
+            90 * uptime_s,
+            uptime_s * uptime_s,
+            3 * uptime_s,
+            100 + 2 * uptime_s
+        )
+    }
+
+    #[test]
+    fn two_outputs_of_each_node_give_the_rates_between_them() {
+        let outputs = [
+            output("a", 30),
+            output("b", 10),
+            output("a", 10),
+            output("b", 20),
+        ];
+        assert!(is_info(&outputs[0]));
+        let all = saved(&outputs).unwrap();
+        assert_eq!(
+            (all.keys, all.maxmemory_bytes, all.policy.as_str()),
+            (300, 2000, "volatile-lru")
+        );
+        assert_eq!((all.reads_per_s, all.misses_per_s), (250.0, 70.0));
+        let activity = all.activity.unwrap();
+        assert_eq!((activity.evicted_per_s, activity.expired_per_s), (6.0, 0.0));
+        assert_eq!(activity.new_without_ttl_per_s, Some(4.0));
+        let since_start = saved(&outputs[..1]).unwrap();
+        assert_eq!(
+            (since_start.misses_per_s, since_start.activity),
+            (30.0, None)
+        );
+    }
+}

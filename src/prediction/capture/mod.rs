@@ -1,0 +1,18 @@
+//! Samples the keys of a production server or of an RDB file, so that the size of a cache can be planned from them.
+//!
+//! The result is a [`KeySample`](crate::prediction::sizing::key_sample::KeySample). A server gets only commands that read, at a steady
+//! rate, and none of them changes the idle time of a key: [`server`] lists them. [`monitor`] records the commands of all clients
+//! instead, which is a burden for the server and therefore has to be asked for.
+
+mod error;
+pub(crate) mod info;
+mod key_memory;
+pub(crate) mod key_sizes;
+pub(crate) mod monitor;
+pub(crate) mod names;
+mod node;
+pub(crate) mod rdb;
+pub(crate) mod server;
+pub(crate) mod slowdown;
+
+pub use error::CaptureError;

@@ -1,0 +1,97 @@
+//! What the names of keys tell beyond their patterns: their lengths, and whether they belong to only some nodes of a cluster.
+
+use std::borrow::Cow;
+use std::collections::{BTreeMap, BTreeSet};
+
+use crate::prediction::sizing::capture::KeyKind;
+use crate::requests::traffic::slot::{self, SLOTS};
+
+/// Keys in fewer hash slots do not show which slots their server has.
+const SLOTS_MIN: usize = 300;
+/// A run of empty slots belongs to another node if it is this number of times as long as the mean one, which chance does not cause.
+const GAP_MIN: usize = 20;
+/// Keys in a larger share of the slots are taken for those of a whole cache.
+pub(crate) const WHOLE: f64 = 0.9;
+
+/// Returns the share of the hash slots to which `names` belong, if that is clearly not all of them.
+pub(crate) fn slot_share<'a>(names: impl Iterator<Item = &'a Vec<u8>>) -> Option<f64> {
+    // A longer name has been cut, which changes its slot.
+    let whole = names.filter(|name| name.len() <= crate::requests::key_pattern::NAME_BYTES_MAX);
+    let used: BTreeSet<usize> = whole.map(|name| usize::from(slot::of_key(name))).collect();
+    let all = usize::from(SLOTS);
+    let next = used.iter().skip(1).copied().chain([used.first()? + all]);
+    let gaps = used.iter().zip(next).map(|(slot, next)| next - slot);
+    let others: usize = gaps.filter(|gap| *gap > GAP_MIN * all / used.len()).sum();
+    let share = 1.0 - others as f64 / all as f64;
+    (used.len() >= SLOTS_MIN && share < WHOLE).then_some(share)
+}
+
+/// What a source tells about the value of a key. What is unknown is empty or 0.
+#[derive(Debug, Clone, Default)]
+pub(crate) struct Content {
+    pub(crate) value_type: Cow<'static, str>,
+    pub(crate) encoding: Cow<'static, str>,
+    pub(crate) elements: usize,
+}
+
+/// Describes the keys of each pattern. Each item has the pattern, the name and the content of a key.
+pub(crate) fn kinds<'a>(
+    keys: impl Iterator<Item = (&'a str, &'a [u8], &'a Content)>,
+) -> BTreeMap<String, KeyKind> {
+    let mut found = BTreeMap::<&str, Vec<(usize, &Content)>>::new();
+    for (pattern, name, content) in keys {
+        found
+            .entry(pattern)
+            .or_default()
+            .push((name.len(), content));
+    }
+    let kinds = found.into_iter().map(|(pattern, keys)| {
+        let mean = |sum: usize| (sum as f64 / keys.len() as f64).round() as u32;
+        let contents = || keys.iter().map(|(_, content)| content);
+        let kind = KeyKind {
+            value_type: most_frequent(contents().map(|one| &*one.value_type)),
+            encoding: most_frequent(contents().map(|one| &*one.encoding)),
+            name_bytes: mean(keys.iter().map(|(bytes, _)| bytes).sum()),
+            elements: mean(contents().map(|one| one.elements).sum()),
+        };
+        (pattern.to_owned(), kind)
+    });
+    kinds.collect()
+}
+
+fn most_frequent<'a>(words: impl Iterator<Item = &'a str>) -> String {
+    let mut counts = BTreeMap::<&str, usize>::new();
+    for word in words.filter(|word| !word.is_empty()) {
+        *counts.entry(word).or_default() += 1;
+    }
+    let usual = counts.into_iter().max_by_key(|(_, count)| *count);
+    usual.map_or("", |(word, _)| word).to_owned()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_keys_of_one_master_of_three_are_a_third() {
+        let names = |form: fn(u32) -> String| {
+            (0..3000)
+                .map(|number| form(number).into_bytes())
+                .collect::<Vec<_>>()
+        };
+        let all = names(|number| format!("page:{number}"));
+        assert_eq!(slot_share(all.iter()), None);
+        let share = slot_share(
+            all.iter()
+                .filter(|name| (5461..10_923).contains(&slot::of_key(name))),
+        );
+        assert!(
+            share.is_some_and(|share| (share - 0.333).abs() < 0.01),
+            "{share:?}"
+        );
+        assert_eq!(
+            slot_share(names(|number| format!("{{shop}}:{number}")).iter()),
+            None
+        );
+    }
+}

@@ -1,0 +1,290 @@
+//! Samples keys of one server, a small group at a time.
+
+use super::CaptureError;
+use super::names::Content;
+use crate::load::loadgen::resp::value::Value;
+use crate::load::targets::{Control, Info, TargetError};
+use crate::model::server_memory;
+
+/// Maximum number of databases of a server in which keys are searched. Servers have 16 unless they are configured otherwise.
+const DATABASES_MAX: u32 = 100_000;
+
+/// A question to the server about a sampled key. Its command changes neither the idle time nor the LFU counter of the key.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Question {
+    /// Seconds since the last access to the key.
+    IdleTime,
+    /// The LFU counter of the key.
+    Frequency,
+    /// Number of references to the value. Keys with the same small integer as their value can share one object, which has only one
+    /// idle time.
+    References,
+    /// Memory of the key and its value in bytes.
+    Memory,
+    /// Remaining time to live of the key in milliseconds.
+    Ttl,
+}
+
+impl Question {
+    fn command(self) -> &'static [&'static [u8]] {
+        match self {
+            Self::IdleTime => &[b"OBJECT", b"IDLETIME"],
+            Self::Frequency => &[b"OBJECT", b"FREQ"],
+            Self::References => &[b"OBJECT", b"REFCOUNT"],
+            Self::Memory => &[b"MEMORY", b"USAGE"],
+            Self::Ttl => &[b"PTTL"],
+        }
+    }
+}
+
+/// A sampled key with what the server tells about it. A field is `None` if the server does not tell it.
+#[derive(Debug, Clone, Default)]
+pub(super) struct Answers {
+    pub(super) name: Vec<u8>,
+    pub(super) idle_s: Option<u64>,
+    pub(super) frequency: Option<u8>,
+    pub(super) is_shared: bool,
+    pub(super) memory_bytes: Option<u64>,
+    pub(super) ttl_ms: Option<u64>,
+    /// It is only asked for some keys.
+    pub(super) content: Content,
+}
+
+/// The hits and misses that a server has counted since its start.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub(super) struct Reads {
+    pub(super) hits: u64,
+    pub(super) misses: u64,
+}
+
+impl Reads {
+    /// Returns the hits and misses in a reply to INFO, or `None` if the reply does not contain them.
+    pub(super) fn of(info: &Info) -> Option<Self> {
+        let is_known = info.has_field("keyspace_hits") && info.has_field("keyspace_misses");
+        is_known.then(|| Self {
+            hits: info.count("keyspace_hits"),
+            misses: info.count("keyspace_misses"),
+        })
+    }
+
+    /// Returns the hits and misses after the earlier count `before`, or `None` if the server has reset its counters in between.
+    pub(super) fn since(self, before: Self) -> Option<Self> {
+        Some(Self {
+            hits: self.hits.checked_sub(before.hits)?,
+            misses: self.misses.checked_sub(before.misses)?,
+        })
+    }
+}
+
+/// A server whose keys are sampled.
+pub(super) struct Node {
+    /// The address of the server, for error messages.
+    pub(super) name: String,
+    pub(super) control: Control,
+    /// The questions that the server is asked about each sampled key.
+    pub(super) questions: Vec<Question>,
+    /// The questions that are no longer asked because the server has rejected them, each with the error reply.
+    pub(super) rejected: Vec<(Question, String)>,
+    /// Whether keys are in other databases than the one in the address, so that SELECT is needed.
+    pub(super) selects: bool,
+}
+
+impl Node {
+    /// Samples up to `count` keys of `database`. With `counts_reads`, also returns the reads that the server has counted for these
+    /// commands, since it counts OBJECT and PTTL as reads of the key.
+    pub(super) fn sample(
+        &mut self,
+        database: u32,
+        count: usize,
+        counts_reads: bool,
+    ) -> Result<(Vec<Answers>, Option<Reads>), CaptureError> {
+        let names = self.random_keys(database, count)?;
+        let database = database.to_string();
+        let info = counts_reads.then(|| vec![&b"INFO"[..], b"stats"]);
+        let mut commands: Vec<_> = info.clone().into_iter().collect();
+        for name in &names {
+            for question in &self.questions {
+                let words = question.command().iter().copied();
+                commands.push(words.chain([name.as_slice()]).collect());
+            }
+        }
+        commands.extend(info);
+        let mut replies = self.ask(&database, commands, "OBJECT")?.into_iter();
+        let before = counts_reads.then(|| replies.next()).flatten();
+        let mut keys = Vec::new();
+        let questions = self.questions.clone();
+        for name in names {
+            let answers = replies.by_ref().take(questions.len());
+            let answers: Vec<_> = questions.iter().copied().zip(answers).collect();
+            keys.extend(self.key(name, answers)?);
+        }
+        let own = reads(before.as_ref()).zip(reads(replies.next().as_ref()));
+        Ok((keys, own.and_then(|(before, after)| after.since(before))))
+    }
+
+    /// Asks for the type and the encoding of a key, which does not count as an access. Returns nothing if the server does not tell
+    /// the type.
+    pub(super) fn content(&mut self, database: u32, name: &[u8]) -> Option<Content> {
+        let commands = vec![vec![&b"TYPE"[..], name], vec![b"OBJECT", b"ENCODING", name]];
+        let replies = self.ask(&database.to_string(), commands, "TYPE").ok()?;
+        let word = |place: usize| {
+            let reply = replies
+                .get(place)
+                .filter(|reply| !matches!(reply, Value::Error(_)));
+            reply?.text().map(str::to_owned)
+        };
+        let value_type = word(0).filter(|name| name != "none")?;
+        Some(Content {
+            encoding: word(1)
+                .filter(|_| value_type != "string")
+                .unwrap_or_default()
+                .into(),
+            value_type: value_type.into(),
+            elements: 0,
+        })
+    }
+
+    /// Returns the memory in bytes of the latency histograms, which INFO counts as that of keys. A server has one for each command
+    /// that it has executed.
+    pub(super) fn histogram_bytes(&mut self) -> u64 {
+        let text = self.control.ask::<String>(&["INFO", "latencystats"]);
+        let commands = text
+            .unwrap_or_default()
+            .matches("latency_percentiles_usec_")
+            .count();
+        server_memory::histogram_bytes(commands as u64)
+    }
+
+    fn random_keys(&mut self, database: u32, count: usize) -> Result<Vec<Vec<u8>>, CaptureError> {
+        let commands = vec![vec![&b"RANDOMKEY"[..]]; count];
+        let mut names = Vec::new();
+        for reply in self.ask(&database.to_string(), commands, "RANDOMKEY")? {
+            self.accept(&reply, "RANDOMKEY")?;
+            // The reply is nil if the last key was deleted in the meantime.
+            if let Value::Text(name) = reply {
+                names.push(name);
+            }
+        }
+        Ok(names)
+    }
+
+    /// Sends `commands` to a database. SELECT is repeated each time, because the connection may have been replaced by a new one.
+    fn ask<'a>(
+        &mut self,
+        database: &'a str,
+        mut commands: Vec<Vec<&'a [u8]>>,
+        name: &str,
+    ) -> Result<Vec<Value>, CaptureError> {
+        if !self.selects {
+            return Ok(self.control.pipeline(&commands, name)?);
+        }
+        commands.insert(0, vec![b"SELECT", database.as_bytes()]);
+        let mut replies = self.control.pipeline(&commands, name)?;
+        self.accept(&replies.remove(0), "SELECT")?;
+        Ok(replies)
+    }
+
+    fn accept(&self, reply: &Value, command: &'static str) -> Result<(), CaptureError> {
+        match reply {
+            Value::Error(reply) => Err(self.rejection(command, reply)),
+            _ => Ok(()),
+        }
+    }
+
+    fn rejection(&self, command: &'static str, reply: &str) -> CaptureError {
+        CaptureError::Rejected {
+            server: self.name.clone(),
+            command,
+            reply: reply.to_owned(),
+        }
+    }
+
+    /// Evaluates the replies about a key. Returns `None` if the key has expired or was deleted in the meantime.
+    fn key(
+        &mut self,
+        name: Vec<u8>,
+        replies: Vec<(Question, Value)>,
+    ) -> Result<Option<Answers>, CaptureError> {
+        let mut key = Answers {
+            name,
+            ..Answers::default()
+        };
+        for (question, reply) in replies {
+            let number = match reply {
+                Value::Integer(number) => number,
+                // Some servers reply with this error instead of nil if the key no longer exists.
+                Value::Error(reply) if reply.contains("no such key") => return Ok(None),
+                Value::Error(reply) => {
+                    self.reject(question, &reply)?;
+                    continue;
+                }
+                _ => return Ok(None),
+            };
+            let number_or_none = u64::try_from(number).ok();
+            match question {
+                Question::IdleTime => key.idle_s = number_or_none,
+                Question::Frequency => key.frequency = u8::try_from(number).ok(),
+                Question::References => key.is_shared = number > 1,
+                Question::Memory => key.memory_bytes = number_or_none,
+                // PTTL answers -1 for a key without a TTL, and -2 if there is no such key.
+                Question::Ttl if number == -2 => return Ok(None),
+                Question::Ttl => key.ttl_ms = number_or_none,
+            }
+        }
+        // A server with an LFU policy knows no idle times. The keys for which cachebench asked before it learned this are left out.
+        let is_known = key.idle_s.is_some() || key.frequency.is_some();
+        Ok(is_known.then_some(key))
+    }
+
+    /// Reacts to an error reply: asks for LFU counters if the server has these instead of idle times, and stops asking other
+    /// questions that it rejects.
+    fn reject(&mut self, question: Question, reply: &str) -> Result<(), CaptureError> {
+        let other = match question {
+            Question::IdleTime if reply.contains("LFU") => Some(Question::Frequency),
+            Question::Frequency if reply.contains("LFU") => Some(Question::IdleTime),
+            Question::IdleTime | Question::Frequency => return Err(self.rejection("OBJECT", reply)),
+            _ => None,
+        };
+        if let Some(place) = self.questions.iter().position(|asked| *asked == question) {
+            self.questions.remove(place);
+            match other {
+                Some(other) => self.questions.insert(0, other),
+                None => self.rejected.push((question, reply.to_owned())),
+            }
+        }
+        Ok(())
+    }
+
+    /// Returns the databases that contain keys, each with its number of keys. If INFO does not tell the numbers of keys, only
+    /// `database`, the one in the address, is returned.
+    pub(super) fn databases(
+        &mut self,
+        info: &Info,
+        database: u32,
+    ) -> Result<Vec<(u32, u64)>, CaptureError> {
+        if !info.reports_keys() {
+            return match self.control.ask::<u64>(&["DBSIZE"]) {
+                Ok(keys) => Ok(vec![(database, keys)]),
+                Err(TargetError::Command { reply, .. }) => Err(CaptureError::NoKeyCount {
+                    server: self.name.clone(),
+                    reply,
+                }),
+                Err(error) => Err(error.into()),
+            };
+        }
+        let (total, mut found, mut databases) = (info.keys(), 0, Vec::new());
+        for number in 0..DATABASES_MAX {
+            let keys = total - info.keys_beside(number);
+            databases.extend((keys > 0).then_some((number, keys)));
+            found += keys;
+            if found >= total {
+                break;
+            }
+        }
+        Ok(databases)
+    }
+}
+
+fn reads(reply: Option<&Value>) -> Option<Reads> {
+    Reads::of(&Info::parse(reply?.text()?))
+}

@@ -1,0 +1,571 @@
+//! Samples the keys of a running server or cluster.
+//!
+//! Random keys (RANDOMKEY) are asked for their idle time or LFU counter (OBJECT), memory (MEMORY USAGE) and TTL (PTTL), in small
+//! groups at a steady rate. The difference between two replies to INFO gives the reads per second, the hit ratio, and the
+//! rates of eviction and expiry. Since the server counts OBJECT and PTTL as reads, their number is measured and subtracted.
+
+use std::collections::BTreeMap;
+use std::time::{Duration, Instant};
+
+use super::node::{Answers, Node, Question, Reads};
+use super::{CaptureError, info, key_memory, names};
+use crate::load::loadgen::StopFlag;
+use crate::load::targets::{Control, Info, external, product};
+use crate::model::plan::Endpoint;
+use crate::prediction::sizing::capture::{Activity, Capture};
+use crate::prediction::sizing::key_sample::{KeySample, SCHEMA, SampledKey};
+use crate::requests::key_pattern;
+
+/// Maximum number of sampled keys. A longer capture samples fewer keys per second.
+const KEYS_MAX: u64 = 100_000;
+/// Maximum number of keys in a group, whose commands delay other clients by about 0.1 ms.
+const GROUP_KEYS_MAX: u32 = 20;
+/// Number of groups per second in which keys are sampled. Low rates have fewer groups, and high rates have more, since the size
+/// of a group is limited.
+const GROUPS_PER_S: u32 = 10;
+/// Number of commands for each key: RANDOMKEY, OBJECT IDLETIME or FREQ, OBJECT REFCOUNT, MEMORY USAGE and PTTL.
+const COMMANDS_PER_KEY: u32 = 5;
+
+/// Number of keys of each pattern whose type is asked at the end.
+const TYPES_PER_PATTERN: u32 = 3;
+
+/// How long and how fast keys are sampled.
+#[derive(Debug, Clone, Copy)]
+pub struct Pace {
+    length: Duration,
+    keys_per_s: u32,
+}
+
+impl Pace {
+    /// Samples `keys_per_s` keys per second for `length`, but not more than 100,000 keys.
+    #[must_use]
+    pub fn new(length: Duration, keys_per_s: u32) -> Self {
+        let limit = KEYS_MAX as f64 / length.as_secs_f64().max(1.0);
+        Self {
+            length,
+            keys_per_s: keys_per_s.min(limit as u32).max(1),
+        }
+    }
+
+    /// Returns the number of keys per second.
+    #[must_use]
+    pub fn keys_per_s(&self) -> u32 {
+        self.keys_per_s
+    }
+
+    /// Returns the number of commands per second, together for all nodes of a cluster.
+    #[must_use]
+    pub fn commands_per_s(&self) -> u32 {
+        let infos = 2 * GROUPS_PER_S.min(self.keys_per_s);
+        self.keys_per_s * COMMANDS_PER_KEY + infos
+    }
+
+    fn group_keys(&self) -> u32 {
+        (self.keys_per_s / GROUPS_PER_S).clamp(1, GROUP_KEYS_MAX)
+    }
+
+    fn interval(&self) -> Duration {
+        Duration::from_secs(1) * self.group_keys() / self.keys_per_s
+    }
+}
+
+/// Samples the keys of the server at `endpoint`, or of all masters if it belongs to a cluster. `on_progress` is called with the
+/// number of sampled keys. If `interrupt` is set, the result contains the keys so far.
+///
+/// # Errors
+///
+/// When the server cannot be reached, has no keys, or rejects a command that is needed.
+pub fn capture(
+    endpoint: &Endpoint,
+    pace: Pace,
+    interrupt: &StopFlag,
+    on_progress: &mut dyn FnMut(usize),
+) -> Result<KeySample, CaptureError> {
+    Ok(capture_all(endpoint, pace, interrupt, on_progress)?.sample)
+}
+
+/// Like [`capture`], with what the server did meanwhile and the types of its keys.
+pub(crate) fn capture_all(
+    endpoint: &Endpoint,
+    pace: Pace,
+    interrupt: &StopFlag,
+    on_progress: &mut dyn FnMut(usize),
+) -> Result<Capture, CaptureError> {
+    let mut sampler = Sampler::connect(endpoint)?;
+    sampler.run(pace, interrupt, on_progress)?;
+    sampler.finish()
+}
+
+/// A database of a node, which gets a share of the sampled keys in proportion to its keys.
+struct Part {
+    node: usize,
+    database: u32,
+    keys: u64,
+    /// The number of groups that should have been sampled from this database so far, minus the number that were.
+    credit: f64,
+}
+
+struct Sampler {
+    nodes: Vec<Node>,
+    /// The reply of each node to INFO at the start of the capture.
+    before: Vec<Info>,
+    /// The memory of the latency histograms of all nodes at that time, in bytes.
+    histogram_bytes: u64,
+    began: Instant,
+    parts: Vec<Part>,
+    sampled: Vec<Answers>,
+    /// The node and the database of each sampled key.
+    origins: Vec<(usize, u32)>,
+    /// Reads that the servers have counted for cachebench's own commands about `counted_keys` keys.
+    own: Reads,
+    counted_keys: usize,
+    remarks: Vec<String>,
+}
+
+impl Sampler {
+    fn connect(endpoint: &Endpoint) -> Result<Self, CaptureError> {
+        let (access, mut control) = external::connect_to_redis(endpoint, "`cachebench capture`")?;
+        let info = control.info()?;
+        let mut remarks = Vec::new();
+        let connected = if info.is_cluster_node() {
+            external::connect_to_masters(&access, &mut control)?
+        } else {
+            remarks.extend(check_role(&access.peer.to_string(), &info)?);
+            let mut connected = vec![(access, control)];
+            for shard in endpoint.each_server().iter().skip(1) {
+                connected.push(external::connect(shard)?);
+            }
+            connected
+        };
+        let mut sampler = Self {
+            nodes: Vec::new(),
+            before: Vec::new(),
+            histogram_bytes: 0,
+            began: Instant::now(),
+            parts: Vec::new(),
+            sampled: Vec::new(),
+            origins: Vec::new(),
+            own: Reads::default(),
+            counted_keys: 0,
+            remarks,
+        };
+        for (access, control) in connected {
+            sampler.add(access.peer.to_string(), control, endpoint.database)?;
+        }
+        if sampler.parts.is_empty() {
+            return Err(CaptureError::Empty(endpoint.to_string()));
+        }
+        Ok(sampler)
+    }
+
+    fn add(&mut self, name: String, control: Control, database: u32) -> Result<(), CaptureError> {
+        let mut node = Node {
+            name,
+            control,
+            questions: vec![
+                Question::IdleTime,
+                Question::References,
+                Question::Memory,
+                Question::Ttl,
+            ],
+            rejected: Vec::new(),
+            selects: false,
+        };
+        let histogram_bytes = node.histogram_bytes();
+        let info = node.control.info()?;
+        if product(&info).0 != "cachebench" {
+            self.histogram_bytes +=
+                histogram_bytes.min(key_memory::of_all_keys(&info).unwrap_or(0) * 9 / 10);
+        }
+        let databases = node.databases(&info, database)?;
+        node.selects = databases.iter().any(|(number, _)| *number != database);
+        let index = self.nodes.len();
+        let with_keys = databases.into_iter().filter(|(_, keys)| *keys > 0);
+        self.parts.extend(with_keys.map(|(database, keys)| Part {
+            node: index,
+            database,
+            keys,
+            credit: 0.0,
+        }));
+        self.nodes.push(node);
+        self.before.push(info);
+        Ok(())
+    }
+
+    fn run(
+        &mut self,
+        pace: Pace,
+        interrupt: &StopFlag,
+        on_progress: &mut dyn FnMut(usize),
+    ) -> Result<(), CaptureError> {
+        let mut due = Instant::now();
+        let mut count_reads_at = due;
+        while self.began.elapsed() < pace.length && !interrupt.is_stopped() {
+            let counts_reads = Instant::now() >= count_reads_at;
+            if counts_reads {
+                count_reads_at = Instant::now() + Duration::from_secs(1) / GROUPS_PER_S;
+            }
+            match self.sample_group(pace.group_keys() as usize, counts_reads) {
+                Ok(()) => {}
+                Err(error) if !self.sampled.is_empty() => {
+                    let remark =
+                        format!("The capture ended early, and the keys so far are kept: {error}");
+                    self.remarks.push(remark);
+                    break;
+                }
+                Err(error) => return Err(error),
+            }
+            on_progress(self.sampled.len());
+            // A slow server gets fewer commands instead of a burst.
+            due = (due + pace.interval()).max(Instant::now());
+            if interrupt.wait(due.saturating_duration_since(Instant::now())) {
+                break;
+            }
+        }
+        Ok(())
+    }
+
+    fn sample_group(&mut self, count: usize, counts_reads: bool) -> Result<(), CaptureError> {
+        let Some((place, database)) = next_part(&mut self.parts) else {
+            return Ok(());
+        };
+        let Some(node) = self.nodes.get_mut(place) else {
+            return Ok(());
+        };
+        let (keys, own) = node.sample(database, count, counts_reads)?;
+        if let Some(own) = own {
+            self.own.hits += own.hits;
+            self.own.misses += own.misses;
+            self.counted_keys += keys.len();
+        }
+        self.origins.extend(keys.iter().map(|_| (place, database)));
+        self.sampled.extend(keys.into_iter().map(|mut key| {
+            // The pattern of a key depends only on the first bytes of its name, so the rest is not stored.
+            key.name.truncate(key_pattern::NAME_BYTES_MAX + 1);
+            key
+        }));
+        Ok(())
+    }
+
+    fn finish(mut self) -> Result<Capture, CaptureError> {
+        if self.sampled.is_empty() {
+            return Err(CaptureError::Nothing);
+        }
+        let elapsed_s = self.began.elapsed().as_secs_f64();
+        let after: Option<Vec<Info>> = self
+            .nodes
+            .iter_mut()
+            .map(|node| node.control.info().ok())
+            .collect();
+        let traffic = after
+            .as_ref()
+            .and_then(|after| self.traffic(after, elapsed_s));
+        let activity = after
+            .as_ref()
+            .and_then(|after| self.activity(after, elapsed_s));
+        self.remarks.extend(check_uptime(&self.before));
+        let info = self.before.first().cloned().unwrap_or_default();
+        let keys = self.parts.iter().map(|part| part.keys).sum();
+        let dataset_bytes = self.correct_memory(keys);
+        self.remark_rejections();
+        let (name, version) = product(&info);
+        let (maxmemory_bytes, maxmemory_policy) = self.limits();
+        let names: Vec<_> = self
+            .sampled
+            .iter_mut()
+            .map(|key| std::mem::take(&mut key.name))
+            .collect();
+        let patterns = key_pattern::patterns(&names);
+        self.ask_types(&names, &patterns);
+        let described = patterns.iter().zip(&names).zip(&self.sampled);
+        let kinds = names::kinds(
+            described
+                .map(|((pattern, name), key)| (pattern.as_str(), name.as_slice(), &key.content)),
+        );
+        let shared = self.sampled.iter().filter(|key| key.is_shared).count();
+        if shared > 0 {
+            self.remarks.push(format!(
+                "{shared} of {} sampled keys are left out: their values are small integers, which share one idle time.",
+                names.len()
+            ));
+        }
+        let sampled = self.sampled.into_iter().zip(patterns);
+        let sampled = sampled.filter(|(key, _)| !key.is_shared).map(sampled_key);
+        let sample = KeySample {
+            schema: SCHEMA.to_owned(),
+            server: format!("{name} {version}").trim_end().to_owned(),
+            taken_at: jiff::Timestamp::now()
+                .strftime("%Y-%m-%dT%H:%M:%SZ")
+                .to_string(),
+            maxmemory_bytes,
+            maxmemory_policy,
+            keys,
+            dataset_bytes,
+            reads_per_s: traffic.map(|(reads_per_s, _)| reads_per_s),
+            hit_ratio: traffic.and_then(|(_, hit_ratio)| hit_ratio),
+            remarks: self.remarks,
+            sampled: sampled.collect(),
+        };
+        Ok(Capture {
+            activity,
+            kinds,
+            ..Capture::from(sample)
+        })
+    }
+
+    /// Returns what all nodes did during the capture.
+    fn activity(&self, after: &[Info], elapsed_s: f64) -> Option<Activity> {
+        let of_nodes = after.iter().zip(&self.before).map(|(after, before)| {
+            let mut activity = info::activity(before, after, elapsed_s)?;
+            activity.new_keys = after
+                .reports_keys()
+                .then(|| after.keys() as i64 - before.keys() as i64);
+            activity.other_bytes += self.histogram_bytes / self.nodes.len() as u64;
+            Some(activity)
+        });
+        let of_nodes: Vec<Activity> = of_nodes.collect::<Option<_>>()?;
+        of_nodes.into_iter().reduce(Activity::with)
+    }
+
+    /// Asks for the types of the last few keys of each pattern, which most probably still exist.
+    fn ask_types(&mut self, names: &[Vec<u8>], patterns: &[String]) {
+        let mut asked = BTreeMap::<&str, u32>::new();
+        let keys = self
+            .sampled
+            .iter_mut()
+            .zip(&self.origins)
+            .zip(names.iter().zip(patterns));
+        for ((key, (node, database)), (name, pattern)) in keys.rev() {
+            let count = asked.entry(pattern).or_default();
+            *count += 1;
+            if let Some(node) = self
+                .nodes
+                .get_mut(*node)
+                .filter(|_| *count <= TYPES_PER_PATTERN)
+            {
+                match node.content(*database, name) {
+                    Some(content) => key.content = content,
+                    // A server that has gone would otherwise be waited for again with each key.
+                    None if node.control.info().is_err() => return,
+                    None => {}
+                }
+            }
+        }
+    }
+
+    /// Returns the reads per second of all clients except cachebench, and their hit ratio.
+    fn traffic(&mut self, after: &[Info], elapsed_s: f64) -> Option<(f64, Option<f64>)> {
+        let mut all = Reads::default();
+        for (after, before) in after.iter().zip(&self.before) {
+            let after = Reads::of(after)?;
+            let reads = after.since(Reads::of(before)?)?;
+            all.hits += reads.hits;
+            all.misses += reads.misses;
+        }
+        let factor = self.sampled.len() as f64 / (self.counted_keys as f64).max(1.0);
+        let others = |all: u64, own: u64| (all as f64 - own as f64 * factor).max(0.0);
+        let hits = others(all.hits, self.own.hits);
+        let reads = hits + others(all.misses, self.own.misses);
+        if reads < 1.0 {
+            self.remarks.push(
+                "No client has read from the server during the capture; capture it again when it has its usual traffic.".to_owned(),
+            );
+        }
+        Some((reads / elapsed_s, (reads >= 1.0).then_some(hits / reads)))
+    }
+
+    /// Corrects the memory of the sampled keys, because MEMORY USAGE reports too little: their mean becomes that of all keys
+    /// according to INFO. Returns the memory of all keys in bytes.
+    fn correct_memory(&mut self, keys: u64) -> u64 {
+        let reported = self
+            .before
+            .iter()
+            .map(key_memory::of_all_keys)
+            .sum::<Option<u64>>();
+        let reported = reported.map(|bytes| bytes.saturating_sub(self.histogram_bytes));
+        let mut sampled: Vec<_> = self
+            .sampled
+            .iter()
+            .filter_map(|key| key.memory_bytes)
+            .collect();
+        let known = sampled.len() as f64;
+        let mean = match reported {
+            Some(all) => all as f64 / keys as f64,
+            None => sampled.iter().sum::<u64>() as f64 / known.max(1.0),
+        };
+        key_memory::corrected(&mut sampled, mean);
+        let mut corrected = sampled.into_iter();
+        for key in &mut self.sampled {
+            let own = key.memory_bytes.and_then(|_| corrected.next());
+            key.memory_bytes = Some(own.unwrap_or(mean as u64));
+        }
+        reported.unwrap_or((mean * keys as f64) as u64)
+    }
+
+    fn remark_rejections(&mut self) {
+        let Some(node) = self.nodes.iter().find(|node| !node.rejected.is_empty()) else {
+            return;
+        };
+        for (question, reply) in &node.rejected {
+            let effect = match question {
+                Question::Memory => {
+                    "MEMORY USAGE was rejected, so every key counts with the mean memory of all keys"
+                }
+                Question::Ttl => "PTTL was rejected, so the sample contains no TTLs",
+                _ => continue,
+            };
+            self.remarks.push(format!("{effect} ({reply})."));
+        }
+    }
+
+    /// Returns the `maxmemory` of all nodes together in bytes, and the eviction policy.
+    fn limits(&mut self) -> (Option<u64>, String) {
+        let known = |info: &Info| info.has_field("maxmemory").then(|| info.count("maxmemory"));
+        let all = self.before.iter().map(known).sum();
+        let policy = self
+            .before
+            .first()
+            .map_or("", |info| info.text("maxmemory_policy"));
+        if !policy.is_empty() {
+            return (all, policy.to_owned());
+        }
+        // Servers that hide a part of INFO may still allow CONFIG GET.
+        let control = self.nodes.first_mut().map(|node| &mut node.control);
+        let directives = control.and_then(|control| control.configuration("maxmemory*").ok());
+        let directives = directives.unwrap_or_default();
+        let text = |name| directives.get(name).cloned().unwrap_or_default();
+        (
+            text("maxmemory").parse().ok().or(all),
+            text("maxmemory-policy"),
+        )
+    }
+}
+
+/// Chooses the database from which the next group of keys is sampled, in proportion to the numbers of keys in the databases.
+fn next_part(parts: &mut [Part]) -> Option<(usize, u32)> {
+    let total: u64 = parts.iter().map(|part| part.keys).sum();
+    for part in &mut *parts {
+        part.credit += part.keys as f64 / total as f64;
+    }
+    let next = parts
+        .iter_mut()
+        .max_by(|a, b| a.credit.total_cmp(&b.credit))?;
+    next.credit -= 1.0;
+    Some((next.node, next.database))
+}
+
+/// Returns a remark if the server is a replica, whose idle times do not show the reads of its master.
+///
+/// # Errors
+///
+/// [`CaptureError::IdleReplica`] when the replica serves no reads at all.
+fn check_role(name: &str, info: &Info) -> Result<Option<String>, CaptureError> {
+    if info.text("role") != "slave" {
+        return Ok(None);
+    }
+    let master = format!("{}:{}", info.text("master_host"), info.text("master_port"));
+    if Reads::of(info) == Some(Reads::default()) {
+        return Err(CaptureError::IdleReplica {
+            replica: name.to_owned(),
+            master,
+        });
+    }
+    Ok(Some(format!(
+        "{name} is a replica: its idle times show only the reads that it serves itself. Capture its master, {master}, if the \
+         clients read there."
+    )))
+}
+
+/// Returns a remark if a server was started a short time ago, because no idle time can be longer than that.
+fn check_uptime(nodes: &[Info]) -> Option<String> {
+    const ENOUGH_S: u64 = 3600;
+    let known = nodes
+        .iter()
+        .filter(|info| info.has_field("uptime_in_seconds"));
+    let uptime_s = known.map(|info| info.count("uptime_in_seconds")).min()?;
+    (uptime_s < ENOUGH_S).then(|| {
+        format!(
+            "The server was started only {} min ago, and no idle time can be longer; capture it again after a day.",
+            uptime_s / 60
+        )
+    })
+}
+
+fn sampled_key((key, pattern): (Answers, String)) -> SampledKey {
+    SampledKey {
+        pattern,
+        idle_s: key.idle_s.map(|seconds| seconds as f64),
+        frequency: key.frequency,
+        memory_bytes: key.memory_bytes.unwrap_or_default(),
+        ttl_s: key.ttl_ms.map(|milliseconds| milliseconds as f64 / 1000.0),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn databases_are_sampled_in_proportion_to_their_keys() {
+        let part = |database, keys| Part {
+            node: 0,
+            database,
+            keys,
+            credit: 0.0,
+        };
+        let mut parts = [part(0, 700), part(3, 200), part(9, 100)];
+        let mut groups = [0; 10];
+        for _ in 0..100 {
+            let (_, database) = next_part(&mut parts).unwrap();
+            groups[database as usize] += 1;
+        }
+        assert_eq!([groups[0], groups[3], groups[9]], [70, 20, 10]);
+    }
+
+    #[test]
+    fn the_pace_is_steady_and_limited() {
+        let pace = Pace::new(Duration::from_secs(60), 100);
+        assert_eq!((pace.keys_per_s(), pace.commands_per_s()), (100, 520));
+        assert_eq!(
+            (pace.group_keys(), pace.interval()),
+            (10, Duration::from_millis(100))
+        );
+        let fast = Pace::new(Duration::from_secs(60), 1000);
+        assert_eq!(
+            (fast.group_keys(), fast.interval()),
+            (20, Duration::from_millis(20))
+        );
+        assert_eq!(
+            Pace::new(Duration::from_secs(10_000), 1000).keys_per_s(),
+            10
+        );
+        assert_eq!(
+            Pace::new(Duration::from_secs(10), 3).interval(),
+            Duration::from_secs(1) / 3
+        );
+    }
+
+    #[test]
+    fn a_server_that_was_just_started_is_remarked() {
+        let uptime = |seconds| Info::parse(&format!("uptime_in_seconds:{seconds}\r\n"));
+        assert_eq!(check_uptime(&[Info::default(), uptime(90_000)]), None);
+        let remark = check_uptime(&[uptime(90_000), uptime(300)]);
+        assert!(remark.is_some_and(|remark| remark.contains("only 5 min ago")));
+    }
+
+    #[test]
+    fn a_replica_without_reads_is_no_source() {
+        let info = |role, hits| {
+            let text = format!(
+                "role:{role}\r\nmaster_host:db1\r\nmaster_port:6379\r\nkeyspace_hits:{hits}\r\nkeyspace_misses:0\r\n"
+            );
+            check_role("db2:6379", &Info::parse(&text))
+        };
+        assert!(matches!(info("master", 0), Ok(None)));
+        assert!(matches!(info("slave", 5), Ok(Some(remark)) if remark.contains("db1:6379")));
+        assert!(matches!(
+            info("slave", 0),
+            Err(CaptureError::IdleReplica { .. })
+        ));
+    }
+}

@@ -1,0 +1,63 @@
+//! The names and numbers of the keys in a log of commands.
+
+use xxhash_rust::xxh3::xxh3_64;
+
+use super::KeyNumbers;
+use crate::requests::traffic::rng::mix;
+
+/// Keys, numbered from 0 in the order of their first appearance. The same name in two databases belongs to two keys.
+#[derive(Debug)]
+pub(crate) struct Keys {
+    numbers: KeyNumbers,
+    /// For each key, the position in `names` at which its name ends, and its database.
+    keys: Vec<(usize, u32)>,
+    names: Vec<u8>,
+}
+
+impl Keys {
+    pub(crate) fn new() -> Self {
+        Self {
+            numbers: KeyNumbers::new(),
+            keys: Vec::new(),
+            names: Vec::new(),
+        }
+    }
+
+    /// Returns the number of a key. A new key gets the next one.
+    #[inline]
+    pub(crate) fn number(&mut self, database: u32, name: &[u8]) -> u32 {
+        let number = self.numbers.of(hash(database, name));
+        if number as usize == self.keys.len() {
+            self.names.extend_from_slice(name);
+            self.keys.push((self.names.len(), database));
+        }
+        number
+    }
+
+    /// Returns the number of a key, if it has one.
+    #[inline]
+    pub(crate) fn find(&self, database: u32, name: &[u8]) -> Option<u32> {
+        self.numbers.find(hash(database, name))
+    }
+
+    pub(crate) fn name(&self, key: u32) -> &[u8] {
+        let end = |number: usize| self.keys.get(number).map_or(0, |(end, _)| *end);
+        let start = (key as usize).checked_sub(1).map_or(0, end);
+        self.names.get(start..end(key as usize)).unwrap_or_default()
+    }
+
+    pub(crate) fn database(&self, key: u32) -> u32 {
+        let key = self.keys.get(key as usize);
+        key.map_or(0, |(_, database)| *database)
+    }
+
+    pub(crate) fn len(&self) -> u32 {
+        self.numbers.len()
+    }
+}
+
+#[inline]
+fn hash(database: u32, name: &[u8]) -> u64 {
+    // With the database as the seed, short names in different databases would have equal hashes.
+    xxh3_64(name) ^ mix(u64::from(database))
+}

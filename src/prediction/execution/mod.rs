@@ -1,0 +1,181 @@
+//! Executes a log of commands in the keyspace of the embedded server, without sockets and in virtual time, and tells what each
+//! command does to keys. The rules of commands are therefore written only once, in the server.
+//!
+//! [`Execution`] is a server without a memory limit. A simulated cache has a [`Store`] of its own, from which it removes the keys
+//! that it evicts.
+
+mod deadlines;
+mod key_numbers;
+mod keys;
+mod named_keys;
+mod store;
+
+pub(crate) use deadlines::Deadlines;
+pub(crate) use embedded_server::embed::socketless::{
+    Arguments, DATABASES, Executable, KeyState, Words,
+};
+pub(crate) use key_numbers::KeyNumbers;
+pub(crate) use keys::Keys;
+pub(crate) use named_keys::NamedKeys;
+pub(crate) use store::Store;
+
+use crate::model::server_memory::{ServerMemory, ServerVersion};
+use crate::requests::trace::replayed::{Commands, Coverage, Reason, Replayed};
+use crate::requests::trace::{Exchange, Request};
+
+/// Something that happens to a key.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) struct Event {
+    /// The number of the key among the [`Keys`].
+    pub(crate) key: u32,
+    pub(crate) kind: EventKind,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum EventKind {
+    /// A server counts this in `keyspace_hits` or `keyspace_misses`. Some hits, such as those of EXISTS and TTL, are no access for
+    /// the eviction policy.
+    Lookup {
+        is_hit: bool,
+        is_access: bool,
+    },
+    /// A write command has found the key, which is an access for the eviction policy.
+    Access,
+    /// The key was created or changed. This is its state after the command.
+    Changed(KeyState),
+    /// A command has removed the key, as DEL, FLUSHDB or the pop of the last element do.
+    Removed,
+    Expired,
+}
+
+/// What a command has done.
+#[allow(dead_code)]
+pub(crate) struct Executed<'a> {
+    pub(crate) command: &'a Replayed<'a>,
+    pub(crate) is_error: bool,
+    /// The reply in RESP2.
+    pub(crate) reply: &'a [u8],
+    /// How many of the fields or members that the command has asked for are missing in a key that exists.
+    pub(crate) missing_fields: u64,
+    /// The expirations since the previous command, then the lookups and accesses, then one change for each changed key.
+    pub(crate) events: &'a [Event],
+    pub(crate) keys: &'a Keys,
+}
+
+/// A server without a memory limit that executes a log.
+#[allow(dead_code)]
+pub(crate) struct Execution {
+    commands: Commands,
+    store: Store,
+    keys: Keys,
+    words: Words,
+}
+
+#[allow(dead_code)]
+impl Execution {
+    /// Creates an empty server that counts memory like `server`.
+    pub(crate) fn new(server: ServerMemory) -> Self {
+        Self::like(server.into())
+    }
+
+    /// The same for an exact version.
+    pub(crate) fn like(server: ServerVersion) -> Self {
+        Self {
+            commands: Commands::default(),
+            store: Store::new(
+                server.memory(),
+                std::iter::once(("memory-like", server.name()))
+                    .filter(|_| server.memory().model().is_some()),
+            ),
+            keys: Keys::new(),
+            words: Words::default(),
+        }
+    }
+
+    /// Takes the next record of the log, and calls `tell` for each command that is executed now. Mostly that is the command of the
+    /// record.
+    pub(crate) fn accept(
+        &mut self,
+        request: &Request<'_>,
+        exchange: &Exchange,
+        tell: &mut impl FnMut(&Executed<'_>),
+    ) {
+        self.execute(Some((request, exchange)), tell);
+    }
+
+    /// Executes the commands that still wait at the end of the log.
+    pub(crate) fn finish(&mut self, tell: &mut impl FnMut(&Executed<'_>)) {
+        self.execute(None, tell);
+    }
+
+    fn execute(
+        &mut self,
+        record: Option<(&Request<'_>, &Exchange)>,
+        tell: &mut impl FnMut(&Executed<'_>),
+    ) {
+        let (store, keys) = (&mut self.store, &mut self.keys);
+        for_each_executable(&mut self.commands, record, &mut |replayed, command| {
+            self.words.clear();
+            let words = self.words.push(replayed.words);
+            store.events.clear();
+            store.advance_to(replayed.at_ns / 1_000_000, keys);
+            let arguments = self.words.command(words);
+            store.execute((replayed.database, command, &arguments), &[], keys);
+            store.note_uses(|database, name| Some(keys.number(database, name)), true);
+            store.note_changes(keys);
+            tell(&Executed {
+                command: replayed,
+                is_error: store.reply().starts_with(b"-"),
+                reply: store.reply(),
+                missing_fields: missing_fields(replayed, store),
+                events: &store.events,
+                keys,
+            });
+        });
+    }
+
+    pub(crate) fn keys(&self) -> &Keys {
+        &self.keys
+    }
+
+    /// Describes a key as it is after the last command, or returns `None` if it does not exist.
+    pub(crate) fn state(&self, key: u32) -> Option<KeyState> {
+        self.store.state(key, &self.keys)
+    }
+
+    /// What was done with the records so far.
+    pub(crate) fn coverage(&self) -> &Coverage {
+        self.commands.coverage()
+    }
+}
+
+fn missing_fields(replayed: &Replayed<'_>, store: &Store) -> u64 {
+    let is_hit = |event: &Event| matches!(event.kind, EventKind::Lookup { is_hit: true, .. });
+    match store.events.iter().any(is_hit) {
+        true => replayed.missing_fields(store.reply()),
+        false => 0,
+    }
+}
+
+/// Gives the next record of a log to `commands`, or tells it of the end of the log. Calls `execute` for each command that is due,
+/// and counts those as left out that the embedded server lacks.
+#[inline]
+pub(crate) fn for_each_executable(
+    commands: &mut Commands,
+    record: Option<(&Request<'_>, &Exchange)>,
+    execute: &mut impl FnMut(&Replayed<'_>, Executable),
+) {
+    let mut left_out = Vec::new();
+    let mut pass_on = |replayed: &Replayed<'_>| match Executable::of(replayed.words) {
+        Some(command) if replayed.database < DATABASES => execute(replayed, command),
+        Some(_) => left_out.push((replayed.command.name, Reason::Database)),
+        None => left_out.push((replayed.command.name, Reason::NotEmbedded)),
+    };
+    match record {
+        Some((request, exchange)) => commands.accept(request, exchange, &mut pass_on),
+        None => commands.finish(&mut pass_on),
+    }
+    for (name, reason) in left_out {
+        commands.leave_out(name.as_bytes(), reason);
+    }
+}

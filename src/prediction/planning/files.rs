@@ -1,0 +1,195 @@
+//! Tells apart the files that `cachebench plan` gets, and joins the samples and outputs of INFO among them.
+
+use std::collections::HashSet;
+use std::io::Read;
+use std::path::{Path, PathBuf};
+
+use crate::model::stats::format;
+use crate::prediction::capture::info::{self, Saved};
+use crate::prediction::capture::names::WHOLE;
+use crate::prediction::capture::rdb;
+use crate::prediction::sizing::capture::Capture;
+use crate::prediction::sizing::key_sample;
+use crate::support::input::BadInput;
+use crate::support::input::{decode, read_text};
+
+/// Far more than any output of INFO has.
+const INFO_BYTES_MAX: usize = 4 << 20;
+/// Two files describe the same keys if their numbers of keys differ by less than this factor.
+const SAME_KEYS: f64 = 1.3;
+
+/// The sources of a plan, by their kind.
+#[derive(Default)]
+pub(crate) struct Files {
+    /// Logs, traces and workloads.
+    pub(crate) logs: Vec<PathBuf>,
+    samples: Vec<(PathBuf, Capture)>,
+    infos: Vec<String>,
+}
+
+/// What the samples and the outputs of INFO say together.
+#[derive(Default)]
+pub(crate) struct Sampled {
+    pub(crate) capture: Option<Capture>,
+    pub(crate) is_dump: bool,
+    /// The outputs of INFO, if there is no sample to which they were added.
+    pub(crate) info: Option<Saved>,
+    pub(crate) notes: Vec<String>,
+}
+
+impl Files {
+    /// Reads a sample or an output of INFO. Its extension and its first bytes tell what a file is.
+    pub(crate) fn add(
+        &mut self,
+        path: &Path,
+        begin: &[u8],
+        file: impl Read,
+    ) -> Result<(), BadInput> {
+        let name = path.display();
+        let text = decode(begin).unwrap_or_default();
+        // A list of keys may begin with a hash tag, as in `{user}:1`.
+        let object = text.trim_start().strip_prefix('{');
+        let sample = if begin.starts_with(b"REDIS") || begin.starts_with(b"VALKEY") {
+            rdb::capture(file).map_err(|error| error.to_string())
+        } else if object.is_some_and(|rest| rest.trim_start().starts_with(['"', '}'])) {
+            key_sample::read(file).map_err(|error| error.to_string())
+        } else {
+            match info::is_info(&text) {
+                true => self.infos.push(
+                    read_text(path, INFO_BYTES_MAX, "an output of INFO")
+                        .map_err(|error| BadInput(error.to_string()))?,
+                ),
+                false => self.logs.push(path.to_owned()),
+            }
+            return Ok(());
+        };
+        let sample = sample.map_err(|error| BadInput(format!("{name}: {error}")))?;
+        self.samples.push((path.to_owned(), sample));
+        Ok(())
+    }
+
+    pub(crate) fn samples(&self) -> usize {
+        self.samples.len()
+    }
+
+    /// Joins the samples, which are those of different nodes, with the outputs of INFO.
+    pub(crate) fn sampled(&mut self) -> Result<Sampled, BadInput> {
+        let mut samples = std::mem::take(&mut self.samples);
+        for (place, (path, one)) in samples.iter().enumerate() {
+            if let Some((other, _)) = samples[..place]
+                .iter()
+                .find(|(_, other)| have_same_keys(one, other))
+            {
+                return Err(BadInput(format!(
+                    "{} and {} contain the same keys, which would count twice; give one file for each master, and none of a replica. \
+                     A file of `cachebench capture` already covers all masters of a cluster",
+                    other.display(),
+                    path.display()
+                )));
+            }
+        }
+        let is_dump = samples.iter().all(|(_, one)| one.is_dump());
+        let mut notes = Vec::new();
+        if !is_dump {
+            notes.extend(drop_dumps(&mut samples)?);
+        }
+        if let [(path, only)] = samples.as_slice()
+            && self.logs.is_empty()
+            && is_dump
+        {
+            rdb::check_accesses(&only.sample)
+                .map_err(|error| BadInput(format!("{}: {error}", path.display())))?;
+        }
+        let mut capture = Capture::joined(samples.into_iter().map(|(_, one)| one).collect());
+        if let Some(capture) = &mut capture {
+            capture.slot_share = capture.slot_share.filter(|share| *share < WHOLE);
+        }
+        let info = (!self.infos.is_empty())
+            .then(|| info::saved(&self.infos))
+            .transpose();
+        let mut info = info.map_err(|error| BadInput(error.to_string()))?;
+        notes.extend(info.iter().filter(|info| info.activity.is_none()).map(|_| {
+            "One output of INFO gives only the means since the start of the server. Save a second one of each master a minute \
+             later, at a busy time, and give both."
+                .to_owned()
+        }));
+        if let Some(capture) = &mut capture
+            && let Some(info) = info.take()
+        {
+            add_info(capture, info)?;
+        }
+        Ok(Sampled {
+            is_dump: is_dump && capture.is_some(),
+            capture,
+            info,
+            notes,
+        })
+    }
+}
+
+fn have_same_keys(one: &Capture, other: &Capture) -> bool {
+    let run_ids = |capture: &Capture| {
+        capture
+            .activity
+            .iter()
+            .flat_map(|one| one.run_ids.clone())
+            .collect::<HashSet<_>>()
+    };
+    let names: HashSet<&u64> = one.name_hashes.iter().collect();
+    let shared = other
+        .name_hashes
+        .iter()
+        .filter(|name| names.contains(name))
+        .count() as f64;
+    let if_same = (names.len() * other.name_hashes.len()) as f64
+        / one.sample.keys.max(other.sample.keys).max(1) as f64;
+    one.sample == other.sample
+        || !run_ids(one).is_disjoint(&run_ids(other))
+        || shared > 10.0 + if_same / 4.0
+}
+
+fn is_same_size(keys: f64, other: f64) -> bool {
+    (1.0 / SAME_KEYS..SAME_KEYS).contains(&(keys / other))
+}
+
+/// A sample of a running server shows all that its RDB files do. Returns a note if there were any.
+fn drop_dumps(samples: &mut Vec<(PathBuf, Capture)>) -> Result<Option<String>, BadInput> {
+    let keys = |is_dump: bool| {
+        let chosen = samples.iter().filter(|(_, one)| one.is_dump() == is_dump);
+        chosen.map(|(_, one)| one.sample.keys as f64).sum::<f64>()
+    };
+    let (dumped, sampled) = (keys(true), keys(false));
+    if dumped > 0.0 && !is_same_size(dumped, sampled) {
+        return Err(BadInput(format!(
+            "the RDB files contain {} keys, but the sampled server had {}; give either the files of `cachebench capture` or the RDB \
+             files of all masters",
+            format::count(dumped as u64),
+            format::count(sampled as u64)
+        )));
+    }
+    samples.retain(|(_, one)| !one.is_dump());
+    Ok((dumped > 0.0).then(|| {
+        "The RDB files are not used, because the sample of the running server shows more."
+            .to_owned()
+    }))
+}
+
+fn add_info(capture: &mut Capture, info: Saved) -> Result<(), BadInput> {
+    let sample = &mut capture.sample;
+    if info.keys > 0 && !is_same_size(info.keys as f64, sample.keys as f64) {
+        return Err(BadInput(format!(
+            "according to INFO there are {} keys, but the other files contain {}; give the outputs of INFO of the same masters, from \
+             the same time",
+            format::count(info.keys),
+            format::count(sample.keys)
+        )));
+    }
+    sample.maxmemory_bytes = Some(info.maxmemory_bytes);
+    sample.maxmemory_policy = info.policy;
+    if capture.activity.is_none() && info.reads_per_s > 0.0 {
+        sample.reads_per_s = Some(info.reads_per_s);
+        sample.hit_ratio = Some(1.0 - info.misses_per_s / info.reads_per_s);
+        capture.activity = info.activity;
+    }
+    Ok(())
+}

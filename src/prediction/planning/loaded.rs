@@ -1,0 +1,147 @@
+//! Everything that is known of today's traffic, to which a model is fitted.
+
+use super::files::Sampled;
+use super::log;
+use super::patterns::{Groups, PatternRules};
+use crate::model::plan::{Choice, Operation, Plan};
+use crate::model::server_memory::ServerVersion;
+use crate::prediction::sizing::capture::Capture;
+use crate::prediction::sizing::evidence::{Given, Sources};
+use crate::prediction::sizing::fitted::Fitted;
+use crate::prediction::sizing::log::Log;
+use crate::prediction::workload_writer::collections;
+use crate::support::input::BadInput;
+
+/// The note that hashes, lists and other collections can need more memory than the plan assumes.
+const COLLECTIONS: &str = "The workload writes to hashes, lists or other collections. Each counted as a single value, but it can need ten \
+                           times as much memory. Run the workload on a real server, sample its keys with `cachebench capture \
+                           redis://HOST --out keys.json`, and add `--sizes keys.json`.";
+/// The note for a source without times.
+const ASSUMED_RATE: &str = "The source does not say how many requests there are per second, so today's rate is assumed, and the load \
+                            of the nodes and of the database follows from it. Give the real rate, as in `--rate 35k/s`.";
+
+/// What the user says about the sources.
+pub(crate) struct Stated {
+    pub(crate) server: Option<ServerVersion>,
+    /// Whether the sample of keys only gives the sizes of values.
+    pub(crate) is_for_sizes: bool,
+    pub(crate) rules: PatternRules,
+    pub(crate) given: Given,
+}
+
+/// The sources after they were read.
+pub(crate) struct Loaded {
+    log: Option<Log>,
+    sampled: Sampled,
+    is_for_sizes: bool,
+    pub(crate) given: Given,
+    pub(crate) server: ServerVersion,
+    rules: PatternRules,
+    /// The requests of a workload or a trace.
+    pub(crate) requests: Option<Plan>,
+}
+
+impl Loaded {
+    /// Reads the `requests`, with whether they are steady, and sorts all keys into patterns. Also returns warnings for the user.
+    pub(crate) fn read(
+        mut sampled: Sampled,
+        requests: Option<(Plan, bool)>,
+        stated: Stated,
+    ) -> Result<(Self, Vec<String>), BadInput> {
+        let Stated {
+            server: named,
+            is_for_sizes,
+            rules,
+            given,
+        } = stated;
+        let server = named
+            .or(sampled.capture.as_ref().and_then(Capture::server))
+            .unwrap_or(ServerVersion::USUAL);
+        let names = requests
+            .as_ref()
+            .map(|(plan, _)| log::first_names(plan, server))
+            .transpose()?;
+        let names = names.unwrap_or_default();
+        let groups = Groups::new(&rules, sampled.capture.as_mut(), &names);
+        let mut log = None;
+        if let Some((plan, is_steady)) = &requests {
+            let (read, notes) = log::read(plan, server, &groups, &names)?;
+            sampled.notes.extend(notes);
+            let has_rate =
+                read.has_times || plan.has(Choice::NominalRate) || given.requests_per_s.is_some();
+            sampled
+                .notes
+                .extend((!has_rate).then(|| ASSUMED_RATE.to_owned()));
+            let has_collections =
+                sampled.capture.is_none() && plan.operations().any(Operation::writes_elements);
+            sampled
+                .notes
+                .extend(has_collections.then(|| COLLECTIONS.to_owned()));
+            log.insert(read).is_steady = *is_steady;
+        }
+        let logged = log
+            .iter()
+            .flat_map(|log| &log.patterns)
+            .map(|one| one.name.clone());
+        let mut patterns = sampled
+            .capture
+            .as_ref()
+            .map(Capture::shares)
+            .unwrap_or_default();
+        patterns.extend(logged.map(|name| (name, 0.0)));
+        let warnings = rules.check(&patterns.into_keys().collect::<Vec<_>>())?;
+        let loaded = Self {
+            given: completed(given, &sampled, log.as_ref()),
+            log,
+            sampled,
+            is_for_sizes,
+            server,
+            rules,
+            requests: requests.map(|(plan, _)| plan),
+        };
+        Ok((loaded, warnings))
+    }
+
+    /// Fits the model for a sale with `traffic_factor` times today's traffic, and gives it to `then` with its sources.
+    ///
+    /// # Errors
+    ///
+    /// When the sources lack something. If they contradict each other or the model, [`Fitted::disagreement`] says so.
+    pub(crate) fn fit<T>(
+        &self,
+        traffic_factor: f64,
+        then: impl FnOnce(&Sources<'_>, Fitted) -> T,
+    ) -> Result<T, BadInput> {
+        let sources = Sources {
+            log: self.log.as_ref(),
+            capture: self.sampled.capture.as_ref(),
+            is_dump: self.sampled.is_dump,
+            is_for_sizes: self.is_for_sizes,
+            given: self.given.clone(),
+            server: self.server,
+            convert: collections::converted,
+            options: &|pattern| self.rules.of(pattern),
+        };
+        let mut fitted =
+            Fitted::new(&sources, traffic_factor).map_err(|error| BadInput(error.to_string()))?;
+        fitted.notes.extend(self.sampled.notes.iter().cloned());
+        Ok(then(&sources, fitted))
+    }
+}
+
+/// The options come before the outputs of INFO.
+fn completed(given: Given, sampled: &Sampled, log: Option<&Log>) -> Given {
+    let info = sampled.info.as_ref();
+    let coverage = log.map_or(1.0, |log| log.coverage);
+    let counted = info.filter(|info| info.reads_per_s > 0.0);
+    Given {
+        requests_per_s: given.requests_per_s,
+        hit_ratio: given
+            .hit_ratio
+            .or(counted.map(|info| 1.0 - info.misses_per_s / info.reads_per_s)),
+        maxmemory_bytes: given
+            .maxmemory_bytes
+            .or(info.map(|info| (info.maxmemory_bytes as f64 / coverage) as u64)),
+        policy: given.policy.or(info.map(|info| info.policy.clone())),
+    }
+}

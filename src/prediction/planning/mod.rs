@@ -1,0 +1,8 @@
+//! Reads the sources of `cachebench plan` and `cachebench fit`, and fits a model to them.
+
+pub(crate) mod files;
+pub(crate) mod loaded;
+pub(crate) mod log;
+pub(crate) mod patterns;
+pub(crate) mod policy;
+pub(crate) mod steady_workload;

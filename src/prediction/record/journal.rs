@@ -1,0 +1,140 @@
+//! Collects the commands of all connections in blocks, and counts them.
+
+use std::collections::BTreeMap;
+
+use super::redact::Redactor;
+use super::replies::Element;
+use crate::model::command_table::argument_roles::Returns;
+use crate::requests::trace::recorded::write::{Block, Detail, StoredReply};
+use crate::requests::trace::recorded::{Context, End, WORDS_MAX};
+use crate::requests::trace::{ErrorCode, Outcome};
+
+/// Size in bytes from which a block is complete.
+const BLOCK_BYTES: usize = 64 << 10;
+/// Size in bytes from which a block ends even within a transaction. With the largest command, it is below the limit of the format.
+const LARGE_BLOCK_BYTES: usize = 8 << 20;
+
+/// What has passed through the proxy.
+#[derive(Debug, Clone, Default)]
+pub(crate) struct Totals {
+    pub(crate) connections: u64,
+    /// Number of commands, also of those that could not be stored.
+    pub(crate) commands: u64,
+    /// Number of commands that were beyond a limit.
+    pub(crate) too_large: u64,
+    /// Number of scripts that have run on a server that does not show their commands.
+    pub(crate) hidden_scripts: u64,
+    /// Number of error replies with each code.
+    pub(crate) errors: BTreeMap<&'static str, u64>,
+    /// Number of clients that began with a handshake of TLS.
+    pub(crate) tls_clients: u64,
+    pub(crate) end: End,
+}
+
+/// The records that have not been handed to the writer yet.
+pub(super) struct Journal {
+    pub(super) redactor: Redactor,
+    pub(super) totals: Totals,
+    /// Commands after this time are not stored.
+    pub(super) until_us: u64,
+    block: Block,
+    complete: Vec<Block>,
+    sizes: Vec<Option<u32>>,
+}
+
+impl Journal {
+    pub(super) fn new(redactor: Redactor) -> Self {
+        Self {
+            redactor,
+            totals: Totals::default(),
+            until_us: u64::MAX,
+            block: Block::default(),
+            complete: Vec::new(),
+            sizes: Vec::new(),
+        }
+    }
+
+    /// Stores a command. `words` come from the [`Redactor`], and `reply` is empty if there was none.
+    #[inline]
+    pub(super) fn command(
+        &mut self,
+        context: &Context,
+        is_in_script: bool,
+        (words, returns): (&[u8], Returns),
+        reply: &[Element],
+    ) {
+        if context.at_us > self.until_us {
+            return;
+        }
+        if words.is_empty() {
+            return self.skip(1);
+        }
+        self.totals.commands += 1;
+        let stored = reply.split_first().map(|(first, elements)| StoredReply {
+            outcome: first.outcome,
+            bytes: first.bytes,
+            detail: detail(first, elements, returns, &mut self.sizes),
+        });
+        if let Some(Detail::Error(code)) = stored.map(|stored| stored.detail) {
+            *self.totals.errors.entry(code.as_str()).or_default() += 1;
+        }
+        self.block.command(context, is_in_script, words, stored);
+        if self.block.bytes().len() >= LARGE_BLOCK_BYTES {
+            self.close_block();
+        }
+    }
+
+    /// Marks commands that are beyond a limit.
+    pub(super) fn skip(&mut self, commands: u64) {
+        self.totals.commands += commands;
+        self.totals.too_large += commands;
+        self.block.gap(commands);
+    }
+
+    /// Ends the current block, so that its commands reach the file.
+    pub(super) fn close_block(&mut self) {
+        let size = self.block.bytes().len();
+        if size > 0 {
+            let next = Block::with_capacity(2 * size.min(BLOCK_BYTES));
+            (self.complete).push(std::mem::replace(&mut self.block, next));
+        }
+    }
+
+    /// Takes the blocks that are complete. It is called between batches, so that a dropped block takes whole transactions with it.
+    #[inline]
+    pub(super) fn take_blocks(&mut self) -> impl Iterator<Item = Block> {
+        if self.block.bytes().len() >= BLOCK_BYTES {
+            self.close_block();
+        }
+        self.complete.drain(..)
+    }
+}
+
+#[inline]
+fn detail<'a>(
+    reply: &Element,
+    elements: &[Element],
+    returns: Returns,
+    sizes: &'a mut Vec<Option<u32>>,
+) -> Detail<'a> {
+    let length = |string: &Element| u32::try_from(string.number).unwrap_or(u32::MAX - 1);
+    match (reply.outcome, reply.kind, returns) {
+        (Outcome::Error, ..) => Detail::Error(ErrorCode::of(reply.text())),
+        (Outcome::Nil, ..) | (_, b':', Returns::Value) => Detail::None,
+        (_, b'$' | b'=', _) => Detail::Length(length(reply)),
+        (_, b'*', Returns::Elements)
+            if elements.len() as i64 == reply.number && elements.len() <= WORDS_MAX =>
+        {
+            let size = |one: &Element| match (one.outcome, one.kind) {
+                (Outcome::Nil, _) => None,
+                (_, b'$') => Some(length(one).min(u32::MAX - 1)),
+                _ => Some(0),
+            };
+            sizes.clear();
+            sizes.extend(elements.iter().map(size));
+            Detail::Sizes(sizes)
+        }
+        (_, b':' | b'*' | b'~' | b'%', _) => Detail::Number(reply.number),
+        _ => Detail::None,
+    }
+}

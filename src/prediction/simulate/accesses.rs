@@ -1,0 +1,204 @@
+//! The reads, writes and removals of keys in a plan, for computations that need no cache.
+
+use super::SimulateError;
+use super::executor::{Executor, Unlimited};
+use super::key_sampling::KeySampling;
+use super::plan_requests::PlanRequests;
+use super::plan_steps::PlanSteps;
+use super::reading::has_log;
+use super::request::{KEEP, Kind, Request};
+use super::value_sizes::ValueSizes;
+use crate::model::plan::Plan;
+use crate::model::server_memory::ServerMemory;
+use crate::prediction::sizing::touches::{Action, KeyUse};
+
+/// A function that returns the class of a key from its name. The caller chooses the classes, for example by how keys grow with
+/// traffic.
+pub type Classify<'a> = &'a dyn Fn(&[u8]) -> u8;
+
+/// A read or write of a key in a plan.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct KeyAccess {
+    /// When the request is sent, in milliseconds since the start of the plan.
+    pub at_ms: u64,
+    /// The number of the key. Keys are numbered from 0.
+    pub key: u32,
+    /// Memory of the key with its value in bytes; 0 if the request does not tell the size of the value.
+    pub bytes: u32,
+    /// Whether the request is a read.
+    pub is_read: bool,
+    /// The class that the caller's function has returned for the key's name, or 0 without such a function.
+    pub class: u8,
+}
+
+/// An access to a key of a plan, or its removal.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum KeyEvent {
+    /// The key is read or written.
+    Access(KeyAccess),
+    /// The key with this number expires or is deleted.
+    Removal(u32),
+}
+
+/// Calls `accept` for each access to a key of `plan` and for each removal of a key, in time order. `classes` returns the class of
+/// a key from its name.
+///
+/// # Errors
+///
+/// When a trace of the plan is missing or invalid.
+pub fn for_each_event(
+    plan: &Plan,
+    server: ServerMemory,
+    classes: Option<Classify<'_>>,
+    accept: &mut impl FnMut(KeyEvent),
+) -> Result<(), SimulateError> {
+    for_each_chunk(plan, server, classes, &mut |chunk| {
+        chunk.iter().filter_map(event).for_each(&mut *accept);
+    })
+}
+
+/// Like [`for_each_event`], but with the TTLs instead of the expirations that they cause today. A key's class is its pattern.
+pub(crate) fn for_each_use(
+    plan: &Plan,
+    server: ServerMemory,
+    patterns: Classify<'_>,
+    accept: &mut dyn FnMut(KeyUse),
+) -> Result<(), SimulateError> {
+    for_each_chunk(plan, server, Some(patterns), &mut |chunk| {
+        chunk.iter().filter_map(key_use).for_each(&mut *accept);
+    })
+}
+
+fn key_use(request: &Request) -> Option<KeyUse> {
+    let action = match request.kind {
+        Kind::Expire => return None,
+        Kind::Write => Action::Write,
+        Kind::Add => Action::Add,
+        Kind::Delete => Action::Delete,
+        Kind::SetTtl | Kind::Replace => Action::Expire,
+        _ => Action::Read { missed: None },
+    };
+    // Formats with a TTL in every line have 0 in the reads.
+    let has_ttl = request.ttl_ms != KEEP && (request.ttl_ms > 0 || !request.kind.is_read());
+    Some(KeyUse {
+        at_ms: request.at_ms,
+        key: request.key,
+        pattern: request.class,
+        action,
+        ttl_s: has_ttl.then(|| KeyUse::ttl_s(u64::from(request.ttl_ms))),
+        bytes: request.bytes,
+    })
+}
+
+fn for_each_chunk(
+    plan: &Plan,
+    server: ServerMemory,
+    classes: Option<Classify<'_>>,
+    accept: &mut dyn FnMut(&[Request]),
+) -> Result<(), SimulateError> {
+    let mut sizes = ValueSizes::new(plan, Some(server), true);
+    sizes.keeps_unknown = true;
+    if has_log(plan) {
+        return execute_all(plan, sizes, classes, accept);
+    }
+    let mut requests = PlanRequests::new(plan, sizes);
+    requests.classify(classes);
+    read_all(&mut requests, accept)
+}
+
+/// Executes `plan` without a memory limit, and calls `accept` with chunks of what that does to whole keys.
+fn execute_all(
+    plan: &Plan,
+    sizes: ValueSizes,
+    classes: Option<Classify<'_>>,
+    accept: &mut dyn FnMut(&[Request]),
+) -> Result<(), SimulateError> {
+    let mut executor = Executor::new(sizes.server, &plan.directives);
+    let mut steps = PlanSteps::chunk(plan, KeySampling::new(1.0))?;
+    let (mut reader, mut cache) = (PlanSteps::new(plan, sizes), Unlimited::default());
+    while reader.next_turn()?.is_some() {
+        while reader.read(&mut steps)? {
+            executor.run(&mut cache, &steps);
+            if let Some(classes) = classes {
+                for request in &mut cache.requests {
+                    request.class = classes(steps.keys.name(request.key));
+                }
+            }
+            accept(&cache.requests);
+            cache.requests.clear();
+        }
+    }
+    Ok(())
+}
+
+/// Calls `accept` for all requests of a plan, in chunks.
+fn read_all(
+    requests: &mut PlanRequests<'_>,
+    accept: &mut dyn FnMut(&[Request]),
+) -> Result<(), SimulateError> {
+    let mut chunk = Vec::new();
+    while requests
+        .next_turn()
+        .map_err(SimulateError::Trace)?
+        .is_some()
+    {
+        requests.read(&mut chunk)?;
+        while !chunk.is_empty() {
+            accept(&chunk);
+            requests.read(&mut chunk)?;
+        }
+    }
+    Ok(())
+}
+
+fn event(request: &Request) -> Option<KeyEvent> {
+    match request.kind {
+        Kind::Read | Kind::Peek | Kind::ReadAndFill | Kind::Write | Kind::Add => {
+            Some(KeyEvent::Access(KeyAccess {
+                at_ms: request.at_ms,
+                key: request.key,
+                bytes: request.bytes,
+                is_read: request.kind.is_read(),
+                class: request.class,
+            }))
+        }
+        Kind::Delete | Kind::Expire => Some(KeyEvent::Removal(request.key)),
+        Kind::SetTtl | Kind::Replace => None,
+    }
+}
+
+/// Returns the number of different keys in the sample that `plan` requests. This reads its traces once. All keys that the plan can
+/// generate count, even if they are not in the sample.
+pub(super) fn count_sampled_keys(plan: &Plan, sampling: KeySampling) -> Result<u64, SimulateError> {
+    let mut requests = PlanRequests::new(plan, ValueSizes::new(plan, None, false));
+    requests.sampling = sampling;
+    read_all(&mut requests, &mut |_| ())?;
+    Ok(requests.keys())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn reads_do_not_tell_the_size_of_their_value() {
+        let folder = tempfile::tempdir().unwrap();
+        let path = folder.path().join("trace.monitor");
+        let commands = [r#""SET" "a" "1234""#, r#""GET" "a""#, r#""GET" "b""#];
+        let lines =
+            commands.map(|command| format!("1700000000.000000 [0 127.0.0.1:1] {command}\n"));
+        std::fs::write(&path, lines.concat()).unwrap();
+        let replay = format!("file: {}, format: monitor", path.display());
+        let yaml =
+            format!(r#"{{ values: {{ template: "{{i}}" }}, phases: [ replay: {{ {replay} }} ] }}"#);
+        let plan = crate::requests::workload::parse(&yaml).unwrap();
+        let mut has_size = Vec::new();
+        for_each_event(&plan, ServerMemory::Redis82, None, &mut |event| {
+            if let KeyEvent::Access(access) = event {
+                has_size.push(access.bytes > 0);
+            }
+        })
+        .unwrap();
+        assert_eq!(has_size, [true, false, false]);
+    }
+}

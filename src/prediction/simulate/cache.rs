@@ -1,0 +1,549 @@
+//! A simulated cache: an eviction policy and the keys that it keeps, without their values.
+
+use eviction::{
+    EvictionPolicy, PolicyName, PolicyParameters, SimulatedEviction, SimulatedPolicy, UsePolicy,
+};
+
+use super::executor::{Change, Holder};
+use super::late_writes::LateWrites;
+use super::request::{AHEAD, KEEP, Kind, NEVER, Request};
+use super::server_policy::ServerPolicy;
+use super::steps::Writes;
+use super::tables::Tables;
+use super::{CacheSize, Counts};
+use crate::model::plan::Space;
+use crate::model::recording::records::Reads;
+use crate::verdicts::survival::last_access::AccessTimes;
+
+/// A simulated cache with its eviction policy.
+pub(super) struct SimulatedCache {
+    policy: Box<dyn Run>,
+    cache: Cache,
+}
+
+/// What a simulated cache knows besides the order of its keys.
+struct Cache {
+    size: CacheSize,
+    /// The memory of each key in bytes; empty if the size of the cache is a number of keys.
+    bytes: Vec<u32>,
+    /// The hash tables, if the size of the cache is the memory of a real server.
+    tables: Option<Box<Tables>>,
+    /// The hits, misses, evictions and other events, and the number of keys. The memory of all keys is not counted if the size of
+    /// the cache is a number of keys.
+    counts: Counts,
+    /// The accesses to each key, if the survival of keys is reported.
+    accesses: Option<AccessTimes>,
+    /// For each key space, the number of the key after its last one, and the reads in the current phase.
+    spaces: Vec<(u64, Reads)>,
+    /// The reads of each key space in the phases that have ended.
+    reads_by_space: Vec<Vec<Reads>>,
+    now_ms: u64,
+    /// The keys that were evicted and still have their values; `None` if the cache executes no commands.
+    evicted: Option<Vec<u32>>,
+    /// Whether the last attempt to make room has failed.
+    may_be_over: bool,
+    /// The memory that the server needs besides that of its keys and of an empty server, in bytes.
+    reserved_bytes: u64,
+    late_writes: Option<Box<LateWrites>>,
+}
+
+/// An eviction policy that processes many requests in one call, so that the compiler can inline its functions into the loop.
+trait Run: Send {
+    fn run(&mut self, cache: &mut Cache, requests: &[Request]);
+
+    fn has(&self, key: u32) -> bool;
+
+    fn apply(&mut self, cache: &mut Cache, request: &Request, change: Change);
+
+    /// Evicts keys until the cache is within its size. Returns whether that is possible.
+    fn shrink(&mut self, cache: &mut Cache) -> bool;
+}
+
+impl<P: SimulatedEviction> Run for P {
+    fn run(&mut self, cache: &mut Cache, requests: &[Request]) {
+        let room = cache.room_if_only_counting();
+        for (place, request) in requests.iter().enumerate() {
+            if let Some(later) = requests.get(place + AHEAD) {
+                self.prefetch(later.key);
+            }
+            match room {
+                Some(room) if request.kind == Kind::ReadAndFill => {
+                    cache.read_and_fill(self, request, room);
+                }
+                _ => cache.process(self, request),
+            }
+        }
+    }
+
+    fn has(&self, key: u32) -> bool {
+        self.contains(key)
+    }
+
+    fn apply(&mut self, cache: &mut Cache, request: &Request, change: Change) {
+        cache.apply(self, request, change);
+    }
+
+    fn shrink(&mut self, cache: &mut Cache) -> bool {
+        cache.make_room(self, 0)
+    }
+}
+
+/// Creates the policy of a cache with this seed for random numbers.
+struct Boxed(u64);
+
+impl UsePolicy for Boxed {
+    type Output = Box<dyn Run>;
+
+    fn simulated(self, policy: impl SimulatedEviction + 'static) -> Self::Output {
+        Box::new(policy)
+    }
+
+    fn server(self, name: PolicyName, policy: Box<dyn EvictionPolicy>) -> Self::Output {
+        Box::new(ServerPolicy::new(name, policy, self.0))
+    }
+}
+
+impl SimulatedCache {
+    pub(super) fn new(
+        policy: SimulatedPolicy,
+        size: CacheSize,
+        parameters: &PolicyParameters,
+        seed: u64,
+    ) -> Self {
+        Self {
+            policy: policy.create(parameters, Boxed(seed)),
+            cache: Cache {
+                size,
+                bytes: Vec::new(),
+                tables: Tables::of(size),
+                counts: Counts::default(),
+                accesses: None,
+                spaces: Vec::new(),
+                reads_by_space: Vec::new(),
+                now_ms: 0,
+                evicted: None,
+                may_be_over: false,
+                reserved_bytes: 0,
+                late_writes: None,
+            },
+        }
+    }
+
+    /// Makes the cache record the accesses to the keys with numbers below `keys`.
+    pub(super) fn with_accesses(mut self, keys: u64) -> Self {
+        self.cache.accesses = Some(AccessTimes::new(keys));
+        self
+    }
+
+    /// Makes the cache count the reads of each key space.
+    pub(super) fn with_spaces(mut self, spaces: &[Space]) -> Self {
+        let ends = spaces.iter().map(|space| space.keys.end);
+        self.cache.spaces = ends.map(|end| (end, Reads::default())).collect();
+        self
+    }
+
+    /// Prepares the cache to be the [`Holder`] of an executor.
+    pub(super) fn executing(mut self) -> Self {
+        self.cache.evicted = Some(Vec::new());
+        self
+    }
+
+    /// Makes the cache count a read as a miss if it is in flight together with an earlier miss of its key.
+    pub(super) fn with_late_writes(mut self) -> Self {
+        self.cache.late_writes = Some(Box::default());
+        self
+    }
+
+    /// Takes this much memory from the keys, if the size of the cache is in bytes.
+    pub(super) fn reserve(&mut self, bytes: u64) {
+        self.cache.reserved_bytes = bytes;
+    }
+
+    /// Ends a turn of the phase with this index.
+    pub(super) fn end_turn(&mut self, phase: usize) {
+        let Cache {
+            spaces,
+            reads_by_space: all,
+            ..
+        } = &mut self.cache;
+        if phase >= all.len() {
+            all.resize(phase + 1, vec![Reads::default(); spaces.len()]);
+        }
+        for (sum, (_, reads)) in all.get_mut(phase).into_iter().flatten().zip(spaces) {
+            let Reads { hits, misses } = std::mem::take(reads);
+            (sum.hits, sum.misses) = (sum.hits + hits, sum.misses + misses);
+        }
+    }
+
+    /// Returns the reads of each key space in a phase that has ended.
+    pub(super) fn reads_by_space(&self, phase: usize) -> &[Reads] {
+        let reads = self.cache.reads_by_space.get(phase);
+        reads.map_or(&[], Vec::as_slice)
+    }
+
+    pub(super) fn counts(&self) -> Counts {
+        self.cache.counts
+    }
+
+    /// Returns the recorded accesses to each key, and whether the cache contains the key.
+    pub(super) fn survival(&self) -> Option<(&AccessTimes, Vec<Option<bool>>)> {
+        let accesses = self.cache.accesses.as_ref()?;
+        let keys = 0..accesses.keys().len() as u32;
+        let present = keys.map(|key| Some(self.policy.has(key)));
+        Some((accesses, present.collect()))
+    }
+
+    pub(super) fn run(&mut self, requests: &[Request]) {
+        self.policy.run(&mut self.cache, requests);
+    }
+}
+
+impl Holder for SimulatedCache {
+    #[inline]
+    fn has(&self, key: u32) -> bool {
+        self.policy.has(key)
+    }
+
+    #[inline]
+    fn apply(&mut self, request: &Request, change: Change) {
+        self.policy.apply(&mut self.cache, request, change);
+    }
+
+    #[inline]
+    fn rejects_write(&mut self) -> bool {
+        let cache = &mut self.cache;
+        let is_over = std::mem::take(&mut cache.may_be_over) && !self.policy.shrink(cache);
+        cache.counts.rejected += u64::from(is_over);
+        is_over
+    }
+
+    #[inline]
+    fn take_evicted(&mut self) -> Option<u32> {
+        self.cache.evicted.as_mut()?.pop()
+    }
+}
+
+impl Cache {
+    /// Applies one part of what an executed command does.
+    fn apply(&mut self, policy: &mut impl SimulatedEviction, request: &Request, change: Change) {
+        self.pass_time(policy, request);
+        match change {
+            Change::Count { is_hit, requested } => {
+                let is_hit = !self.is_late(request) && is_hit;
+                self.count_read(requested, is_hit);
+            }
+            Change::Access if policy.contains(request.key) => self.access(policy, request),
+            Change::Access => {}
+            Change::MissingFields(missing) => self.counts.missing_fields += missing,
+            Change::Remove => self.process(policy, request),
+            Change::Write(writes) => {
+                self.counts.writes += u64::from(writes == Writes::Counted);
+                if writes == Writes::AfterMiss {
+                    self.note_late_write(request.key);
+                }
+                if policy.contains(request.key) {
+                    policy.on_modify(request.key);
+                    self.resize(policy, request);
+                } else {
+                    self.insert(policy, request);
+                }
+            }
+        }
+    }
+
+    #[inline(always)]
+    fn pass_time(&mut self, policy: &mut impl SimulatedEviction, request: &Request) {
+        if request.at_ms != self.now_ms {
+            self.now_ms = request.at_ms;
+            policy.set_now_ms(request.at_ms);
+        }
+    }
+
+    /// Returns the number of keys that fit, if the cache records nothing but its counts.
+    fn room_if_only_counting(&self) -> Option<u64> {
+        let records_more = self.accesses.is_some()
+            || self.evicted.is_some()
+            || self.late_writes.is_some()
+            || !self.spaces.is_empty();
+        match self.size {
+            CacheSize::Keys(room @ 1..) if !records_more => Some(room),
+            _ => None,
+        }
+    }
+
+    /// A faster form of [`process`](Self::process) for the most frequent request of traces, in a cache that only counts.
+    #[inline(always)]
+    fn read_and_fill(&mut self, policy: &mut impl SimulatedEviction, request: &Request, room: u64) {
+        self.pass_time(policy, request);
+        self.counts.read_bytes += u64::from(request.value_bytes);
+        if policy.contains(request.key) {
+            self.counts.hits += 1;
+            return policy.on_access(request.key);
+        }
+        self.counts.misses += 1;
+        self.counts.missed_bytes += u64::from(request.value_bytes);
+        policy.on_miss(request.key, 1);
+        if self.counts.keys < room {
+            self.counts.keys += 1;
+        } else if policy.evict().is_some() {
+            self.counts.evicted += 1;
+        } else {
+            self.counts.rejected += 1;
+            return;
+        }
+        policy.insert(request.key);
+        set_ttl(policy, request);
+    }
+
+    #[inline(always)]
+    fn process<P: SimulatedEviction>(&mut self, policy: &mut P, request: &Request) {
+        self.pass_time(policy, request);
+        let (key, is_present) = (request.key, policy.contains(request.key));
+        if request.kind.is_read() {
+            let is_hit = !self.is_late(request) && is_present;
+            self.count_read(key, is_hit);
+            self.counts.read_bytes += u64::from(request.value_bytes);
+            self.counts.missed_bytes += u64::from(request.value_bytes) * u64::from(!is_hit);
+            if is_present {
+                if request.kind != Kind::Peek {
+                    self.access(policy, request);
+                }
+            } else if request.kind == Kind::ReadAndFill {
+                self.note_late_write(key);
+                self.insert(policy, request);
+            }
+            return;
+        }
+        match (request.kind, is_present) {
+            (Kind::Write | Kind::Replace, true) => {
+                self.counts.writes += u64::from(request.kind == Kind::Write);
+                self.access(policy, request);
+                policy.on_modify(key);
+                self.resize(policy, request);
+            }
+            (Kind::Add, true) => {
+                self.counts.writes += 1;
+                self.access(policy, request);
+            }
+            (Kind::Write | Kind::Add, false) => {
+                self.counts.writes += 1;
+                self.insert(policy, request);
+            }
+            (Kind::SetTtl, true) => {
+                self.access(policy, request);
+                // In a real server, a TTL makes the key larger.
+                match self.tables.is_some() && request.bytes > 0 {
+                    true => self.resize(policy, request),
+                    false => set_ttl(policy, request),
+                }
+                policy.on_modify(key);
+            }
+            (Kind::Delete, true) => {
+                self.remove(policy, key);
+                if let Some(accesses) = &mut self.accesses {
+                    accesses.record_deletion(u64::from(key), 0);
+                }
+            }
+            (Kind::Expire, true) => {
+                self.counts.expired += 1;
+                self.remove(policy, key);
+            }
+            (Kind::SetTtl | Kind::Replace | Kind::Delete | Kind::Expire, false)
+            | (Kind::Read | Kind::Peek | Kind::ReadAndFill, _) => {}
+        }
+    }
+
+    #[inline(always)]
+    fn is_late(&mut self, read: &Request) -> bool {
+        (self.late_writes.as_mut()).is_some_and(|writes| writes.is_late(read))
+    }
+
+    #[inline(always)]
+    fn note_late_write(&mut self, key: u32) {
+        if let Some(writes) = &mut self.late_writes {
+            writes.note_write(key);
+        }
+    }
+
+    #[inline(always)]
+    fn count_read(&mut self, key: u32, is_hit: bool) {
+        let read = Reads {
+            hits: u64::from(is_hit),
+            misses: u64::from(!is_hit),
+        };
+        self.counts.hits += read.hits;
+        self.counts.misses += read.misses;
+        let mut spaces = self.spaces.iter_mut();
+        if let Some((_, reads)) = spaces.find(|(end, _)| u64::from(key) < *end) {
+            reads.hits += read.hits;
+            reads.misses += read.misses;
+        }
+    }
+
+    #[inline(always)]
+    fn access(&mut self, policy: &mut impl SimulatedEviction, request: &Request) {
+        policy.on_access(request.key);
+        if let Some(accesses) = &mut self.accesses {
+            accesses.record_access(u64::from(request.key), 0, request.kind == Kind::Write);
+        }
+    }
+
+    /// Evicts keys until there is room for the key of `request`, and adds it.
+    #[inline]
+    fn insert(&mut self, policy: &mut impl SimulatedEviction, request: &Request) {
+        let needed = self.size.of(request.bytes);
+        policy.on_miss(request.key, needed);
+        // A server executes the write that takes it above `maxmemory`, and refuses those that follow.
+        let has_room = self.make_room(policy, needed)
+            || self.evicted.is_some()
+                && matches!(self.size, CacheSize::Bytes { .. })
+                && !self.size.is_below(needed);
+        if let Some(accesses) = &mut self.accesses {
+            match has_room {
+                true => accesses.record_access(u64::from(request.key), 0, true),
+                false => accesses.record_rejected_write(u64::from(request.key), 0),
+            }
+        }
+        if !has_room {
+            self.counts.rejected += 1;
+            return;
+        }
+        policy.insert(request.key);
+        self.counts.keys += 1;
+        if matches!(self.size, CacheSize::Bytes { .. }) {
+            self.add_bytes(request);
+        }
+        set_ttl(policy, request);
+    }
+
+    fn add_bytes(&mut self, request: &Request) {
+        let number = request.key as usize;
+        if number >= self.bytes.len() {
+            self.bytes.resize(number + 1, 0);
+        }
+        if let Some(bytes) = self.bytes.get_mut(number) {
+            *bytes = request.bytes;
+        }
+        self.counts.used_bytes += u64::from(request.bytes);
+        if let Some(tables) = &mut self.tables {
+            tables.insert(request, self.counts.used_bytes);
+        }
+    }
+
+    /// Updates the TTL and the memory of an overwritten key, and evicts keys if its new value needs more room.
+    fn resize(&mut self, policy: &mut impl SimulatedEviction, request: &Request) {
+        set_ttl(policy, request);
+        if let Some(bytes) = self.bytes.get_mut(request.key as usize) {
+            let before = std::mem::replace(bytes, request.bytes);
+            let used = &mut self.counts.used_bytes;
+            *used = *used + u64::from(request.bytes) - u64::from(before);
+            if let Some(tables) = &mut self.tables {
+                tables.set_ttl(request, *used);
+            }
+            self.make_room(policy, 0);
+        }
+    }
+
+    /// Evicts keys until `needed` more bytes or keys fit. Returns whether that is possible.
+    #[inline]
+    fn make_room(&mut self, policy: &mut impl SimulatedEviction, needed: u64) -> bool {
+        if self.size.is_below(needed) {
+            return false;
+        }
+        while self.is_full(policy, needed) {
+            let Some(evicted) = policy.evict() else {
+                self.may_be_over = true;
+                return false;
+            };
+            self.counts.evicted += 1;
+            self.forget(evicted);
+            if let Some(keys) = &mut self.evicted {
+                keys.push(evicted);
+            }
+        }
+        true
+    }
+
+    #[inline]
+    fn is_full(&self, policy: &impl SimulatedEviction, needed: u64) -> bool {
+        match self.size {
+            CacheSize::Unlimited => false,
+            CacheSize::Keys(keys) => self.counts.keys + needed > keys,
+            CacheSize::Bytes { bytes, server } => {
+                let tables = match (&self.tables, server) {
+                    (Some(tables), _) => tables.bytes(),
+                    (None, Some(server)) => {
+                        server.table_bytes(self.counts.keys)
+                            + server.table_bytes(policy.volatile_keys())
+                    }
+                    (None, None) => 0,
+                };
+                self.counts.used_bytes + needed + tables + self.reserved_bytes > bytes
+            }
+        }
+    }
+
+    fn remove(&mut self, policy: &mut impl SimulatedEviction, key: u32) {
+        policy.remove(key);
+        self.forget(key);
+    }
+
+    /// Updates the number of keys and their memory after a key was removed.
+    #[inline]
+    fn forget(&mut self, key: u32) {
+        let bytes = self.bytes.get(key as usize).copied().unwrap_or(0);
+        self.counts.used_bytes -= u64::from(bytes);
+        self.counts.keys -= 1;
+        if let Some(tables) = &mut self.tables {
+            tables.remove(key);
+        }
+    }
+}
+
+/// Tells the policy when the key of a request expires from now on.
+#[inline(always)]
+fn set_ttl(policy: &mut impl SimulatedEviction, request: &Request) {
+    let expire_ms = match request.ttl_ms {
+        KEEP => return,
+        NEVER => 0,
+        ttl_ms => request.at_ms.saturating_add(u64::from(ttl_ms)),
+    };
+    policy.set_expire_ms(request.key, expire_ms);
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// Returns which of three keys is missing after key 0 was written, key 1 was written, key 0 was read and key 2 was
+    /// written, if the cache has room for two keys.
+    fn evicted(policy: SimulatedPolicy) -> Option<u32> {
+        let parameters = PolicyParameters::default();
+        let mut cache = SimulatedCache::new(policy, CacheSize::Keys(2), &parameters, 1);
+        let requests = [
+            (0, Kind::Write),
+            (1, Kind::Write),
+            (0, Kind::Read),
+            (2, Kind::Write),
+        ];
+        for (at_s, (key, kind)) in (1..).zip(requests) {
+            cache.run(&[Request {
+                at_ms: at_s * 10_000,
+                key,
+                bytes: 1,
+                value_bytes: 0,
+                ttl_ms: KEEP,
+                kind,
+                class: 0,
+                batch: 0,
+            }]);
+        }
+        (0..3).find(|key| !cache.policy.has(*key))
+    }
+
+    #[test]
+    fn reads_count_for_lru_and_not_for_lrm() {
+        assert_eq!(evicted(SimulatedPolicy::AllKeysLru), Some(1));
+        assert_eq!(evicted(SimulatedPolicy::AllKeysLrm), Some(0));
+    }
+}

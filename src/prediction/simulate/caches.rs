@@ -1,0 +1,202 @@
+//! All caches of a simulation, which process the same requests on several threads.
+
+use std::sync::{Mutex, PoisonError};
+use std::thread::{self, available_parallelism};
+
+use eviction::SimulatedPolicy;
+
+use super::cache::SimulatedCache;
+use super::key_sampling::KeySampling;
+use super::late_writes;
+use super::lru_curve::LruCurve;
+use super::optimal::OptimalCaches;
+use super::plan_requests::{self, PlanRequests};
+use super::request::Request;
+use super::value_sizes::ValueSizes;
+use super::{CacheSetting, CacheSize, Counts, Policy, Processed, SimulateError, Turn};
+use crate::model::plan::{Plan, Space};
+use crate::requests::trace::TraceError;
+
+/// Minimum number of LRU caches for which it is faster to compute the misses of all sizes together than to simulate
+/// each cache.
+const CURVE_MIN: usize = 4;
+
+/// A simulated cache, or several that are computed together, with the indices of their settings.
+pub(super) enum Simulated {
+    One(usize, Box<SimulatedCache>),
+    Lru(Vec<(usize, u64)>, Box<LruCurve>),
+    Optimal(Vec<usize>, Box<OptimalCaches>),
+}
+
+impl Simulated {
+    pub(super) fn run(&mut self, requests: &[Request]) {
+        match self {
+            Self::One(_, cache) => cache.run(requests),
+            Self::Lru(_, curve) => curve.run(requests),
+            Self::Optimal(_, caches) => caches.run(requests),
+        }
+    }
+}
+
+/// Creates the caches of a simulation. Caches that share computations are combined. The reads of each of the key `spaces` are
+/// counted separately. `executes` tells whether the caches execute commands.
+pub(super) fn caches(
+    plan: &Plan,
+    settings: &[CacheSetting],
+    spaces: &[Space],
+    executes: bool,
+) -> Vec<Simulated> {
+    let (mut all, mut lru, mut optimal) = (Vec::new(), Vec::new(), Vec::new());
+    for (index, setting) in settings.iter().enumerate() {
+        match (setting.policy, setting.size) {
+            (Policy::Eviction(SimulatedPolicy::Lru), CacheSize::Keys(keys)) => {
+                lru.push((index, keys))
+            }
+            (Policy::Eviction(policy), size) => all.push((index, policy, size)),
+            (Policy::Belady, CacheSize::Keys(keys)) => optimal.push((index, keys)),
+            (Policy::Belady, _) => optimal.push((index, u64::MAX)),
+        }
+    }
+    let reads_fill = plan
+        .loads()
+        .all(|load| load.recorded.is_some() && plan_requests::fills(load));
+    let has_late_writes = late_writes::can_occur(plan);
+    let has_turns = plan.phases.iter().any(|phase| phase.beside);
+    let mut caches = Vec::new();
+    if lru.len() >= CURVE_MIN && reads_fill && !(executes || has_late_writes || has_turns) {
+        let curve = LruCurve::weighing(lru.iter().map(|(_, keys)| *keys));
+        caches.push(Simulated::Lru(lru, Box::new(curve)));
+    } else {
+        all.extend(
+            lru.into_iter()
+                .map(|(index, keys)| (index, SimulatedPolicy::Lru, CacheSize::Keys(keys))),
+        );
+    }
+    if !optimal.is_empty() {
+        let (indices, sizes): (Vec<_>, Vec<_>) = optimal.into_iter().unzip();
+        caches.push(Simulated::Optimal(
+            indices,
+            Box::new(OptimalCaches::new(&sizes)),
+        ));
+    }
+    caches.extend(all.into_iter().map(|(index, policy, size)| {
+        let parameters = settings
+            .get(index)
+            .map(|one| one.parameters)
+            .unwrap_or_default();
+        let cache = SimulatedCache::new(policy, size, &parameters, plan.seed);
+        let cache = cache.with_spaces(spaces);
+        let cache = if executes { cache.executing() } else { cache };
+        let cache = if has_late_writes {
+            cache.with_late_writes()
+        } else {
+            cache
+        };
+        let cache = if plan.survival.probe {
+            cache.with_accesses(plan.keys.count)
+        } else {
+            cache
+        };
+        Simulated::One(index, Box::new(cache))
+    }));
+    caches
+}
+
+/// Runs all phases of `plan` as requests for whole keys. There are `settings` settings of caches.
+pub(super) fn run(
+    plan: &Plan,
+    (caches, settings): (&mut [Simulated], usize),
+    sizes: ValueSizes,
+    sampling: KeySampling,
+) -> Result<Processed, SimulateError> {
+    let mut requests = PlanRequests::new(plan, sizes);
+    requests.sampling = sampling;
+    let mut turns = Vec::new();
+    while let Some(phase) = requests.next_turn().map_err(SimulateError::Trace)? {
+        run_turn(&mut requests, caches)?;
+        turns.push(Turn {
+            phase,
+            counts: end_turn(caches, settings, phase),
+            sampling: requests.sampling,
+        });
+    }
+    Ok(Processed {
+        turns,
+        keys: requests.keys(),
+        sizes: requests.sizes,
+        coverage: Vec::new(),
+        warnings: Vec::new(),
+    })
+}
+
+/// Runs all requests of a turn. Each thread takes the next cache that has not processed the current requests yet.
+fn run_turn(requests: &mut PlanRequests<'_>, caches: &mut [Simulated]) -> Result<(), TraceError> {
+    let workers = available_parallelism()
+        .map_or(1, |cores| cores.get() - 1)
+        .clamp(1, caches.len().max(1));
+    let (mut current, mut next) = (Vec::new(), Vec::new());
+    requests.read(&mut current)?;
+    while !current.is_empty() {
+        let queue = Mutex::new(caches.iter_mut());
+        let run = || {
+            loop {
+                let cache = queue.lock().unwrap_or_else(PoisonError::into_inner).next();
+                let Some(cache) = cache else { break };
+                cache.run(&current);
+            }
+        };
+        thread::scope(|scope| {
+            (0..workers).for_each(|_| drop(scope.spawn(run)));
+            let read = requests.read(&mut next);
+            run();
+            read
+        })?;
+        std::mem::swap(&mut current, &mut next);
+    }
+    Ok(())
+}
+
+/// Ends a turn of a phase, and returns the counts of all caches in the order of their settings. Those of optimal caches are only known after
+/// the last phase, see [`add_optimal`].
+pub(super) fn end_turn(caches: &mut [Simulated], settings: usize, phase: usize) -> Vec<Counts> {
+    let mut all = vec![Counts::default(); settings];
+    let mut set = |index: usize, counts| {
+        if let Some(place) = all.get_mut(index) {
+            *place = counts;
+        }
+    };
+    for cache in caches {
+        match cache {
+            Simulated::One(index, cache) => {
+                cache.end_turn(phase);
+                set(*index, cache.counts());
+            }
+            Simulated::Lru(sizes, curve) => {
+                for (index, counts) in sizes
+                    .iter()
+                    .map(|(index, keys)| (*index, curve.counts(*keys)))
+                {
+                    set(index, counts);
+                }
+            }
+            Simulated::Optimal(_, caches) => caches.end_phase(),
+        }
+    }
+    all
+}
+
+/// Adds the counts of optimal caches to those of each turn.
+pub(super) fn add_optimal(caches: &[Simulated], turns: &mut [Turn]) {
+    for cache in caches {
+        let Simulated::Optimal(indices, caches) = cache else {
+            continue;
+        };
+        for (index, counts) in indices.iter().zip(caches.counts()) {
+            for (turn, counts) in turns.iter_mut().zip(counts) {
+                if let Some(place) = turn.counts.get_mut(*index) {
+                    *place = counts;
+                }
+            }
+        }
+    }
+}

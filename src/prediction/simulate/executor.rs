@@ -1,0 +1,343 @@
+//! Executes steps for one cache, and tells the cache what they do to its keys.
+
+use super::request::{KEEP, Kind, NEVER, Request, ttl};
+use super::steps::{CommandStep, Reads, Role, Step, Steps, UNNAMED, Writes};
+use crate::model::plan::{Directive, FollowUpCondition};
+use crate::model::server_memory::ServerMemory;
+use crate::prediction::execution::{EventKind, KeyState, Store};
+use crate::requests::trace::replayed::missing_fields;
+
+/// A cache that decides which keys stay.
+pub(super) trait Holder {
+    fn has(&self, key: u32) -> bool;
+
+    /// Does something with the key of `request`, at its time.
+    fn apply(&mut self, request: &Request, change: Change);
+
+    /// Whether the cache is above its size and cannot evict a key. It then counts a rejected write.
+    fn rejects_write(&mut self) -> bool;
+
+    /// Returns a key that was evicted, and was not returned yet.
+    fn take_evicted(&mut self) -> Option<u32>;
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Change {
+    /// A read is counted, for the key space of the key with the number `requested`.
+    Count { is_hit: bool, requested: u32 },
+    /// A read has found the key, but not this many of the fields or members that it names.
+    MissingFields(u64),
+    /// The key is accessed, if the cache has it.
+    Access,
+    /// The key has the memory and the TTL of the request from now on. This is no access to an existing key.
+    Write(Writes),
+    /// The key is deleted or expires, as the kind of the request says.
+    Remove,
+}
+
+/// What the reply to a command says about a key.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum Outcome {
+    Missed(u32),
+    Failed,
+}
+
+/// The values in one cache.
+pub(super) struct Executor {
+    pub(super) store: Store,
+    /// Whether a string takes only the bytes of its name and its value.
+    counts_only_contents: bool,
+    /// The outcomes of the last command, after those of the commands that it follows.
+    outcomes: Vec<Outcome>,
+    /// Whether a script has written a key that its call does not name. The cache does not know such keys.
+    pub(super) has_unknown_keys: bool,
+}
+
+impl Executor {
+    pub(super) fn new(server: Option<ServerMemory>, directives: &[Directive]) -> Self {
+        let directives = directives.iter().map(|one| (&*one.name, &*one.value));
+        Self {
+            store: Store::new(server.unwrap_or(ServerMemory::Embedded), directives),
+            counts_only_contents: server.is_none(),
+            outcomes: Vec::new(),
+            has_unknown_keys: false,
+        }
+    }
+
+    pub(super) fn run(&mut self, holder: &mut impl Holder, steps: &Steps) {
+        self.run_list(holder, &steps.list, steps);
+    }
+
+    fn run_list(&mut self, holder: &mut impl Holder, mut list: &[Step], steps: &Steps) {
+        let first = self.outcomes.len();
+        while let [step, rest @ ..] = list {
+            list = rest;
+            match step {
+                Step::String(request, length) => {
+                    self.outcomes.truncate(first);
+                    self.advance_to(holder, request.at_ms, steps);
+                    self.string(holder, request, *length, steps);
+                }
+                Step::Command(command) => {
+                    self.outcomes.truncate(first);
+                    self.advance_to(holder, command.at_ms, steps);
+                    self.command(holder, command, steps);
+                }
+                Step::FollowUp {
+                    when,
+                    key,
+                    steps: count,
+                } => {
+                    let (own, rest) = list.split_at_checked(*count).unwrap_or_default();
+                    list = rest;
+                    if follows(*when, *key, self.outcomes.get(first..).unwrap_or_default()) {
+                        self.run_list(holder, own, steps);
+                    }
+                }
+            }
+        }
+        self.outcomes.truncate(first);
+    }
+
+    #[inline]
+    fn advance_to(&mut self, holder: &mut impl Holder, at_ms: u64, steps: &Steps) {
+        self.store.advance_to(at_ms, &steps.keys);
+        if !self.store.events.is_empty() {
+            let role = Role {
+                reads: Reads::None,
+                writes: Writes::OnlyTtl,
+                requested: None,
+                no_field: None,
+            };
+            self.pass_on_events(holder, (at_ms, 0), role, steps);
+        }
+    }
+
+    #[inline]
+    fn string(&mut self, holder: &mut impl Holder, request: &Request, length: u32, steps: &Steps) {
+        let key = request.key;
+        let is_sampled = steps.is_sampled(key);
+        let is_present = match is_sampled {
+            true => holder.has(key),
+            false => self.store.has(key),
+        };
+        if is_sampled && request.kind.is_read() {
+            let (is_hit, requested) = (is_present, key);
+            holder.apply(request, Change::Count { is_hit, requested });
+        }
+        if is_present && is_sampled && request.kind != Kind::Delete {
+            holder.apply(request, Change::Access);
+        }
+        let writes = match (request.kind, is_present) {
+            (Kind::Write, _) | (Kind::Add, false) => Writes::Counted,
+            (Kind::ReadAndFill, false) => Writes::AfterMiss,
+            (Kind::SetTtl | Kind::Replace, true) => Writes::OnlyTtl,
+            (Kind::Read, false) => return self.outcomes.push(Outcome::Missed(key)),
+            (Kind::Delete, _) => {
+                self.store.remove(key, &steps.keys);
+                if is_sampled {
+                    holder.apply(request, Change::Remove);
+                }
+                return;
+            }
+            _ => return,
+        };
+        if is_sampled && holder.rejects_write() {
+            return self.outcomes.push(Outcome::Failed);
+        }
+        let ttl_ms = match request.ttl_ms {
+            KEEP => self.store.ttl_ms(key),
+            NEVER => None,
+            ttl_ms => Some(u64::from(ttl_ms)),
+        };
+        self.store.set_length(key, length, ttl_ms, &steps.keys);
+        if is_sampled {
+            holder.apply(request, Change::Write(writes));
+            self.remove_if_gone(holder, key, steps);
+        }
+        self.remove_evicted(holder, steps);
+    }
+
+    fn command(&mut self, holder: &mut impl Holder, step: &CommandStep, steps: &Steps) {
+        let named = steps.named.get(step.named.clone()).unwrap_or_default();
+        let is_refused = step.command.needs_memory()
+            && named.iter().any(|key| steps.is_sampled(*key))
+            && holder.rejects_write();
+        self.remove_evicted(holder, steps);
+        if is_refused {
+            return self.outcomes.push(Outcome::Failed);
+        }
+        let (keys, arguments) = (&steps.keys, steps.words.command(step.words.clone()));
+        (self.store).execute((step.database, step.command, &arguments), named, keys);
+        let is_exact = steps.sampling.is_exact();
+        let unknown = (self.store).note_uses(|database, name| keys.find(database, name), is_exact);
+        self.store.note_changes(keys);
+        self.has_unknown_keys |= is_exact && unknown.changes > 0;
+        let reply = self.store.reply();
+        let is_error = reply.starts_with(b"-");
+        let mut count = |key: u32, is_hit: bool| {
+            let requested = step.role.requested.unwrap_or(key);
+            let request = request((step.at_ms, step.batch), key, Kind::Read);
+            holder.apply(&request, Change::Count { is_hit, requested });
+        };
+        match (step.role.reads, named.first()) {
+            (Reads::Reply { is_zero_missing }, Some(key)) if !is_error => {
+                let is_missing = matches!(reply, b"$-1\r\n" | b"*-1\r\n")
+                    || is_zero_missing && matches!(reply, b":0\r\n" | b"*0\r\n");
+                if steps.is_sampled(*key) {
+                    count(*key, !is_missing);
+                }
+                self.outcomes
+                    .extend(is_missing.then_some(Outcome::Missed(*key)));
+            }
+            (Reads::Lookups, _) if is_exact && unknown.misses > 0 => {
+                let key = keys.find(UNNAMED.0, UNNAMED.1).unwrap_or(0);
+                (0..unknown.misses).for_each(|_| count(key, false));
+            }
+            _ => {}
+        }
+        self.outcomes.extend(is_error.then_some(Outcome::Failed));
+        self.pass_on_events(holder, (step.at_ms, step.batch), step.role, steps);
+    }
+
+    /// Tells the cache what has happened in the store, and then removes from the store what the cache has not kept.
+    fn pass_on_events(
+        &mut self,
+        holder: &mut impl Holder,
+        when: (u64, u8),
+        role: Role,
+        steps: &Steps,
+    ) {
+        let mut events = std::mem::take(&mut self.store.events);
+        for event in &events {
+            let key = event.key;
+            let is_miss = matches!(event.kind, EventKind::Lookup { is_hit: false, .. });
+            if is_miss && role.reads == Reads::Lookups {
+                self.outcomes.push(Outcome::Missed(key));
+            }
+            if !steps.is_sampled(key) {
+                continue;
+            }
+            let mut apply = |kind, change| holder.apply(&request(when, key, kind), change);
+            match event.kind {
+                EventKind::Lookup { is_hit, is_access } => {
+                    if role.reads == Reads::Lookups {
+                        let requested = role.requested.unwrap_or(key);
+                        apply(Kind::Read, Change::Count { is_hit, requested });
+                    }
+                    if let Some(no_field) = role.no_field.filter(|_| is_hit) {
+                        let missing = missing_fields(no_field, self.store.reply());
+                        apply(Kind::Read, Change::MissingFields(missing));
+                    }
+                    if is_access {
+                        apply(Kind::Read, Change::Access);
+                    }
+                }
+                EventKind::Access => apply(Kind::Write, Change::Access),
+                EventKind::Removed => apply(Kind::Delete, Change::Remove),
+                EventKind::Expired => apply(Kind::Expire, Change::Remove),
+                EventKind::Changed(state) => {
+                    let request = Request {
+                        bytes: self.bytes(state, steps.keys.name(key)),
+                        ttl_ms: state.ttl_ms.map_or(NEVER, |left| ttl(Some(left.max(1)))),
+                        ..request(when, key, Kind::Write)
+                    };
+                    holder.apply(&request, Change::Write(role.writes));
+                }
+            }
+        }
+        for event in events.drain(..) {
+            if matches!(event.kind, EventKind::Changed(_)) && steps.is_sampled(event.key) {
+                self.remove_if_gone(holder, event.key, steps);
+            }
+        }
+        self.store.events = events;
+        self.remove_evicted(holder, steps);
+    }
+
+    fn bytes(&self, state: KeyState, name: &[u8]) -> u32 {
+        let bytes = match self.counts_only_contents && state.type_name == "string" {
+            true => name.len() as u64 + state.length,
+            false => state.bytes,
+        };
+        u32::try_from(bytes).unwrap_or(u32::MAX)
+    }
+
+    #[inline]
+    fn remove_evicted(&mut self, holder: &mut impl Holder, steps: &Steps) {
+        // A command with several keys can write a key again that was evicted for an earlier one.
+        while let Some(key) = holder.take_evicted() {
+            self.remove_if_gone(holder, key, steps);
+        }
+    }
+
+    #[inline]
+    fn remove_if_gone(&mut self, holder: &impl Holder, key: u32, steps: &Steps) {
+        if !holder.has(key) {
+            self.store.remove(key, &steps.keys);
+        }
+    }
+}
+
+/// Whether the steps of a follow-up are executed after a command with these `outcomes`.
+fn follows(when: FollowUpCondition, key: Option<u32>, outcomes: &[Outcome]) -> bool {
+    let is_missed = |outcome: &Outcome| key.is_none_or(|key| *outcome == Outcome::Missed(key));
+    !outcomes.contains(&Outcome::Failed)
+        && (when == FollowUpCondition::Always || outcomes.iter().any(is_missed))
+}
+
+#[inline]
+fn request((at_ms, batch): (u64, u8), key: u32, kind: Kind) -> Request {
+    Request {
+        at_ms,
+        key,
+        bytes: 0,
+        value_bytes: 0,
+        ttl_ms: KEEP,
+        kind,
+        class: 0,
+        batch,
+    }
+}
+
+/// A cache without a limit, which collects what happens in it as requests for whole keys.
+#[derive(Default)]
+pub(super) struct Unlimited {
+    is_present: Vec<bool>,
+    pub(super) requests: Vec<Request>,
+}
+
+impl Holder for Unlimited {
+    fn has(&self, key: u32) -> bool {
+        self.is_present.get(key as usize) == Some(&true)
+    }
+
+    fn apply(&mut self, request: &Request, change: Change) {
+        let number = request.key as usize;
+        if number >= self.is_present.len() {
+            self.is_present.resize(number + 1, false);
+        }
+        let kind = match change {
+            Change::Access | Change::MissingFields(_) => return,
+            Change::Count { .. } => return self.requests.push(*request),
+            Change::Remove => request.kind,
+            Change::Write(Writes::OnlyTtl) => Kind::SetTtl,
+            Change::Write(_) => Kind::Write,
+        };
+        if let Some(is_present) = self.is_present.get_mut(number) {
+            *is_present = change != Change::Remove;
+        }
+        // Such a read already stands for the write that follows it.
+        if request.kind != Kind::ReadAndFill {
+            self.requests.push(Request { kind, ..*request });
+        }
+    }
+
+    fn rejects_write(&mut self) -> bool {
+        false
+    }
+
+    fn take_evicted(&mut self) -> Option<u32> {
+        None
+    }
+}

@@ -1,0 +1,197 @@
+//! The keys of a simulated cache in the order of a hash table, from which Redis's eviction policies sample.
+//!
+//! Redis samples neighbours in its hash table and not independent keys, which makes its policies slightly worse than uniform
+//! sampling would.
+
+use eviction::Rng;
+
+use crate::requests::traffic::rng::mix;
+
+/// Marks the end of the chain of keys in a bucket.
+const NONE: u32 = u32::MAX;
+/// Minimum number of empty buckets in a row after which the sampling continues at another random bucket, as in Redis. They must
+/// also be more than the keys to sample.
+const EMPTY_MAX: usize = 5;
+/// Minimum number of buckets of a table.
+const BUCKETS_MIN: usize = 4;
+
+/// A hash table of key numbers with chains, like the one of Redis.
+#[derive(Debug)]
+pub(super) struct KeyTable {
+    /// The first key in the chain of each bucket, or [`NONE`].
+    buckets: Vec<u32>,
+    /// The next key in the chain after each key, by key number.
+    next: Vec<u32>,
+    len: usize,
+}
+
+impl KeyTable {
+    pub(super) fn new() -> Self {
+        Self {
+            buckets: vec![NONE; BUCKETS_MIN],
+            next: Vec::new(),
+            len: 0,
+        }
+    }
+
+    pub(super) fn len(&self) -> usize {
+        self.len
+    }
+
+    /// Adds a key that is not in the table.
+    pub(super) fn insert(&mut self, key: u32) {
+        if self.len == self.buckets.len() {
+            self.resize(self.buckets.len() * 2);
+        }
+        if self.next.len() <= key as usize {
+            self.next.resize(key as usize + 1, NONE);
+        }
+        self.link(key);
+        self.len += 1;
+    }
+
+    /// Removes a key that is in the table. Like Redis, this shrinks a table of which less than a tenth is used, so that a sample
+    /// soon finds keys.
+    pub(super) fn remove(&mut self, key: u32) {
+        let (bucket, after) = (self.bucket(key), self.after(key));
+        let before = self.chain(bucket).find(|one| self.after(*one) == key);
+        let link = match before {
+            Some(before) => self.next.get_mut(before as usize),
+            None => self.buckets.get_mut(bucket),
+        };
+        if let Some(link) = link {
+            *link = after;
+            self.len -= 1;
+        }
+        if self.buckets.len() > BUCKETS_MIN && self.len * 10 < self.buckets.len() {
+            self.resize(self.len.next_power_of_two().max(BUCKETS_MIN));
+        }
+    }
+
+    /// Returns up to `count` keys from neighbouring buckets, starting at a random one. As in Redis, the search ends after ten buckets
+    /// for each key, and all keys in the last bucket have the same chance (reservoir sampling). The search goes on if it has found
+    /// no key, because the cache would otherwise count as empty.
+    pub(super) fn sample(&self, count: usize, rng: &mut Rng) -> Vec<u32> {
+        let count = count.min(self.len);
+        let mut sample = Vec::with_capacity(count);
+        let (mut found, mut empty, mut visited) = (0, 0, 0);
+        let mut bucket = self.any_bucket(rng);
+        while found < count && (visited < count * 10 || found == 0) {
+            empty += 1;
+            for key in self.chain(bucket) {
+                empty = 0;
+                found += 1;
+                if found <= count {
+                    sample.push(key);
+                } else if let Some(place) = sample.get_mut(rng.below(found as u64) as usize) {
+                    *place = key;
+                }
+            }
+            visited += 1;
+            bucket = (bucket + 1) % self.buckets.len();
+            if empty >= EMPTY_MAX && empty > count {
+                bucket = self.any_bucket(rng);
+                empty = 0;
+            }
+        }
+        sample
+    }
+
+    /// Returns a random key. As in Redis, keys that share their bucket with others are slightly less likely.
+    pub(super) fn random(&self, rng: &mut Rng) -> Option<u32> {
+        if self.len == 0 {
+            return None;
+        }
+        loop {
+            let bucket = self.any_bucket(rng);
+            let length = self.chain(bucket).count();
+            if length > 0 {
+                return self.chain(bucket).nth(rng.below(length as u64) as usize);
+            }
+        }
+    }
+
+    /// Returns the keys in a bucket.
+    fn chain(&self, bucket: usize) -> impl Iterator<Item = u32> {
+        let key = |key: u32| Some(key).filter(|key| *key != NONE);
+        let first = self.buckets.get(bucket).copied().and_then(key);
+        std::iter::successors(first, move |one| key(self.after(*one)))
+    }
+
+    /// Returns the next key in the chain after `key`, or [`NONE`].
+    fn after(&self, key: u32) -> u32 {
+        self.next.get(key as usize).copied().unwrap_or(NONE)
+    }
+
+    fn any_bucket(&self, rng: &mut Rng) -> usize {
+        rng.below(self.buckets.len() as u64) as usize
+    }
+
+    fn bucket(&self, key: u32) -> usize {
+        // The gaps between used buckets decide which keys are sampled, so they must be random. A multiplication would leave patterns.
+        mix(u64::from(key)) as usize & (self.buckets.len() - 1)
+    }
+
+    fn link(&mut self, key: u32) {
+        let bucket = self.bucket(key);
+        if let (Some(first), Some(next)) = (
+            self.buckets.get_mut(bucket),
+            self.next.get_mut(key as usize),
+        ) {
+            *next = std::mem::replace(first, key);
+        }
+    }
+
+    /// Distributes the keys over `buckets` buckets, a power of two.
+    fn resize(&mut self, buckets: usize) {
+        for first in std::mem::replace(&mut self.buckets, vec![NONE; buckets]) {
+            let mut key = first;
+            while let Some(next) = self.next.get(key as usize).copied() {
+                self.link(key);
+                key = next;
+            }
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::collections::BTreeSet;
+
+    use super::*;
+
+    #[test]
+    fn samples_contain_only_present_keys_and_reach_all() {
+        let (mut table, mut rng) = (KeyTable::new(), Rng::new(1));
+        (0..1000).for_each(|key| table.insert(key));
+        (0..1000)
+            .filter(|key| key % 3 > 0)
+            .for_each(|key| table.remove(key));
+        assert_eq!(table.len(), 334);
+        let mut seen = BTreeSet::new();
+        for _ in 0..2000 {
+            // As in Redis, a sample may contain a key twice.
+            let sampled = table.sample(5, &mut rng);
+            assert!((1..=5).contains(&sampled.len()));
+            seen.extend(sampled);
+            seen.extend(table.random(&mut rng));
+        }
+        assert!(seen.iter().all(|key| key % 3 == 0) && seen.len() == 334);
+        (0..334).for_each(|key| table.remove(key * 3));
+        assert_eq!(table.random(&mut rng), None);
+        assert!(table.sample(5, &mut rng).is_empty());
+    }
+
+    /// A sample without keys would make an eviction policy report that there is nothing to evict.
+    #[test]
+    fn a_sample_of_a_nearly_empty_table_contains_a_key() {
+        let (mut table, mut rng) = (KeyTable::new(), Rng::new(1));
+        (0..1000).for_each(|key| table.insert(key));
+        (110..1000).for_each(|key| table.remove(key));
+        for _ in 0..1000 {
+            assert_eq!(table.sample(1, &mut rng).len(), 1);
+        }
+        (1..110).for_each(|key| table.remove(key));
+        assert_eq!((table.buckets.len(), table.random(&mut rng)), (4, Some(0)));
+    }
+}

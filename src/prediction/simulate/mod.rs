@@ -1,0 +1,340 @@
+//! Runs a plan in simulated caches, without a server and in virtual time, and returns a recording like that of a run.
+//!
+//! All caches process the same requests in one pass: one thread reads or generates the next requests, and the others run the
+//! caches. A cache stores no values, so that millions of requests take less than a second. Latencies are unknown.
+//!
+//! For a log of commands, and for workloads whose commands depend on values, each cache executes the commands in a store of its own:
+//! see `reading.rs` and `steps.rs`.
+
+mod accesses;
+mod appended;
+mod cache;
+mod caches;
+mod command_uses;
+mod counts;
+mod executing_caches;
+mod executor;
+mod expiry;
+mod generated_steps;
+mod key_sampling;
+mod key_table;
+mod late_writes;
+mod lru_curve;
+mod operations;
+mod optimal;
+pub(crate) mod own_plans;
+mod plan_requests;
+mod plan_steps;
+mod read_ahead;
+mod reading;
+mod recorded_steps;
+mod request;
+mod server_policy;
+mod setting;
+mod steps;
+mod tables;
+mod timing;
+mod to_recording;
+mod trace_keys;
+mod turns;
+mod value_sizes;
+pub(crate) mod variants;
+
+pub(crate) use accesses::for_each_use;
+pub use accesses::{Classify, KeyAccess, KeyEvent, for_each_event};
+pub(crate) use command_uses::{LogFindings, for_each_command_use};
+pub use setting::{CacheSetting, CacheSize, Policy};
+
+use crate::model::plan::{Plan, Space};
+use crate::model::recording::records::Recording;
+use crate::model::server_memory::ServerMemory;
+use crate::requests::check_traces;
+use crate::requests::trace::TraceError;
+use crate::requests::trace::replayed::Coverage;
+use caches::{Simulated, add_optimal, caches};
+use counts::Counts;
+use key_sampling::KeySampling;
+use operations::KeyForms;
+use value_sizes::ValueSizes;
+
+/// Maximum number of keys in a workload. Each of them takes up to 16 bytes in every cache, and more if the cache contains the key.
+const KEYS_MAX: u64 = 1 << 28;
+
+/// Number of connections that a run keeps busy besides those of the workload's clients.
+const OWN_CLIENTS: u64 = 1;
+
+/// What is known after the caches have processed all phases.
+struct Processed {
+    turns: Vec<Turn>,
+    /// The number of different keys in the sample.
+    keys: u64,
+    sizes: ValueSizes,
+    /// What was done with the records of logs, by the index of their phase.
+    coverage: Vec<(usize, Coverage)>,
+    warnings: Vec<String>,
+}
+
+/// The state at the end of a turn of a phase.
+struct Turn {
+    phase: usize,
+    /// The counts of each cache.
+    counts: Vec<Counts>,
+    /// It has the number of requests for all keys.
+    sampling: KeySampling,
+}
+
+/// Why a plan cannot be simulated.
+#[derive(Debug, thiserror::Error)]
+pub enum SimulateError {
+    /// A trace cannot be read.
+    #[error("{0}")]
+    Trace(String),
+    /// The sizes of caches are in bytes, but the trace contains no sizes.
+    #[error(
+        "the trace does not contain the sizes of values, so caches with a size in bytes cannot be simulated; give the number of \
+         keys that fit instead, as in --capacity 14000"
+    )]
+    NoSizes,
+    /// A directive of the workload cannot be simulated.
+    #[error("{0}")]
+    Directive(String),
+    /// The workload has more keys than cachebench can simulate.
+    #[error(
+        "the workload has {0} keys, and at most {KEYS_MAX} can be simulated; use fewer, for example with --set keys.count=100M"
+    )]
+    TooManyKeys(u64),
+    /// Every cache holds too few of the keys that `--sample` has chosen.
+    #[error(
+        "every cache holds too few of the sampled keys for a result; sample a larger share of the keys, as in --sample 10%, or \
+         give larger caches with --capacity"
+    )]
+    SampleTooSmall,
+    /// The policy `belady` was requested for a cache size in bytes. The optimal choice is only known if all keys count as equally
+    /// large.
+    #[error(
+        "the policy belady needs a cache size in keys, not in bytes; write for example --capacity 14000, or leave belady out"
+    )]
+    BeladyInBytes,
+    /// The requests go to application servers.
+    #[error(
+        "an `application` has several caches and a database, which cannot be simulated; use `cachebench run`, or remove `application` \
+         and `origin`"
+    )]
+    Application,
+}
+
+impl From<TraceError> for SimulateError {
+    fn from(error: TraceError) -> Self {
+        Self::Trace(error.to_string())
+    }
+}
+
+/// Runs `plan` in one simulated cache for each of its variants. `settings` are the caches in the order of the variants. `share` is
+/// the share of the keys that are simulated, from above 0 to 1. `command` is recorded as the command line.
+///
+/// # Errors
+///
+/// When a trace of the plan is missing or invalid.
+pub fn simulate(
+    plan: &Plan,
+    settings: &[CacheSetting],
+    share: f64,
+    command: Vec<String>,
+) -> Result<Recording, SimulateError> {
+    check(plan, settings)?;
+    let look = check_traces::look(plan).map_err(SimulateError::Trace)?;
+    let sampling = KeySampling::new(share);
+    let miniature = |setting: &CacheSetting| sampling.miniature(room_for_keys(plan, *setting));
+    let miniatures: Vec<_> = settings.iter().map(miniature).collect();
+    // The keys of traces belong to no key space, and a sample does not tell the hits of one.
+    let has_spaces = share >= 1.0 && plan.loads().any(|load| load.recorded.is_none());
+    let spaces = if has_spaces {
+        &plan.keys.spaces[..]
+    } else {
+        &[]
+    };
+    let (caches, mut processed) = process(plan, &miniatures, spaces, sampling)?;
+    add_optimal(&caches, &mut processed.turns);
+    let phases = by_phase(&processed.turns, plan.phases.len(), settings.len());
+    if processed.sizes.are_missing() {
+        return Err(SimulateError::NoSizes);
+    }
+    let mut recording =
+        to_recording::recording(plan, settings, share, &phases, &caches, look, command);
+    recording.warnings.extend(processed.sizes.warning());
+    recording.warnings.extend(processed.warnings);
+    for (phase, coverage) in &processed.coverage {
+        recording.warnings.extend(coverage.sentence());
+        let repetitions = (recording.variants.iter_mut()).flat_map(|one| &mut one.repetitions);
+        let records = repetitions.filter_map(|one| one.phases.get_mut(*phase));
+        records.for_each(|record| record.set_left_out(coverage.counts()));
+    }
+    let keys = processed.keys;
+    let variants = plan.variants.iter().zip(settings);
+    let doubts = variants.filter_map(|(variant, one)| sampling.doubt(variant, *one, keys));
+    recording.warnings.extend(doubts);
+    let recording = without_small_samples(recording, settings, &phases, sampling);
+    match recording.variants.is_empty() {
+        true => Err(SimulateError::SampleTooSmall),
+        false => Ok(recording),
+    }
+}
+
+/// Returns for each of the `phases` the counts of all `caches` at its end, as if parallel phases had followed each other. They are
+/// estimates for all keys.
+fn by_phase(turns: &[Turn], phases: usize, caches: usize) -> Vec<Vec<Counts>> {
+    let Some(first) = turns.first() else {
+        return vec![vec![Counts::default(); caches]; phases];
+    };
+    let start = Turn {
+        phase: 0,
+        counts: vec![Counts::default(); caches],
+        sampling: first.sampling.without_requests(),
+    };
+    let (mut sums, mut sampling) = (start.counts.clone(), start.sampling);
+    let sum_up = |phase: usize| {
+        let befores = std::iter::once(&start).chain(turns);
+        for (before, turn) in befores.zip(turns).filter(|(_, turn)| turn.phase == phase) {
+            sampling.reads += turn.sampling.reads - before.sampling.reads;
+            sampling.writes += turn.sampling.writes - before.sampling.writes;
+            for (sum, (before, after)) in
+                sums.iter_mut().zip(before.counts.iter().zip(&turn.counts))
+            {
+                sum.hits += after.hits - before.hits;
+                sum.misses += after.misses - before.misses;
+                sum.read_bytes += after.read_bytes - before.read_bytes;
+                sum.missed_bytes += after.missed_bytes - before.missed_bytes;
+                sum.missing_fields += after.missing_fields - before.missing_fields;
+                sum.writes += after.writes - before.writes;
+                sum.rejected += after.rejected - before.rejected;
+            }
+        }
+        let last = turns.iter().rfind(|turn| turn.phase <= phase);
+        let states = sums.iter().zip(&last.unwrap_or(&start).counts);
+        let counts = states.map(|(sum, state)| Counts {
+            evicted: state.evicted,
+            expired: state.expired,
+            keys: state.keys,
+            used_bytes: state.used_bytes,
+            ..*sum
+        });
+        counts.map(|counts| sampling.estimate(counts)).collect()
+    };
+    (0..phases).map(sum_up).collect()
+}
+
+/// Runs all phases of `plan` in caches with these `settings`. A pass over the requests has the sizes of keys on one server, so the
+/// caches of each further server get a pass of their own.
+fn process(
+    plan: &Plan,
+    settings: &[CacheSetting],
+    spaces: &[Space],
+    sampling: KeySampling,
+) -> Result<(Vec<Simulated>, Processed), SimulateError> {
+    let (first, needs_bytes) = bytes_of(settings);
+    let executes = reading::executes(plan, needs_bytes);
+    let run = match executes {
+        true => executing_caches::run,
+        false => caches::run,
+    };
+    let server_of = |setting: &CacheSetting| match setting.size {
+        CacheSize::Bytes { server, .. } => server,
+        CacheSize::Keys(_) | CacheSize::Unlimited => first,
+    };
+    let pass = |server: Option<ServerMemory>| {
+        let mut caches = caches(plan, settings, spaces, executes);
+        caches.retain(|cache| match cache {
+            Simulated::One(index, _) => settings.get(*index).map(server_of) == Some(server),
+            Simulated::Lru(..) | Simulated::Optimal(..) => server == first,
+        });
+        let sizes = ValueSizes::new(plan, server, needs_bytes);
+        let processed = run(plan, (&mut caches, settings.len()), sizes, sampling)?;
+        Ok::<_, SimulateError>((caches, processed))
+    };
+    let (mut caches, mut processed) = pass(first)?;
+    let mut done = vec![first];
+    for server in settings.iter().map(server_of) {
+        if done.contains(&server) {
+            continue;
+        }
+        done.push(server);
+        let (more, theirs) = pass(server)?;
+        caches.extend(more);
+        for (turn, theirs) in processed.turns.iter_mut().zip(theirs.turns) {
+            let all = turn.counts.iter_mut().zip(theirs.counts).zip(settings);
+            all.filter(|(_, setting)| server_of(setting) == server)
+                .for_each(|((own, theirs), _)| *own = theirs);
+        }
+    }
+    Ok((caches, processed))
+}
+
+/// Returns an error if `plan` cannot be simulated in caches with these settings.
+fn check(plan: &Plan, settings: &[CacheSetting]) -> Result<(), SimulateError> {
+    let is_in_bytes = |one: &CacheSetting| matches!(one.size, CacheSize::Bytes { .. });
+    if settings
+        .iter()
+        .any(|one| one.policy == Policy::Belady && is_in_bytes(one))
+    {
+        return Err(SimulateError::BeladyInBytes);
+    }
+    if plan.application.is_some() {
+        return Err(SimulateError::Application);
+    }
+    reading::check_settings(plan)?;
+    let keys = KeyForms::of(plan).keys;
+    if keys > KEYS_MAX {
+        return Err(SimulateError::TooManyKeys(keys));
+    }
+    Ok(())
+}
+
+/// Returns `setting` with the memory that a server has for keys: its `maxmemory` minus the memory that it uses without any key.
+fn room_for_keys(plan: &Plan, setting: CacheSetting) -> CacheSetting {
+    let size = match setting.size {
+        CacheSize::Bytes {
+            bytes,
+            server: Some(server),
+        } => CacheSize::Bytes {
+            bytes: bytes
+                .saturating_sub(server.without_keys_bytes(plan.max_clients() + OWN_CLIENTS)),
+            server: Some(server),
+        },
+        other => other,
+    };
+    CacheSetting { size, ..setting }
+}
+
+/// Removes the variants whose caches hold too few sampled keys, with a warning for each.
+fn without_small_samples(
+    mut recording: Recording,
+    settings: &[CacheSetting],
+    phases: &[Vec<Counts>],
+    sampling: KeySampling,
+) -> Recording {
+    let last = phases.last().into_iter().flatten();
+    let all = recording.plan.variants.iter().zip(settings).zip(last);
+    let refusals =
+        all.map(|((variant, setting), counts)| sampling.refusal(variant, *setting, *counts));
+    let refusals: Vec<_> = refusals.collect();
+    let mut is_kept = refusals.iter().map(Option::is_none);
+    recording
+        .variants
+        .retain(|_| is_kept.next().unwrap_or(true));
+    let mut is_kept = refusals.iter().map(Option::is_none);
+    recording
+        .plan
+        .variants
+        .retain(|_| is_kept.next().unwrap_or(true));
+    recording.warnings.extend(refusals.into_iter().flatten());
+    recording
+}
+
+/// Returns the server whose memory per key the caches use, and whether the size of any cache is in bytes.
+fn bytes_of(settings: &[CacheSetting]) -> (Option<ServerMemory>, bool) {
+    let in_bytes = settings.iter().find_map(|setting| match setting.size {
+        CacheSize::Bytes { server, .. } => Some(server),
+        CacheSize::Keys(_) | CacheSize::Unlimited => None,
+    });
+    (in_bytes.flatten(), in_bytes.is_some())
+}

@@ -1,0 +1,511 @@
+//! Generates or reads the requests of a plan whose commands need not be executed, phase by phase.
+
+use std::ops::ControlFlow;
+
+use super::Classify;
+use super::expiry::Expiry;
+use super::key_sampling::KeySampling;
+use super::operations::{KeyForms, NewTtl, Step, steps_of_traffic};
+use super::read_ahead;
+use super::request::{KEEP, Kind, NEVER, Request, ttl};
+use super::timing::{GeneratedClock, Progress, ReplayClock, closed_loop_rate};
+use super::trace_keys::TraceKeys;
+use super::turns::{self, Turns};
+use super::value_sizes::ValueSizes;
+use crate::model::plan::{
+    Choice, Effect, FollowUpCondition, KeyTraffic, Load, Plan, RecordedTrace, Ttl,
+};
+use crate::requests::key_uses;
+use crate::requests::key_uses::KeyUse;
+use crate::requests::phase::phase_traffic::PhaseTraffic;
+use crate::requests::phase::requested_keys::RegeneratedRequests;
+use crate::requests::trace::{self, Action as Recorded, Key, Trace, TraceError};
+use crate::requests::traffic::rng::mix;
+use crate::requests::traffic::{KeyNames, Stream, TtlDistribution, ValueGenerator};
+
+/// Number of requests that are read at once. With fewer requests, starting the threads for each chunk would take longer.
+const CHUNK: usize = 1 << 16;
+
+/// The requests of a plan in virtual time.
+pub(super) struct PlanRequests<'a> {
+    plan: &'a Plan,
+    /// The numbers of the keys in traces.
+    numbers: TraceKeys,
+    /// Whether the plan both generates keys and replays traces, which can contain the same keys.
+    is_mixed: bool,
+    pub(super) sampling: KeySampling,
+    expiry: Expiry,
+    /// Whether any request so far has given its key a TTL.
+    has_ttl: bool,
+    pub(super) sizes: ValueSizes,
+    names: KeyNames,
+    forms: KeyForms,
+    key_traffic: Option<KeyTraffic>,
+    values: ValueGenerator,
+    classes: Option<Classify<'a>>,
+    name: Vec<u8>,
+    turns: Turns<'a, Source<'a>>,
+}
+
+enum Source<'a> {
+    Trace(Box<TraceSource>),
+    Generated(Box<GeneratedSource<'a>>),
+}
+
+impl turns::Source for Source<'_> {
+    fn progress(&mut self) -> &mut Progress {
+        match self {
+            Self::Trace(source) => &mut source.replay.clock.progress,
+            Self::Generated(source) => &mut source.clock.progress,
+        }
+    }
+}
+
+struct TraceSource {
+    trace: Trace,
+    replay: Replay,
+}
+
+/// How the requests of a trace are replayed, and how many were.
+struct Replay {
+    clock: ReplayClock,
+    fills: bool,
+}
+
+struct GeneratedSource<'a> {
+    requests: RegeneratedRequests,
+    /// For each operation, what it does to each of its keys.
+    steps: Vec<Vec<Step>>,
+    /// For each operation, whether its reads and those of its followers count in the byte miss ratio.
+    weighs: Vec<bool>,
+    load: &'a Load,
+    ttl: TtlDistribution,
+    stream: Stream,
+    clock: GeneratedClock,
+}
+
+impl<'a> PlanRequests<'a> {
+    pub(super) fn new(plan: &'a Plan, sizes: ValueSizes) -> Self {
+        let mut replays = plan.loads().map(|load| load.recorded.is_some());
+        let first = replays.next();
+        let mut requests = Self {
+            plan,
+            numbers: TraceKeys::new(),
+            is_mixed: replays.any(|replays| Some(replays) != first),
+            sampling: KeySampling::new(1.0),
+            expiry: Expiry::default(),
+            has_ttl: false,
+            sizes,
+            names: KeyNames::new(&plan.keys),
+            forms: KeyForms::of(plan),
+            key_traffic: plan.key_traffic(),
+            values: ValueGenerator::of(&plan.keys, &plan.values, plan.seed),
+            classes: None,
+            name: Vec::new(),
+            turns: Turns::new(plan),
+        };
+        if requests.is_mixed {
+            for key in 0..requests.forms.keys {
+                let hash = requests.hash(key);
+                requests.numbers.add(hash);
+            }
+        }
+        requests
+    }
+
+    /// Returns the hash by which a key is numbered. In traces, `key` is the number of the key.
+    #[inline]
+    fn hash(&mut self, key: u64) -> u64 {
+        match self.is_mixed {
+            false => mix(key),
+            // A key must have the same hash whether a trace gives its name or its number.
+            true => {
+                self.name.clear();
+                self.forms.append(key, &self.names, &mut self.name);
+                key_uses::number(&self.name)
+            }
+        }
+    }
+
+    /// Returns the number of different keys so far. All keys that the plan can generate count, although some may not have
+    /// been requested.
+    pub(super) fn keys(&self) -> u64 {
+        let generates = self.plan.loads().any(|load| load.recorded.is_none());
+        let generated = if generates { self.forms.keys } else { 0 };
+        generated.max(u64::from(self.numbers.len()))
+    }
+
+    /// Sets the function that returns the class of a key from its name.
+    pub(super) fn classify(&mut self, classes: Option<Classify<'a>>) {
+        self.classes = classes;
+    }
+
+    /// Begins the next turn of a phase, and returns the index of the phase, or `None` at the end of the plan.
+    ///
+    /// # Errors
+    ///
+    /// When a trace cannot be opened.
+    pub(super) fn next_turn(&mut self) -> Result<Option<usize>, String> {
+        let mut turns = self.turns.take();
+        let phase = turns.next(|index, load, began_ms| match &load.recorded {
+            Some(recorded) => self.trace(load, recorded, began_ms),
+            None => Ok(self.generated(load, index, began_ms)),
+        });
+        turns.ended.clear();
+        self.turns = turns;
+        phase
+    }
+
+    fn trace(
+        &self,
+        load: &Load,
+        recorded: &RecordedTrace,
+        began_ms: u64,
+    ) -> Result<Source<'a>, String> {
+        Ok(Source::Trace(Box::new(TraceSource {
+            trace: read_ahead::open(recorded)?,
+            replay: Replay {
+                clock: ReplayClock::new(self.plan, load, recorded, began_ms),
+                fills: fills(load),
+            },
+        })))
+    }
+
+    fn generated(&self, load: &'a Load, index: usize, began_ms: u64) -> Source<'a> {
+        let of_keys = self.key_traffic.as_ref();
+        let of_keys = of_keys.filter(|traffic| traffic.requests_before(index).is_some());
+        let rate = of_keys.filter(|_| !self.plan.has(Choice::NominalRate));
+        let rate = rate.map_or_else(|| closed_loop_rate(self.plan), KeyTraffic::rate);
+        let traffic = PhaseTraffic::of(self.plan, load, index, 0, 1);
+        let clock = GeneratedClock::new(load, rate, traffic.arrivals(), began_ms);
+        Source::Generated(Box::new(GeneratedSource {
+            requests: RegeneratedRequests::with_key_traffic(
+                &traffic,
+                of_keys,
+                &[clock.progress.left],
+            )
+            .following(self.plan.cycle(index).as_ref(), &traffic),
+            steps: match of_keys {
+                Some(of_keys) => steps_of_traffic(of_keys, load.operations.len()),
+                None => self.forms.steps(load),
+            },
+            weighs: (0..load.operations.len())
+                .map(|first| reads_whole_values(load, first))
+                .collect(),
+            load,
+            ttl: TtlDistribution::new(load.ttl),
+            stream: Stream::of_numbers(self.plan.seed, 0, index as u64, 0),
+            clock,
+        }))
+    }
+
+    /// Replaces `chunk` by the next requests of the turn. The result is empty at the end of the turn.
+    ///
+    /// # Errors
+    ///
+    /// When the trace is invalid or cannot be read.
+    pub(super) fn read(&mut self, chunk: &mut Vec<Request>) -> Result<(), TraceError> {
+        chunk.clear();
+        let mut turns = self.turns.take();
+        match turns.current() {
+            None => {}
+            Some(Source::Trace(source)) => self.read_trace(source, chunk)?,
+            Some(Source::Generated(source)) => self.generate(source, chunk),
+        }
+        self.turns = turns;
+        if self.has_ttl {
+            self.expiry.insert_into(chunk);
+        }
+        Ok(())
+    }
+
+    fn read_trace(
+        &mut self,
+        source: &mut TraceSource,
+        chunk: &mut Vec<Request>,
+    ) -> Result<(), TraceError> {
+        let TraceSource { trace, replay } = source;
+        if replay.clock.progress.has_turn() {
+            let mut conversion = Conversion {
+                requests: self,
+                replay,
+                chunk,
+            };
+            let is_end = trace.for_each(&mut conversion)?.is_continue();
+            self.numbers.complete(chunk);
+            if is_end {
+                replay.clock.progress.left = 0;
+            }
+        }
+        self.sizes.complete(chunk);
+        Ok(())
+    }
+
+    /// Returns the memory of a recorded key with its value, or 0 if the size of the value is unknown.
+    fn bytes(&mut self, one: &KeyUse<'_>) -> u32 {
+        let value_bytes = match (one.value_bytes, one.key) {
+            (Some(bytes), _) => u64::from(bytes),
+            (None, _) if !self.sizes.has_default => return 0,
+            // As in a run, the size follows from the name of the key.
+            (None, Key::Name(_)) => self.values.length(one.id) as u64,
+            (None, Key::Id(id)) => {
+                self.name.clear();
+                self.names.append(id, &mut self.name);
+                self.values.length(key_uses::number(&self.name)) as u64
+            }
+        };
+        let name_bytes = match one.key {
+            Key::Name(name) => name.len() as u64,
+            Key::Id(id) => (self.sizes.server).map_or(0, |_| self.names.length(id) as u64),
+        };
+        let has_ttl = one.ttl_ms.is_some_and(|ttl_ms| ttl_ms > 0);
+        self.sizes.key_bytes(name_bytes, value_bytes, has_ttl)
+    }
+
+    /// Returns the class of a key, or 0 if keys have no classes.
+    #[inline(always)]
+    fn class(&mut self, key: Key<'_>) -> u8 {
+        let Some(classes) = self.classes else {
+            return 0;
+        };
+        match key {
+            Key::Name(name) => classes(name),
+            Key::Id(id) => {
+                self.name.clear();
+                self.forms.append(id, &self.names, &mut self.name);
+                classes(&self.name)
+            }
+        }
+    }
+
+    fn generate(&mut self, source: &mut GeneratedSource<'a>, chunk: &mut Vec<Request>) {
+        while chunk.len() < CHUNK
+            && (!source.requests.begins_request() || source.clock.next().is_some())
+            && let Some((requested, _)) = source.requests.next()
+        {
+            let (at_ms, batch) = (source.clock.progress.now_ms, source.clock.progress.batch());
+            let steps = source.steps.get(source.requests.operation());
+            for step in steps.into_iter().flatten() {
+                self.sampling.count(step.kind.used());
+                let key = step.key(requested);
+                let is_sampled = self.sampling.is_exact() || {
+                    let hash = self.hash(key);
+                    self.sampling.contains(hash)
+                };
+                if !is_sampled {
+                    continue;
+                }
+                let ttl_ms = match (step.ttl, source.load.ttl) {
+                    (NewTtl::Kept, _) => None,
+                    (NewTtl::Fixed(ttl_ms), _) => Some(ttl_ms),
+                    (NewTtl::Between(min, max), _) => Some(
+                        TtlDistribution::new(Ttl::Uniform { min, max }).draw_ms(&mut source.stream),
+                    ),
+                    (NewTtl::OfPhase, Ttl::None) => Some(0),
+                    (NewTtl::OfPhase, _) => Some(source.ttl.draw_ms(&mut source.stream)),
+                };
+                let has_ttl = ttl_ms.is_some_and(|ttl_ms| ttl_ms > 0);
+                self.has_ttl |= has_ttl;
+                let value_bytes = self.values.length(requested) as u32;
+                let weighs = source.weighs.get(source.requests.operation()) == Some(&true);
+                chunk.push(Request {
+                    at_ms,
+                    key: key as u32,
+                    bytes: self.generated_bytes(requested, value_bytes.into(), has_ttl),
+                    value_bytes: if weighs { value_bytes } else { 0 },
+                    ttl_ms: ttl(ttl_ms),
+                    kind: step.kind,
+                    class: self.class(Key::Id(key)),
+                    batch,
+                });
+            }
+        }
+    }
+
+    /// Returns the memory of a generated key with its value.
+    fn generated_bytes(&self, key: u64, value_bytes: u64, has_ttl: bool) -> u32 {
+        let name_bytes = self.names.length(key) as u64;
+        if let Some(space) = self
+            .key_traffic
+            .as_ref()
+            .and_then(|traffic| traffic.space_of(key))
+        {
+            let bytes = space.data_bytes(value_bytes);
+            return self.sizes.key_bytes(name_bytes, bytes, has_ttl);
+        }
+        self.sizes.key_bytes(name_bytes, value_bytes, has_ttl)
+    }
+}
+
+/// Converts the requests of a trace, and adds them to a chunk.
+struct Conversion<'r, 'a> {
+    requests: &'r mut PlanRequests<'a>,
+    replay: &'r mut Replay,
+    chunk: &'r mut Vec<Request>,
+}
+
+impl trace::Accept for Conversion<'_, '_> {
+    #[inline(always)]
+    fn accept(&mut self, request: &trace::Request<'_>) -> ControlFlow<()> {
+        if let Recorded::Access(access) = request.action
+            && let Some(at_ms) = self.replay.clock.next(request.at_ns)
+        {
+            let mut one = KeyUse::of(access);
+            if access.ttl_s.is_none() {
+                one.ttl_ms = one.ttl_ms.and(Some(self.replay.clock.ttl_ms));
+            }
+            let kind = Kind::of_access(access.kind, &mut one, self.replay.fills);
+            self.push(at_ms, one, kind);
+        }
+        match self.chunk.len() < CHUNK && self.replay.clock.progress.has_turn() {
+            true => ControlFlow::Continue(()),
+            false => ControlFlow::Break(()),
+        }
+    }
+
+    #[inline(always)]
+    fn room_for_similar(&self) -> usize {
+        let requests = &*self.requests;
+        if requests.is_mixed || requests.classes.is_some() || !requests.sampling.is_exact() {
+            return 0;
+        }
+        let left = usize::try_from(self.replay.clock.left_at_once()).unwrap_or(usize::MAX);
+        // The last request is left to `accept`, which can end the chunk.
+        left.min(CHUNK - self.chunk.len()).saturating_sub(1)
+    }
+
+    #[inline(never)]
+    fn accept_similar(&mut self, reads: impl ExactSizeIterator<Item = trace::Access<'static>>) {
+        let Some(&last) = self.chunk.last() else {
+            return;
+        };
+        let (requests, mut progress) = (&mut *self.requests, self.replay.clock.progress);
+        requests.sampling.reads += reads.len() as u64;
+        self.replay.clock.progress.send(reads.len() as u64);
+        self.chunk.extend(reads.map(|access| {
+            progress.sent += 1;
+            Request {
+                key: match access.key {
+                    Key::Id(id) => requests.numbers.of_id(id),
+                    Key::Name(name) => requests.numbers.of_hash(key_uses::number(name)),
+                },
+                bytes: match requests.sizes.is_needed {
+                    true => requests.bytes(&KeyUse {
+                        ttl_ms: Some(u64::from(last.ttl_ms)),
+                        ..KeyUse::of(access)
+                    }),
+                    false => 0,
+                },
+                value_bytes: access.size.unwrap_or(0),
+                batch: progress.batch(),
+                ..last
+            }
+        }));
+    }
+}
+
+impl Conversion<'_, '_> {
+    #[inline(always)]
+    fn push(&mut self, at_ms: u64, one: KeyUse<'_>, kind: Kind) {
+        let requests = &mut *self.requests;
+        requests.sampling.count(one.used);
+        let hash = match one.key {
+            Key::Id(id) if requests.is_mixed => requests.hash(id),
+            _ => one.id,
+        };
+        if !requests.sampling.contains(hash) {
+            return;
+        }
+        let bytes = match requests.sizes.is_needed {
+            true => requests.bytes(&one),
+            false => 0,
+        };
+        let ttl_ms = ttl(one.ttl_ms.map(|ttl_ms| self.replay.clock.shortened(ttl_ms)));
+        requests.has_ttl |= !matches!(ttl_ms, NEVER | KEEP);
+        let key = match one.key {
+            // A sample is taken to save memory, which a table of all ids would not.
+            Key::Id(id) if !requests.is_mixed && requests.sampling.is_exact() => {
+                requests.numbers.of_id(id)
+            }
+            _ => requests.numbers.of_hash(hash),
+        };
+        self.chunk.push(Request {
+            at_ms,
+            key,
+            bytes,
+            value_bytes: one.value_bytes.unwrap_or(0),
+            ttl_ms,
+            kind,
+            class: requests.class(one.key),
+            batch: self.replay.clock.progress.batch(),
+        });
+    }
+}
+
+/// Whether the operation at `first` and its followers read nothing but whole values.
+fn reads_whole_values(load: &Load, first: usize) -> bool {
+    let all = crate::model::plan::chain(&load.operations, first, |_| true);
+    let mut all = all.filter_map(|index| load.operations.get(index));
+    all.all(|one| one.reads_whole_values() || !one.effect.may_miss())
+}
+
+/// Whether the client writes a key after a read that has not found it.
+pub(super) fn fills(load: &Load) -> bool {
+    let follows = load.operations.iter().filter_map(|one| one.follow);
+    let mut after_miss = follows.filter(|follow| follow.when == FollowUpCondition::Miss);
+    after_miss.any(|follow| {
+        let next = load.operations.get(follow.operation);
+        next.is_some_and(|next| next.effect == Effect::Write)
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// Records of oracleGeneral with the same second are converted together, and the rows of a table one by one.
+    #[test]
+    fn a_binary_trace_has_the_requests_of_the_same_table() {
+        let folder = tempfile::tempdir().unwrap();
+        let (mut binary, mut table) = (Vec::new(), "time,key,size\n".to_owned());
+        for number in 0..70_000_u32 {
+            let (time_s, size) = (number / 3000, 1 + number % 7);
+            let id = u64::from(number * 31 % 5000) << (40 * u32::from(number > 66_000));
+            binary.extend(
+                [
+                    &time_s.to_le_bytes()[..],
+                    &id.to_le_bytes(),
+                    &size.to_le_bytes(),
+                    &[255; 8],
+                ]
+                .concat(),
+            );
+            table += &format!("{time_s},{id},{size}\n");
+        }
+        let requests = |format: &str, bytes: &[u8]| {
+            let path = folder.path().join("trace");
+            std::fs::write(&path, bytes).unwrap();
+            let replay = format!(
+                "file: {}, format: {format}, on_miss: set, limit: 69001",
+                path.display()
+            );
+            let plan =
+                crate::requests::workload::parse(&format!("phases: [ replay: {{ {replay} }} ]"))
+                    .unwrap();
+            let sizes = ValueSizes::new(&plan, None, false);
+            let mut source = PlanRequests::new(&plan, sizes);
+            source.next_turn().unwrap();
+            let (mut all, mut chunk) = (Vec::new(), Vec::new());
+            while source.read(&mut chunk).is_ok() && !chunk.is_empty() {
+                all.append(&mut chunk);
+            }
+            all
+        };
+        let expected = requests(
+            "csv, columns: { key: key, time: time, size: size }",
+            table.as_bytes(),
+        );
+        assert_eq!(expected.len(), 69_001);
+        assert!(requests("oracle_general", &binary) == expected);
+    }
+}

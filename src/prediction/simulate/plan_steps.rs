@@ -1,0 +1,129 @@
+//! Generates or reads the steps of a plan, phase by phase.
+
+use std::collections::HashSet;
+
+use super::generated_steps::GeneratedSteps;
+use super::key_sampling::KeySampling;
+use super::plan_requests::fills;
+use super::recorded_steps::{Defaults, RecordedSteps};
+use super::steps::{SharedKeys, Steps};
+use super::timing::{GeneratedClock, Progress, ReplayClock, closed_loop_rate};
+use super::turns::{self, Turns};
+use super::value_sizes::ValueSizes;
+use super::{SimulateError, read_ahead};
+use crate::model::plan::Plan;
+use crate::requests::phase::phase_traffic::PhaseTraffic;
+use crate::requests::trace::replayed::{Commands, Coverage};
+use crate::requests::traffic::{KeyNames, ValueGenerator};
+
+/// The steps of a plan in virtual time.
+pub(super) struct PlanSteps<'a> {
+    plan: &'a Plan,
+    pub(super) defaults: Defaults,
+    turns: Turns<'a, Source<'a>>,
+    /// What was done with the records of the trace of each phase that has ended.
+    pub(super) coverage: Vec<(usize, Coverage)>,
+}
+
+enum Source<'a> {
+    Recorded(Box<RecordedSteps>),
+    Generated(Box<GeneratedSteps<'a>>),
+}
+
+impl turns::Source for Source<'_> {
+    fn progress(&mut self) -> &mut Progress {
+        match self {
+            Self::Recorded(source) => &mut source.clock.progress,
+            Self::Generated(source) => &mut source.clock.progress,
+        }
+    }
+}
+
+impl<'a> PlanSteps<'a> {
+    pub(super) fn new(plan: &'a Plan, sizes: ValueSizes) -> Self {
+        Self {
+            plan,
+            defaults: Defaults {
+                names: KeyNames::new(&plan.keys),
+                values: ValueGenerator::of(&plan.keys, &plan.values, plan.seed),
+                sizes,
+                written: Default::default(),
+            },
+            turns: Turns::new(plan),
+            coverage: Vec::new(),
+        }
+    }
+
+    /// Returns an empty chunk for the steps of `plan`. If only some keys are sampled, this reads the whole plan once.
+    pub(super) fn chunk(plan: &Plan, sampling: KeySampling) -> Result<Steps, SimulateError> {
+        let mut shared = HashSet::new();
+        if !sampling.is_exact()
+            && let SharedKeys::Collecting(all) = Self::after_all(plan, sampling)?.shared
+        {
+            shared = all;
+        }
+        let mut steps = Steps::new(sampling, SharedKeys::Known(shared));
+        if plan.survival.probe {
+            // Survival is reported by the numbers that the keys have in the workload.
+            let (names, mut name) = (KeyNames::new(&plan.keys), Vec::new());
+            for key in 0..plan.keys.count {
+                name.clear();
+                names.append(key, &mut name);
+                steps.number(0, &name);
+            }
+        }
+        Ok(steps)
+    }
+
+    /// Reads all steps of `plan` without executing them, and returns the empty chunk that follows them. It knows all keys.
+    pub(super) fn after_all(plan: &Plan, sampling: KeySampling) -> Result<Steps, SimulateError> {
+        let mut steps = Steps::new(sampling, SharedKeys::Collecting(HashSet::new()));
+        let mut reader = PlanSteps::new(plan, ValueSizes::new(plan, None, false));
+        while reader.next_turn()?.is_some() {
+            while reader.read(&mut steps)? {}
+        }
+        Ok(steps)
+    }
+
+    /// Begins the next turn of a phase, and returns the index of the phase, or `None` at the end of the plan.
+    pub(super) fn next_turn(&mut self) -> Result<Option<usize>, SimulateError> {
+        let plan = self.plan;
+        let phase = self.turns.next(|index, load, began_ms| {
+            let Some(recorded) = &load.recorded else {
+                let traffic = PhaseTraffic::of(plan, load, index, 0, 1);
+                let clock =
+                    GeneratedClock::new(load, closed_loop_rate(plan), traffic.arrivals(), began_ms);
+                return Ok(Source::Generated(Box::new(GeneratedSteps::new(
+                    &traffic,
+                    plan.cycle(index).as_ref(),
+                    clock,
+                ))));
+            };
+            Ok(Source::Recorded(Box::new(RecordedSteps {
+                trace: read_ahead::open(recorded).map_err(SimulateError::Trace)?,
+                commands: Commands::default(),
+                clock: ReplayClock::new(plan, load, recorded, began_ms),
+                fills: fills(load),
+            })))
+        });
+        for (index, source) in self.turns.ended.drain(..) {
+            if let Source::Recorded(source) = source {
+                self.coverage
+                    .push((index, source.commands.coverage().clone()));
+            }
+        }
+        phase
+    }
+
+    /// Replaces the steps in `steps` by the next ones of the turn. Returns false at the end of the turn.
+    pub(super) fn read(&mut self, steps: &mut Steps) -> Result<bool, SimulateError> {
+        steps.clear();
+        match self.turns.current() {
+            None => {}
+            Some(Source::Recorded(source)) => source.read(steps, &mut self.defaults)?,
+            Some(Source::Generated(source)) => source.read(steps, &self.defaults.sizes),
+        }
+        // With `--sample`, a chunk can be full of the words of commands that are not executed.
+        Ok(!steps.list.is_empty() || steps.is_full())
+    }
+}

@@ -1,0 +1,110 @@
+//! The settings of simulated caches: how much fits, and which keys are evicted.
+
+use std::fmt;
+
+use eviction::{PolicyParameters, SimulatedPolicy};
+
+use crate::model::server_memory::ServerMemory;
+use crate::support::words;
+
+/// A cache to simulate.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct CacheSetting {
+    /// How the cache chooses the keys to evict.
+    pub policy: Policy,
+    /// How much fits into the cache.
+    pub size: CacheSize,
+    /// The parameters of Redis's eviction policies, such as `maxmemory-samples`.
+    pub parameters: PolicyParameters,
+}
+
+/// How a simulated cache chooses the keys to evict.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Policy {
+    /// An eviction policy that knows only past requests.
+    Eviction(SimulatedPolicy),
+    /// The optimal choice, for which all requests must be known in advance (Belady). Its hit ratio is an upper bound.
+    Belady,
+}
+
+impl Policy {
+    /// Returns all policies, in the order in which error messages list them.
+    pub fn all() -> impl Iterator<Item = Self> {
+        let known = SimulatedPolicy::ALL.iter().copied();
+        known.map(Self::Eviction).chain([Self::Belady])
+    }
+
+    /// Returns the policy with this name. The names of the embedded server's own policies are also known.
+    ///
+    /// # Errors
+    ///
+    /// A message for the user with the known names.
+    pub fn named(name: &str) -> Result<Self, String> {
+        let name = match name {
+            "allkeys-lru-exact" => "lru",
+            "allkeys-sieve" => "sieve",
+            "allkeys-s3fifo" => "s3-fifo",
+            other => other,
+        };
+        Self::all()
+            .find(|policy| policy.name() == name)
+            .ok_or_else(|| {
+                let known: Vec<_> = Self::all().map(Self::name).collect();
+                words::unknown("eviction policy", name, &known)
+            })
+    }
+
+    /// Returns the name that users write.
+    #[must_use]
+    pub fn name(self) -> &'static str {
+        match self {
+            Self::Eviction(policy) => policy.name(),
+            Self::Belady => "belady",
+        }
+    }
+}
+
+/// How much fits into a simulated cache.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum CacheSize {
+    /// Everything fits.
+    Unlimited,
+    /// This number of keys fits, whatever their sizes.
+    Keys(u64),
+    /// Keys fit as long as they need at most this memory together.
+    Bytes {
+        /// The memory in bytes.
+        bytes: u64,
+        /// The server whose memory per key is used. `None` counts only the length of names and values.
+        server: Option<ServerMemory>,
+    },
+}
+
+impl CacheSize {
+    /// Whether the cache is smaller than a single key with this size.
+    pub(super) fn is_below(self, needed: u64) -> bool {
+        match self {
+            Self::Unlimited => false,
+            Self::Keys(size) | Self::Bytes { bytes: size, .. } => size < needed,
+        }
+    }
+
+    /// Returns how much of the cache's size a key with `bytes` bytes takes. This is 1 if the size is a number of keys.
+    pub(super) fn of(self, bytes: u32) -> u64 {
+        match self {
+            Self::Bytes { .. } => u64::from(bytes),
+            Self::Keys(_) | Self::Unlimited => 1,
+        }
+    }
+}
+
+/// Formats the size for people, such as `14000 keys` or `3145728 bytes`.
+impl fmt::Display for CacheSize {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Unlimited => f.write_str("unlimited"),
+            Self::Keys(keys) => write!(f, "{keys} keys"),
+            Self::Bytes { bytes, .. } => write!(f, "{bytes} bytes"),
+        }
+    }
+}

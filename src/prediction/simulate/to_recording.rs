@@ -1,0 +1,358 @@
+//! Converts the counts of simulated caches to a recording.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use super::caches::Simulated;
+use super::generated_steps::is_executed;
+use super::timing::closed_loop_rate;
+use super::{CacheSetting, CacheSize, Counts, bytes_of};
+use crate::model::host;
+use crate::model::plan::{
+    Directive, Expectation, MEMORY_LIKE, Measure, Metric, Operand, Phase, Plan,
+};
+use crate::model::recording::records::reads_by_space;
+use crate::model::recording::records::{
+    FigureKind, Latency, Outcome, PhaseRecord, Recording, Repetition, SCHEMA, Sample, Server,
+    SurvivalRecord, VariantRecord,
+};
+use crate::requests::check_traces::Look;
+use crate::requests::workload::directive;
+use crate::verdicts::assumed_rate;
+use crate::verdicts::gate::exact::{SAMPLE, SIMULATED};
+use crate::verdicts::gate::expectations;
+use crate::verdicts::survival::score;
+
+/// Creates the recording of a simulation. `phases` holds for each phase the counts of all caches at its end.
+pub(super) fn recording(
+    plan: &Plan,
+    settings: &[CacheSetting],
+    share: f64,
+    phases: &[Vec<Counts>],
+    caches: &[Simulated],
+    look: Look,
+    command: Vec<String>,
+) -> Recording {
+    let mut warnings = look.remarks.clone();
+    let mut plan = look.within(plan.clone());
+    warnings.extend(left_out(&plan));
+    warnings.extend(rejected(&plan, phases));
+    plan.expect.retain(|one| !is_about_speed(one));
+    let variants = plan.variants.iter().zip(settings).enumerate();
+    let variants = variants.map(|(index, (variant, setting))| VariantRecord {
+        label: variant.label.clone(),
+        directives: variant.directives.clone(),
+        repetitions: vec![repetition(&plan, index, *setting, phases, caches)],
+    });
+    let variants: Vec<_> = variants.collect();
+    warnings.extend(rate_effects(&plan, &variants));
+    warnings.extend(without_reads(&plan, &variants));
+    let verdicts = expectations::verdicts(&plan, &variants);
+    let (expectations, unknown): (Vec<_>, Vec<_>) = verdicts.into_iter().partition(|verdict| {
+        // A hit ratio is missing only without reads, and then the expectation fails as in a run.
+        let mut all = plan.expect.iter();
+        verdict.left.is_some() && verdict.right.is_some()
+            || all.any(|one| one.text == verdict.text && is_about_hit_ratio(one))
+    });
+    let mut unknown: Vec<_> = unknown
+        .into_iter()
+        .map(|verdict| format!("`{}`", verdict.text))
+        .collect();
+    unknown.dedup();
+    if !unknown.is_empty() {
+        warnings.push(format!(
+            "these expectations need `cachebench run`, because a simulation does not compute their metrics: {}",
+            unknown.join(", ")
+        ));
+    }
+    let configuration = configuration(&plan, settings, share);
+    Recording {
+        schema: SCHEMA.to_owned(),
+        cachebench: env!("CARGO_PKG_VERSION").to_owned(),
+        started_at: jiff::Timestamp::now().to_string(),
+        command,
+        outcome: Outcome::Complete,
+        server: Server {
+            target: SIMULATED.to_owned(),
+            name: "simulated cache".to_owned(),
+            version: String::new(),
+            clock: crate::model::plan::ClockKind::Virtual.name().to_owned(),
+            run_id: String::new(),
+            configuration,
+        },
+        machine: host::machine(),
+        expectations,
+        plan,
+        variants,
+        warnings,
+        doubts: Vec::new(),
+        merged: Vec::new(),
+        parts: Vec::new(),
+    }
+    .masked()
+}
+
+/// Returns what a comparison with another recording must show: the server whose memory per key counts and the share of the keys
+/// that were simulated. If there is only one cache, its policy and its size follow.
+fn configuration(plan: &Plan, settings: &[CacheSetting], share: f64) -> BTreeMap<String, String> {
+    let mut all = BTreeMap::new();
+    if let (Some(server), _) = bytes_of(settings) {
+        let like = plan
+            .variants
+            .iter()
+            .filter_map(|variant| directive(plan, variant, MEMORY_LIKE));
+        let names: BTreeSet<&str> = like.filter(|name| *name != "none").collect();
+        let names = match names.is_empty() {
+            true => server.name().to_owned(),
+            false => Vec::from_iter(names).join(", "),
+        };
+        all.insert("server".to_owned(), names);
+    }
+    if share < 1.0 {
+        all.insert(SAMPLE.to_owned(), format!("{}%", share * 100.0));
+    }
+    if let [setting] = settings {
+        let directives = directives(*setting).into_iter();
+        all.extend(directives.map(|directive| (directive.name, directive.value)));
+        all.insert("capacity".to_owned(), setting.size.to_string());
+    }
+    all
+}
+
+/// Returns a warning for each way in which the results depend on a rate that the workload does not give.
+fn rate_effects(plan: &Plan, records: &[VariantRecord]) -> BTreeSet<String> {
+    let rate = closed_loop_rate(plan);
+    let mut all = BTreeSet::new();
+    for (variant, record) in plan.variants.iter().zip(records) {
+        for repetition in &record.repetitions {
+            all.extend(assumed_rate::effects(plan, variant, repetition, rate));
+        }
+    }
+    all
+}
+
+/// Returns a warning if there is no result at all, because no key was read and nobody asks which keys survive.
+fn without_reads(plan: &Plan, records: &[VariantRecord]) -> Option<String> {
+    let mut reads = records.iter().map(VariantRecord::reads);
+    let has_none = !plan.survival.probe && reads.all(|reads| reads.hits + reads.misses == 0);
+    let text = "no simulated request reads a key, so there is no miss ratio; use a trace or a workload with reads";
+    has_none.then(|| text.to_owned())
+}
+
+/// Returns a warning if caches rejected writes only because the workload does not name an eviction policy.
+fn rejected(plan: &Plan, phases: &[Vec<Counts>]) -> Option<String> {
+    let last = phases.last().into_iter().flatten();
+    let is_unnamed = plan.variants.iter().zip(last).any(|(variant, counts)| {
+        counts.rejected > 0 && directive(plan, variant, "maxmemory-policy").is_none()
+    });
+    let text = "writes failed because a full cache without an eviction policy accepts none, like a server with its default \
+                settings; choose a policy, as in --policy allkeys-lru";
+    is_unnamed.then(|| text.to_owned())
+}
+
+/// Returns a warning for each part of a plan that a simulation does not reproduce.
+fn left_out(plan: &Plan) -> impl Iterator<Item = String> {
+    let is_closed = |phase: &Phase| phase.load().is_some_and(|load| !load.is_open_loop());
+    let generated = plan.loads().filter(|load| load.recorded.is_none());
+    let mut operations = generated.flat_map(|load| &load.operations);
+    [
+        (
+            plan.phases.windows(2).any(|pair| matches!(pair, [one, other] if other.beside && (is_closed(one) || is_closed(other)))),
+            "a phase in `parallel` has no `rate`, so its share of the requests depends on the server, and an assumed rate was \
+             simulated; give each of these phases a `rate`",
+        ),
+        (
+            plan.key_traffic().is_none() && plan.loads().any(|load| !load.is_open_loop() && load.until.elapsed().is_some()),
+            "`for` ends a phase without a `rate` after a number of requests that depends on the server, and an assumed rate was \
+             simulated; write `count` instead, or add a `rate`",
+        ),
+        (
+            operations.any(|one| !is_executed(one)),
+            "commands that the embedded server cannot execute, such as those of modules, EVALSHA and FCALL, were simulated as reads, \
+             writes or deletions of a whole value, as their `effect` says; use `cachebench run` if they do more",
+        ),
+        (
+            plan.searches().next().is_some(),
+            "a search for the highest rate was simulated as one trial with its first rate, because a simulation has no speed; use `cachebench run`",
+        ),
+        (
+            !plan.events.is_empty(),
+            "cluster events were not simulated; use `cachebench run` for them",
+        ),
+        (
+            plan.expect.iter().any(|one| one.variants.is_empty()),
+            "expectations for variants that --policy or --capacity have replaced were not checked; leave these options out",
+        ),
+        (
+            plan.expect.iter().any(is_about_speed),
+            "expectations about latency or throughput were not checked, because a simulation has neither; use `cachebench run`",
+        ),
+    ]
+    .into_iter()
+    .filter(|(applies, _)| *applies)
+    .map(|(_, text)| text.to_owned())
+}
+
+/// Whether an expectation needs a metric that depends on the speed of a server.
+fn is_about_speed(expectation: &Expectation) -> bool {
+    [expectation.left, expectation.right]
+        .into_iter()
+        .any(|operand| matches!(operand, Operand::Metric(metric) if FigureKind::of(metric) == FigureKind::Speed))
+}
+
+/// Whether an expectation needs no other metrics than hit ratios.
+fn is_about_hit_ratio(expectation: &Expectation) -> bool {
+    let sides = [expectation.left, expectation.right];
+    let metrics = sides.into_iter().filter_map(|operand| match operand {
+        Operand::Metric(metric) => Some(matches!(metric, Metric::Phase(_, Measure::HitRatio))),
+        _ => None,
+    });
+    metrics.reduce(|one, other| one && other) == Some(true)
+}
+
+fn repetition(
+    plan: &Plan,
+    index: usize,
+    setting: CacheSetting,
+    phases: &[Vec<Counts>],
+    caches: &[Simulated],
+) -> Repetition {
+    let cache = caches.iter().find_map(|cache| match cache {
+        Simulated::One(number, cache) if *number == index => Some(cache),
+        _ => None,
+    });
+    let mut before = Counts::default();
+    let mut records = Vec::new();
+    for (number, (phase, counts)) in plan.phases.iter().zip(phases).enumerate() {
+        let counts = counts.get(index).copied().unwrap_or_default();
+        let reads = cache.map_or(&[][..], |cache| cache.reads_by_space(number));
+        let mut record = phase_record(&phase.name, before, counts);
+        let by_space = reads_by_space(&plan.keys, reads);
+        record.reads_by_space.extend(by_space);
+        records.push(record);
+        before = counts;
+    }
+    let survival = cache.and_then(|cache| cache.survival());
+    Repetition {
+        maxmemory_bytes: match setting.size {
+            CacheSize::Bytes { bytes, .. } => bytes,
+            CacheSize::Keys(_) | CacheSize::Unlimited => 0,
+        },
+        capacity_keys: match setting.size {
+            CacheSize::Keys(keys) => Some(keys),
+            CacheSize::Bytes { .. } | CacheSize::Unlimited => None,
+        },
+        phases: records,
+        samples: cache.map(|_| sample(before)).into_iter().collect(),
+        survival: survival.map(|(accesses, present)| -> SurvivalRecord {
+            score(accesses.keys(), &present, &plan.survival.groups)
+        }),
+        ..Repetition::default()
+    }
+}
+
+fn phase_record(name: &str, before: Counts, after: Counts) -> PhaseRecord {
+    let (hits, misses) = (after.hits - before.hits, after.misses - before.misses);
+    let operations = hits + misses + after.writes - before.writes;
+    let rejected = after.rejected - before.rejected;
+    let mut record = PhaseRecord {
+        name: name.to_owned(),
+        operations,
+        errors: (rejected > 0)
+            .then(|| ("OOM".to_owned(), rejected))
+            .into_iter()
+            .collect(),
+        due: operations,
+        hits,
+        misses,
+        latency: Latency::none(),
+        ..PhaseRecord::default()
+    };
+    record.set_missing_fields(after.missing_fields - before.missing_fields);
+    let misses = after.missed_bytes - before.missed_bytes;
+    let hits = after.read_bytes - before.read_bytes - misses;
+    record.set_value_bytes(crate::model::recording::records::Reads { hits, misses });
+    record
+}
+
+/// Returns the state of a cache at the end, like a sample of the server's INFO.
+fn sample(counts: Counts) -> Sample {
+    Sample {
+        at_s: 0.0,
+        used_memory_bytes: counts.used_bytes,
+        rss_bytes: 0,
+        keys: counts.keys,
+        evicted_keys: counts.evicted,
+        expired_keys: counts.expired,
+        hits: counts.hits,
+        misses: counts.misses,
+        cpu_s: 0.0,
+    }
+}
+
+/// Returns the directives that describe a simulated cache in its recording.
+#[must_use]
+pub(super) fn directives(setting: CacheSetting) -> Vec<Directive> {
+    let directive = |name: &str, value: String| Directive {
+        name: name.to_owned(),
+        value,
+    };
+    let mut directives = vec![directive(
+        "maxmemory-policy",
+        setting.policy.name().to_owned(),
+    )];
+    if let CacheSize::Bytes { bytes, .. } = setting.size {
+        directives.push(directive("maxmemory", bytes.to_string()));
+    }
+    directives
+}
+
+#[cfg(test)]
+mod tests {
+    use crate::model::server_memory::ServerMemory;
+    use crate::prediction::simulate::{simulate, variants};
+    use crate::requests::workload;
+
+    #[test]
+    fn a_recording_names_what_can_make_its_results_differ() {
+        let yaml = "
+keys: { count: 20k }
+capacity: { bytes: 4mb }
+phases: [ read: { name: mix, on_miss: set, count: 40k } ]
+";
+        let plan = workload::parse(yaml).unwrap();
+        let recording = |server, share| {
+            let settings = variants::choose(&mut plan.clone(), Some(server), &[], &[], share);
+            simulate(&plan, &settings.unwrap(), share, Vec::new()).unwrap()
+        };
+        let all = recording(ServerMemory::Redis70, 1.0);
+        let of = |name: &str| all.server.configuration.get(name).cloned();
+        assert_eq!(
+            (of("server").as_deref(), of("sample")),
+            (Some("redis-7.0"), None)
+        );
+        let is_told = |warning: &String| warning.contains("--policy allkeys-lru");
+        assert!(all.warnings.iter().any(is_told), "{:?}", all.warnings);
+        let some = recording(ServerMemory::Embedded, 0.5);
+        assert_eq!(some.server.configuration["server"], "embedded");
+        assert_eq!(some.server.configuration["sample"], "50%");
+    }
+
+    #[test]
+    fn each_key_space_has_its_own_hit_ratio() {
+        let yaml = "
+keys: { hot: { count: 10, weight: 50% }, cold: { count: 100k, weight: 50% } }
+phases:
+  - read: { name: a, keys: uniform, on_miss: set, count: 5000 }
+  - read: { name: b, keys: uniform, on_miss: set, count: 5000 }
+expect: [ b.hot.hit_ratio == 100%, b.cold.hit_ratio < 20% ]
+";
+        let mut plan = workload::parse(yaml).unwrap();
+        let settings = variants::choose(&mut plan, None, &[], &[], 1.0).unwrap();
+        let recording = simulate(&plan, &settings, 1.0, Vec::new()).unwrap();
+        let verdicts = &recording.expectations;
+        assert!(
+            verdicts.len() == 2 && verdicts.iter().all(|one| one.held),
+            "{verdicts:?}"
+        );
+    }
+}

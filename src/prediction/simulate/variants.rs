@@ -1,0 +1,379 @@
+//! Chooses the caches to simulate: those that a workload describes, or combinations of policies and sizes.
+
+use std::str::FromStr;
+
+use eviction::{PolicyParameters, SimulatedPolicy};
+
+use super::accesses::count_sampled_keys;
+use super::key_sampling::KeySampling;
+use super::operations::KeyForms;
+use super::plan_steps::PlanSteps;
+use super::reading::has_log;
+use super::to_recording::directives;
+use super::{CacheSetting, CacheSize, Policy, SimulateError};
+use crate::model::plan::{Capacity, Choice, Directive, MEMORY_LIKE, Plan, Variant};
+use crate::model::server_memory::ServerMemory;
+use crate::requests::workload;
+use crate::requests::workload::{POLICY, directive, nominal_rate};
+
+/// The sizes of caches if neither the user nor the workload gives any, in percent of the number of keys.
+const PERCENTAGES: [u64; 7] = [1, 2, 5, 10, 20, 50, 100];
+
+/// The policy of caches with other sizes than in the workload, if neither the user nor the workload gives any.
+const LRU: Policy = Policy::Eviction(SimulatedPolicy::Lru);
+
+/// Returns the caches to simulate, and makes them the variants of `plan`. They are those that the workload describes, in which
+/// `policies` and `sizes` replace the policies and the sizes. If neither the user nor the workload gives a size, the sizes are
+/// shares of the number of keys, unless small caches would break the expectations of the workload. `share` is the share of the
+/// keys that are simulated.
+///
+/// # Errors
+///
+/// When a variant has a policy or a memory limit that cannot be simulated, or a trace whose keys must be counted cannot be read.
+pub fn choose(
+    plan: &mut Plan,
+    server: Option<ServerMemory>,
+    policies: &[Policy],
+    sizes: &[CacheSize],
+    share: f64,
+) -> Result<Vec<CacheSetting>, SimulateError> {
+    let written = of_workload(plan, server)?;
+    let is_limited = written.iter().any(|one| one.size != CacheSize::Unlimited);
+    let mut sizes = sizes.to_vec();
+    if sizes.is_empty() && !is_limited && plan.expect.is_empty() {
+        sizes = sizes_of(count_keys(plan, share)?);
+    }
+    if policies.is_empty() && sizes.is_empty() {
+        return Ok(written);
+    }
+    if !sizes.is_empty() && !plan.has(Choice::NominalRate) {
+        // A run with one of these sizes as its `capacity` assumes the same rate.
+        let rate = nominal_rate::for_caches(plan, sizes.iter().map(|size| capacity(*size)));
+        plan.nominal_rate = plan.nominal_rate.map(|_| rate);
+    }
+    let chosen = combine(plan, server, policies, &sizes)?;
+    let labels = labels(&chosen);
+    let (settings, directives): (Vec<_>, Vec<_>) = chosen.into_iter().unzip();
+    let variants = labels.into_iter().zip(directives);
+    let variants = variants.map(|(label, directives)| Variant {
+        label,
+        directives,
+        ..Variant::default()
+    });
+    let before = std::mem::replace(&mut plan.variants, variants.collect());
+    for expectation in &mut plan.expect {
+        expectation.variants = matching(&expectation.variants, &before, &plan.variants);
+    }
+    Ok(settings)
+}
+
+/// Returns all combinations of `sizes`, the variants of `plan` and `policies`, each with its directives. An empty list stands for
+/// the values in the workload.
+fn combine(
+    plan: &Plan,
+    server: Option<ServerMemory>,
+    policies: &[Policy],
+    sizes: &[CacheSize],
+) -> Result<Vec<(CacheSetting, Vec<Directive>)>, SimulateError> {
+    let is_replaced = |directive: &Directive| match directive.name.as_str() {
+        POLICY => !policies.is_empty(),
+        "maxmemory" => !sizes.is_empty(),
+        _ => false,
+    };
+    let mut chosen = Vec::new();
+    for size in or_none(sizes) {
+        for variant in &plan.variants {
+            let mut kept = variant.clone();
+            kept.directives.retain(|one| !is_replaced(one));
+            let written = of_variant(plan, &kept, server)?;
+            let own = directive(plan, &kept, POLICY).map_or(LRU, |_| written.policy);
+            for policy in or_none(policies) {
+                let setting = CacheSetting {
+                    policy: policy.unwrap_or(own),
+                    size: size.map_or(written.size, |size| {
+                        self::size(capacity(size), server_of(plan, variant, server_in(size)))
+                    }),
+                    ..written
+                };
+                let mut all = kept.directives.clone();
+                let is_new =
+                    |one: &Directive| !kept.directives.iter().any(|own| own.name == one.name);
+                all.extend(directives(setting).into_iter().filter(is_new));
+                if !chosen.contains(&(setting, all.clone())) {
+                    chosen.push((setting, all));
+                }
+            }
+        }
+    }
+    Ok(chosen)
+}
+
+/// Returns each of `values`, or `None` once if there are none.
+fn or_none<T: Copy>(values: &[T]) -> Vec<Option<T>> {
+    match values {
+        [] => vec![None],
+        values => values.iter().copied().map(Some).collect(),
+    }
+}
+
+/// Returns the indices of the variants in `after` to which an expectation applies that named the variants `named` in `before`. An
+/// expectation for all variants applies to all new ones.
+fn matching(named: &[usize], before: &[Variant], after: &[Variant]) -> Vec<usize> {
+    let is_in = |old: &Variant, new: &Variant| {
+        let mut directives = old.directives.iter();
+        directives.all(|one| new.directives.contains(one))
+    };
+    let named_variants = named.iter().filter_map(|index| before.get(*index));
+    let applies = |new: &Variant| {
+        named.len() == before.len() || named_variants.clone().any(|old| is_in(old, new))
+    };
+    let all = after.iter().enumerate();
+    all.filter(|(_, new)| applies(new))
+        .map(|(index, _)| index)
+        .collect()
+}
+
+/// Returns a cache for each variant of `plan`, with the policy, the memory limit and the parameters that its directives set.
+///
+/// # Errors
+///
+/// When a variant has a policy or a memory limit that cannot be simulated.
+pub fn of_workload(
+    plan: &Plan,
+    server: Option<ServerMemory>,
+) -> Result<Vec<CacheSetting>, SimulateError> {
+    let variants = plan.variants.iter();
+    variants
+        .map(|variant| of_variant(plan, variant, server))
+        .collect()
+}
+
+fn of_variant(
+    plan: &Plan,
+    variant: &Variant,
+    server: Option<ServerMemory>,
+) -> Result<CacheSetting, SimulateError> {
+    let directive = |name: &str| directive(plan, variant, name);
+    let limit = directive("maxmemory").map(workload::bytes).transpose();
+    let limit = limit
+        .map_err(SimulateError::Directive)?
+        .filter(|bytes| *bytes > 0);
+    let name = directive(POLICY).unwrap_or("noeviction");
+    Ok(CacheSetting {
+        policy: Policy::named(name).map_err(SimulateError::Directive)?,
+        size: size(
+            limit.map_or(plan.capacity, Capacity::Bytes),
+            server_of(plan, variant, server),
+        ),
+        parameters: PolicyParameters {
+            samples: number(directive("maxmemory-samples"), 5),
+            lfu_log_factor: number(directive("lfu-log-factor"), 10),
+            lfu_decay_time_min: number(directive("lfu-decay-time"), 1),
+            lru_clock_resolution_ms: number(directive("lru-clock-resolution"), 1000),
+        },
+    })
+}
+
+/// Returns the server whose memory counts in a variant: that of its directive `memory-like`, or else `server`.
+fn server_of(plan: &Plan, variant: &Variant, server: Option<ServerMemory>) -> Option<ServerMemory> {
+    let like = directive(plan, variant, MEMORY_LIKE);
+    like.and_then(ServerMemory::named).or(server)
+}
+
+fn server_in(size: CacheSize) -> Option<ServerMemory> {
+    match size {
+        CacheSize::Bytes { server, .. } => server,
+        CacheSize::Keys(_) | CacheSize::Unlimited => None,
+    }
+}
+
+fn number<T: FromStr>(value: Option<&str>, default: T) -> T {
+    value
+        .and_then(|value| value.parse().ok())
+        .unwrap_or(default)
+}
+
+/// Returns the size of a cache with this capacity. `server` is the server whose memory per key counts.
+#[must_use]
+pub fn size(capacity: Capacity, server: Option<ServerMemory>) -> CacheSize {
+    match capacity {
+        Capacity::AsConfigured => CacheSize::Unlimited,
+        Capacity::Keys(keys) => CacheSize::Keys(keys),
+        Capacity::Bytes(bytes) => CacheSize::Bytes { bytes, server },
+    }
+}
+
+fn capacity(size: CacheSize) -> Capacity {
+    match size {
+        CacheSize::Unlimited => Capacity::AsConfigured,
+        CacheSize::Keys(keys) => Capacity::Keys(keys),
+        CacheSize::Bytes { bytes, .. } => Capacity::Bytes(bytes),
+    }
+}
+
+/// Returns the number of different keys that `plan` requests, estimated from a `share` of the keys in its traces. This reads the
+/// traces once.
+fn count_keys(plan: &Plan, share: f64) -> Result<u64, SimulateError> {
+    if has_log(plan) || KeyForms::of(plan).are_random() {
+        let sampled = PlanSteps::after_all(plan, KeySampling::new(share))?.sampled_keys();
+        return Ok((sampled as f64 / share).round() as u64);
+    }
+    let generated = match plan.loads().all(|load| load.recorded.is_some()) {
+        true => 0,
+        false => KeyForms::of(plan).keys,
+    };
+    let sampled = count_sampled_keys(plan, KeySampling::new(share))? - generated;
+    Ok(generated + (sampled as f64 / share).round() as u64)
+}
+
+fn sizes_of(keys: u64) -> Vec<CacheSize> {
+    let sizes = PERCENTAGES.map(|percent| CacheSize::Keys((keys * percent / 100).max(1)));
+    let mut sizes = sizes.to_vec();
+    sizes.dedup();
+    sizes
+}
+
+/// Returns the labels of variants: what differs between them.
+fn labels(all: &[(CacheSetting, Vec<Directive>)]) -> Vec<String> {
+    let first = all.first();
+    let differ = |is_same: fn(&CacheSetting, &CacheSetting) -> bool| {
+        all.iter()
+            .any(|(one, _)| first.is_some_and(|(first, _)| !is_same(first, one)))
+    };
+    let has_policies = differ(|a, b| a.policy == b.policy);
+    let has_sizes = differ(|a, b| capacity(a.size) == capacity(b.size));
+    let is_common = |one: &Directive| all.iter().all(|(_, directives)| directives.contains(one));
+    let label = |(setting, directives): &(CacheSetting, Vec<Directive>)| {
+        let others = directives
+            .iter()
+            .filter(|one| one.name != POLICY && one.name != "maxmemory");
+        let others = others.filter(|one| !is_common(one));
+        let mut parts: Vec<_> = others
+            .map(|one| format!("{} {}", one.name, one.value))
+            .collect();
+        if has_policies || !has_sizes && parts.is_empty() {
+            parts.insert(0, setting.policy.name().to_owned());
+        }
+        if has_sizes {
+            parts.push(setting.size.to_string());
+        }
+        parts.join(" / ")
+    };
+    all.iter().map(label).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::prediction::simulate::simulate;
+
+    const COMPARED: &str = "
+target: { embedded: { maxmemory-policy: allkeys-lru } }
+keys: { count: 1000 }
+capacity: { keys: 500 }
+compare: { maxmemory-samples: [1, 10] }
+phases: [ read: { name: mix, on_miss: set, count: 2000 } ]
+expect:
+  - mix.hit_ratio >= 90%
+  - maxmemory-samples 10: mix.hit_ratio >= 95%
+";
+
+    /// Returns the chosen settings, the labels of their variants, and the variants of each expectation.
+    fn chosen(
+        yaml: &str,
+        policies: &[&str],
+        sizes: &[u64],
+    ) -> (Vec<CacheSetting>, Vec<String>, Vec<Vec<usize>>) {
+        let mut plan = workload::parse(yaml).unwrap();
+        let policies: Vec<_> = policies
+            .iter()
+            .map(|name| Policy::named(name).unwrap())
+            .collect();
+        let sizes: Vec<_> = sizes.iter().copied().map(CacheSize::Keys).collect();
+        let settings = choose(&mut plan, None, &policies, &sizes, 1.0).unwrap();
+        let labels = plan.variants.into_iter().map(|one| one.label).collect();
+        let expected = plan.expect.into_iter().map(|one| one.variants).collect();
+        (settings, labels, expected)
+    }
+
+    #[test]
+    fn options_replace_only_what_they_name() {
+        let (settings, labels, _) = chosen(COMPARED, &["allkeys-lfu"], &[]);
+        assert_eq!(labels, ["maxmemory-samples 1", "maxmemory-samples 10"]);
+        assert_eq!(
+            settings
+                .iter()
+                .map(|one| one.parameters.samples)
+                .collect::<Vec<_>>(),
+            [1, 10]
+        );
+        assert!(settings.iter().all(|one| one.size == CacheSize::Keys(500)));
+        let (settings, labels, _) = chosen(COMPARED, &[], &[10, 20]);
+        assert_eq!(
+            labels[1..3],
+            [
+                "maxmemory-samples 10 / 10 keys",
+                "maxmemory-samples 1 / 20 keys"
+            ]
+        );
+        assert!(
+            settings
+                .iter()
+                .all(|one| one.policy.name() == "allkeys-lru")
+        );
+    }
+
+    #[test]
+    fn expectations_hold_for_the_chosen_variants() {
+        let (_, _, expected) = chosen(COMPARED, &["allkeys-lru", "allkeys-lfu"], &[]);
+        assert_eq!(expected, [vec![0, 1, 2, 3], vec![2, 3]]);
+        let by_policy = COMPARED.replace(
+            "maxmemory-samples: [1, 10]",
+            "maxmemory-policy: [allkeys-lru, allkeys-lfu]",
+        );
+        let by_policy = by_policy.replace("maxmemory-samples 10:", "allkeys-lfu:");
+        let (_, _, expected) = chosen(&by_policy, &["lru", "arc"], &[]);
+        assert_eq!(expected, [vec![0, 1], vec![]]);
+        let mut plan = workload::parse(COMPARED).unwrap();
+        let settings = choose(&mut plan, None, &[], &[CacheSize::Keys(10)], 1.0).unwrap();
+        let recording = simulate(&plan, &settings, 1.0, Vec::new()).unwrap();
+        assert!(
+            recording.expectations.len() == 3 && recording.expectations.iter().all(|one| !one.held)
+        );
+    }
+
+    /// In a cache that is only slightly too small, every request of this trace would miss.
+    #[test]
+    fn all_sampled_keys_fit_into_a_cache_for_all_keys() {
+        let trace = tempfile::NamedTempFile::new().unwrap();
+        let ids: Vec<String> = (0..10 * 5000)
+            .map(|number| (number % 5000).to_string())
+            .collect();
+        std::fs::write(trace.path(), ids.join("\n")).unwrap();
+        let file = trace.path().display();
+        let yaml = format!("phases: [ replay: {{ file: {file}, format: ids, on_miss: set }} ]");
+        let mut plan = workload::parse(&yaml).unwrap();
+        let settings = choose(&mut plan, None, &[], &[], 0.2).unwrap();
+        let recording = simulate(&plan, &settings, 0.2, Vec::new()).unwrap();
+        let reads = recording.variants.last().unwrap().reads();
+        assert!(reads.misses.abs_diff(5000) < 500, "{reads:?}");
+    }
+
+    #[test]
+    fn a_workload_without_sizes_gets_shares_of_its_keys() {
+        let yaml = "keys: { count: 1000 }\nphases: [ read: { name: mix, count: 2000 } ]\n";
+        let (settings, labels, _) = chosen(yaml, &[], &[]);
+        assert_eq!((settings.len(), labels[0].as_str()), (7, "10 keys"));
+        assert!(settings.iter().all(|one| one.policy == LRU));
+        let (settings, ..) = chosen(
+            &format!("{yaml}expect: [ mix.hit_ratio >= 0% ]\n"),
+            &[],
+            &[],
+        );
+        assert_eq!(
+            settings.len(),
+            1,
+            "small caches would break the expectation"
+        );
+    }
+}

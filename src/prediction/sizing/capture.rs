@@ -1,0 +1,213 @@
+//! A sample of keys with what its server tells about itself. This is the file of `cachebench capture`.
+
+use std::collections::BTreeMap;
+
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
+use super::key_sample::KeySample;
+use crate::model::server_memory::{ServerMemory, ServerVersion};
+
+/// Maximum number of patterns with a model of their own, apart from those that options name.
+pub(crate) const PATTERNS_MAX: usize = 10;
+/// Chance and the errors of MEMORY USAGE explain up to this factor between the mean memory of the sampled keys and that of all keys. A
+/// larger one is due to a few large keys.
+pub(crate) const CHANCE_MAX: f64 = 1.3;
+
+/// A sample of the keys of a server.
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
+pub(crate) struct Capture {
+    #[serde(flatten)]
+    pub(crate) sample: KeySample,
+    /// What the server did while the sample was taken. Absent for an RDB file, and in the files of older versions.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) activity: Option<Activity>,
+    /// For each pattern of key names, what kind of keys it has.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub(crate) kinds: BTreeMap<String, KeyKind>,
+    /// The share of the hash slots of a cluster to which the keys belong. Absent unless they are only those of some of its nodes.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) slot_share: Option<f64>,
+    /// Hashes of the sampled names of an RDB file, which show whether two files contain the same keys. They are never written.
+    #[serde(skip)]
+    pub(crate) name_hashes: Vec<u64>,
+}
+
+/// What a server, or all masters of a cluster together, did while a sample was taken.
+#[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
+pub(crate) struct Activity {
+    /// The time during which the rates were measured.
+    pub(crate) seconds: f64,
+    /// Keys that were evicted per second.
+    pub(crate) evicted_per_s: f64,
+    /// Keys that expired per second.
+    pub(crate) expired_per_s: f64,
+    /// By how many the keys without a TTL grew per second; absent if unknown.
+    pub(crate) new_without_ttl_per_s: Option<f64>,
+    /// By how many all keys grew from the start of the sample to its end; absent if unknown.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) new_keys: Option<i64>,
+    /// The share of their commands that the clients still sent, if the log of the capture has overloaded a server.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) slowed_to: Option<f64>,
+    /// Seconds since the start of the youngest node; absent if unknown.
+    pub(crate) uptime_s: Option<u64>,
+    /// The memory of one node that counts towards `maxmemory` but belongs to no key, in bytes.
+    pub(crate) other_bytes: u64,
+    /// The `run_id` of each node, which changes with every start.
+    pub(crate) run_ids: Vec<String>,
+}
+
+/// The keys with the same pattern.
+#[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
+pub(crate) struct KeyKind {
+    /// The most frequent reply to TYPE; empty if unknown.
+    #[serde(rename = "type")]
+    pub(crate) value_type: String,
+    /// Mean length of the names in bytes.
+    pub(crate) name_bytes: u32,
+    /// The most frequent reply to OBJECT ENCODING for a collection; empty if unknown.
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    pub(crate) encoding: String,
+    /// Mean number of elements of a collection; 0 if unknown. Asking a running server for it would change idle times.
+    #[serde(default)]
+    pub(crate) elements: u32,
+}
+
+impl From<KeySample> for Capture {
+    fn from(sample: KeySample) -> Self {
+        Self {
+            sample,
+            activity: None,
+            kinds: BTreeMap::new(),
+            slot_share: None,
+            name_hashes: Vec::new(),
+        }
+    }
+}
+
+impl Capture {
+    /// Whether the keys are those of an RDB file, which contains neither a limit nor a rate.
+    pub(crate) fn is_dump(&self) -> bool {
+        self.sample.maxmemory_bytes.is_none() && self.sample.reads_per_s.is_none()
+    }
+
+    /// The server whose memory per key is most similar to that of the sampled one; absent if that is unknown.
+    pub(crate) fn server(&self) -> Option<ServerVersion> {
+        match self.sample.server.split_once(' ')? {
+            ("cachebench", _) => Some(ServerMemory::Embedded.into()),
+            (name, version) => Some(ServerVersion::closest(name, version)),
+        }
+    }
+
+    /// Returns the share of each pattern, which is the mean of its shares of the keys and of the memory.
+    pub(crate) fn shares(&self) -> BTreeMap<String, f64> {
+        let keys = &self.sample.sampled;
+        let bytes: f64 = keys.iter().map(|key| key.memory_bytes as f64).sum();
+        let mut shares = BTreeMap::<&str, f64>::new();
+        for key in keys {
+            let share = f64::midpoint(
+                1.0 / keys.len() as f64,
+                key.memory_bytes as f64 / bytes.max(1.0),
+            );
+            *shares.entry(&key.pattern).or_default() += share;
+        }
+        shares
+            .into_iter()
+            .map(|(name, share)| (name.to_owned(), share))
+            .collect()
+    }
+
+    /// Gives the keys other patterns, to join small ones.
+    pub(crate) fn rename(&mut self, name: impl Fn(&str) -> String) {
+        let names: BTreeMap<String, String> = self
+            .shares()
+            .into_keys()
+            .map(|old| (old.clone(), name(&old)))
+            .collect();
+        for key in &mut self.sample.sampled {
+            if let Some(new) = names.get(&key.pattern).filter(|new| **new != key.pattern) {
+                key.pattern.clone_from(new);
+            }
+        }
+    }
+
+    /// Joins the samples of several nodes to that of their cluster.
+    pub(crate) fn joined(mut parts: Vec<Self>) -> Option<Self> {
+        // Each key of the cluster must have the same chance to be in the sample.
+        let share = |part: &Self| part.sample.sampled.len() as f64 / part.sample.keys.max(1) as f64;
+        let least = parts.iter().map(share).fold(f64::INFINITY, f64::min);
+        for part in &mut parts {
+            let (kept, mut credit) = (least / share(part), 0.5);
+            part.sample.sampled.retain(|_| {
+                credit += kept;
+                let stays = credit >= 1.0;
+                credit -= f64::from(stays);
+                stays
+            });
+        }
+        parts.into_iter().reduce(Self::with)
+    }
+
+    fn with(mut self, other: Self) -> Self {
+        let (own, more) = (&mut self.sample, other.sample);
+        let reads = own.reads_per_s.zip(more.reads_per_s);
+        own.hit_ratio =
+            reads
+                .zip(own.hit_ratio.zip(more.hit_ratio))
+                .and_then(|((a, b), (of_a, of_b))| {
+                    (a + b > 0.0).then(|| (a * of_a + b * of_b) / (a + b))
+                });
+        own.reads_per_s = reads.map(|(a, b)| a + b);
+        let limits = own.maxmemory_bytes.zip(more.maxmemory_bytes);
+        own.maxmemory_bytes = limits.map(|(a, b)| {
+            if a.min(b) == 0 {
+                0
+            } else {
+                a.saturating_add(b)
+            }
+        });
+        own.keys = own.keys.saturating_add(more.keys);
+        own.dataset_bytes = own.dataset_bytes.saturating_add(more.dataset_bytes);
+        own.sampled.extend(more.sampled);
+        for remark in more.remarks {
+            if !own.remarks.contains(&remark) {
+                own.remarks.push(remark);
+            }
+        }
+        self.kinds.extend(other.kinds);
+        self.slot_share = self.slot_share.zip(other.slot_share).map(|(a, b)| a + b);
+        self.activity = self.activity.zip(other.activity).map(|(a, b)| a.with(b));
+        self
+    }
+}
+
+impl Activity {
+    /// Adds another node.
+    pub(crate) fn with(mut self, other: Self) -> Self {
+        self.run_ids.extend(other.run_ids);
+        let new_keys = self.new_without_ttl_per_s.zip(other.new_without_ttl_per_s);
+        Self {
+            seconds: self.seconds.min(other.seconds),
+            evicted_per_s: self.evicted_per_s + other.evicted_per_s,
+            expired_per_s: self.expired_per_s + other.expired_per_s,
+            new_without_ttl_per_s: new_keys.map(|(a, b)| a + b),
+            new_keys: self
+                .new_keys
+                .zip(other.new_keys)
+                .map(|(a, b)| a.saturating_add(b)),
+            slowed_to: (self.slowed_to.into_iter().chain(other.slowed_to)).min_by(f64::total_cmp),
+            uptime_s: self.uptime_s.zip(other.uptime_s).map(|(a, b)| a.min(b)),
+            other_bytes: self.other_bytes.max(other.other_bytes),
+            run_ids: self.run_ids,
+        }
+    }
+}
+
+/// Returns the [`PATTERNS_MAX`] patterns with the largest shares.
+pub(crate) fn largest(shares: &BTreeMap<String, f64>) -> Vec<String> {
+    let mut patterns: Vec<(&String, &f64)> = shares.iter().collect();
+    patterns.sort_by(|a, b| b.1.total_cmp(a.1));
+    let largest = patterns.into_iter().take(PATTERNS_MAX);
+    largest.map(|(name, _)| name.clone()).collect()
+}

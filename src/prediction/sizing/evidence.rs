@@ -1,0 +1,327 @@
+//! Puts together what all sources and options say about each pattern of keys.
+
+use std::collections::BTreeMap;
+
+use super::access_log::KeyGrowth;
+use super::calibration::Calibration;
+use super::capture::{Capture, KeyKind};
+use super::error::SizingError;
+use super::key_sample::SampledKey;
+use super::key_shape::Measured;
+use super::log::{Log, Logged};
+use super::model::{Shape, Usage};
+use super::policy::Policy;
+use super::sampled_ttls::{Aged, SampledTtls};
+use crate::model::server_memory::ServerVersion;
+
+/// The largest share of keys whose size may be unknown. They count with the mean size of the others, which may be far off.
+pub(super) const UNSIZED_MAX: f64 = 0.02;
+/// The keys of a pattern with a TTL and those without one are two patterns if the sample has this number of each.
+const SPLIT_MIN: usize = 10;
+/// What follows the name of the second one.
+pub(super) const WITHOUT_TTL: &str = " without a TTL";
+/// Longer idle times and TTLs in seconds count as this one, which is two years.
+const TIME_MAX_S: f64 = 63_072_000.0;
+/// The length of the names of a pattern beyond the pattern itself, if no source shows it.
+const IDENTIFIER_BYTES: u32 = 7;
+
+/// What the user says about the keys of a pattern.
+#[derive(Debug, Clone, Copy, Default, PartialEq)]
+pub(crate) struct PatternOptions {
+    pub(crate) growth: KeyGrowth,
+    /// Whether none of them may be evicted.
+    pub(crate) is_kept: bool,
+    /// Whether their misses reach the database; absent if the user has not said it.
+    pub(crate) reaches_database: Option<bool>,
+    /// The TTL in seconds that they will have in the sale, if that is not today's. Infinite for none.
+    pub(crate) new_ttl_s: Option<f64>,
+}
+
+/// Figures of today that the user has given. They take the place of those in the files.
+#[derive(Debug, Clone, Default)]
+pub(crate) struct Given {
+    pub(crate) requests_per_s: Option<f64>,
+    pub(crate) hit_ratio: Option<f64>,
+    pub(crate) maxmemory_bytes: Option<u64>,
+    pub(crate) policy: Option<String>,
+}
+
+/// Everything that is known about today's traffic. It has a log, a sample or both.
+#[derive(Clone)]
+pub(crate) struct Sources<'a> {
+    pub(crate) log: Option<&'a Log>,
+    pub(crate) capture: Option<&'a Capture>,
+    /// Whether the sample is that of an RDB file.
+    pub(crate) is_dump: bool,
+    /// Whether the sample was only given for its sizes, so that it need not agree with the log.
+    pub(crate) is_for_sizes: bool,
+    pub(crate) given: Given,
+    /// The server that will run on the nodes. The sizes in the log are those on this server.
+    pub(crate) server: ServerVersion,
+    /// Returns the memory on the second server of a collection that needs so many bytes on the first. The flag says if it has a TTL.
+    pub(crate) convert: fn(&KeyKind, bool, f64, [ServerVersion; 2]) -> Option<f64>,
+    pub(crate) options: &'a dyn Fn(&str) -> PatternOptions,
+}
+
+impl Sources<'_> {
+    /// Today's `maxmemory-policy`, if it is known.
+    pub(super) fn policy(&self) -> Option<Policy> {
+        let sampled = self.capture.map(|one| &one.sample.maxmemory_policy);
+        let name = self.given.policy.as_ref().or(sampled);
+        name.filter(|name| !name.is_empty())
+            .map(|name| Policy(name.clone()))
+    }
+
+    pub(super) fn maxmemory_bytes(&self) -> Option<u64> {
+        let sampled = self.capture.and_then(|one| one.sample.maxmemory_bytes);
+        let sampled = sampled.map(|bytes| (bytes as f64 / self.coverage()) as u64);
+        self.given.maxmemory_bytes.or(sampled)
+    }
+
+    /// The share of the cluster that the sample covers.
+    pub(super) fn coverage(&self) -> f64 {
+        let share = self.capture.and_then(|one| one.slot_share);
+        share
+            .filter(|share| (0.001..1.0).contains(share))
+            .unwrap_or(1.0)
+    }
+
+    /// Number of keys on today's server in the middle of the sample; 0 without one.
+    pub(super) fn keys(&self) -> f64 {
+        let keys = |one: &Capture| one.sample.keys.max(one.sample.sampled.len().min(1) as u64);
+        let at_start = self
+            .capture
+            .map_or(0.0, |one| keys(one) as f64 / self.coverage());
+        at_start + (self.new_keys() / 2.0).clamp(-at_start / 2.0, 10.0 * at_start)
+    }
+
+    /// By how many the keys have grown while the sample was taken.
+    pub(super) fn new_keys(&self) -> f64 {
+        let activity = self.capture.and_then(|one| one.activity.as_ref());
+        activity.and_then(|one| one.new_keys).unwrap_or(0) as f64
+    }
+
+    /// Sampled keys for each key on the server.
+    pub(super) fn sampled_share(&self) -> f64 {
+        self.capture.map_or(0.0, |one| {
+            one.sample.sampled.len() as f64 / self.keys().max(1.0)
+        })
+    }
+}
+
+/// What is known about one pattern.
+pub(super) struct Known<'a> {
+    pub(super) name: String,
+    pub(super) options: PatternOptions,
+    pub(super) logged: Option<&'a Logged>,
+    /// The idle times of the sampled keys in ascending order, and their remaining TTLs.
+    pub(super) idle_s: Vec<f64>,
+    pub(super) remaining_s: Vec<f64>,
+    pub(super) sampled_ttls: SampledTtls,
+    /// Whether `ttls` come from the sample, because no log shows them.
+    pub(super) has_sampled_ttls: bool,
+    /// Number of keys on today's server according to the sample, and the mean memory of each there.
+    pub(super) keys: f64,
+    pub(super) bytes_today: f64,
+    pub(super) usage: Usage,
+    /// The TTLs in seconds with their shares of the keys.
+    pub(super) ttls: Vec<(f64, f64)>,
+    pub(super) shape: Shape,
+    /// Whether any source shows the sizes of these keys.
+    has_sizes: bool,
+}
+
+/// Returns the patterns of all sources.
+pub(super) fn patterns<'a>(sources: &Sources<'a>) -> Result<Vec<Known<'a>>, SizingError> {
+    let mut found = BTreeMap::<&str, (Option<&Logged>, Vec<&SampledKey>)>::new();
+    for logged in sources.log.iter().flat_map(|log| &log.patterns) {
+        found.entry(&logged.name).or_default().0 = Some(logged);
+    }
+    for key in sources.capture.iter().flat_map(|one| &one.sample.sampled) {
+        found.entry(&key.pattern).or_default().1.push(key);
+    }
+    let mut patterns = Vec::new();
+    for (name, (logged, keys)) in found {
+        let (expiring, lasting): (Vec<_>, Vec<_>) =
+            keys.iter().partition(|key| key.ttl_s.is_some());
+        let all_evicted = sources.policy().is_some_and(|policy| policy.evicts_all());
+        // A log does not say to which of the two parts its reads belong, so it is only split if the policy makes a difference.
+        if expiring.len().min(lasting.len()) >= SPLIT_MIN && (logged.is_none() || !all_evicted) {
+            patterns.push(Known::new(sources, name, logged, &expiring));
+            patterns.push(Known {
+                name: format!("{name}{WITHOUT_TTL}"),
+                ..Known::new(sources, name, None, &lasting)
+            });
+        } else {
+            patterns.push(Known::new(sources, name, logged, &keys));
+        }
+    }
+    guess_sizes(&mut patterns, sources)?;
+    Ok(patterns)
+}
+
+/// Gives the patterns without sizes those of the pattern with the most keys.
+fn guess_sizes(patterns: &mut [Known<'_>], sources: &Sources<'_>) -> Result<(), SizingError> {
+    let keys = |one: &Known<'_>| one.logged.map_or(0.0, |logged| logged.keys).max(one.keys);
+    let without = patterns
+        .iter()
+        .filter(|one| !one.has_sizes)
+        .map(keys)
+        .sum::<f64>();
+    let unsized_share = without / patterns.iter().map(keys).sum::<f64>();
+    if sources.capture.is_none() && unsized_share > UNSIZED_MAX {
+        return Err(SizingError::NoSizes { unsized_share });
+    }
+    let sized = patterns.iter().filter(|one| one.has_sizes);
+    let largest = sized.max_by(|a, b| keys(a).total_cmp(&keys(b)));
+    let (shape, bytes) = largest
+        .map(|one| (one.shape.clone(), one.bytes_today))
+        .unwrap_or_default();
+    for pattern in patterns.iter_mut().filter(|one| !one.has_sizes) {
+        (pattern.shape, pattern.bytes_today) = (shape.clone(), bytes);
+    }
+    Ok(())
+}
+
+fn sorted(values: impl Iterator<Item = f64>) -> Vec<f64> {
+    let mut values: Vec<f64> = values.collect();
+    values.sort_unstable_by(f64::total_cmp);
+    values
+}
+
+fn plausible(seconds: f64) -> f64 {
+    if seconds > 0.0 {
+        seconds.min(TIME_MAX_S)
+    } else {
+        0.0
+    }
+}
+
+fn aged(key: &&SampledKey) -> Option<Aged> {
+    let idle_s = plausible(key.idle_s?);
+    Some(Aged {
+        idle_s,
+        at_touch_s: idle_s + plausible(key.ttl_s?),
+    })
+}
+
+impl<'a> Known<'a> {
+    fn new(
+        sources: &Sources<'a>,
+        name: &str,
+        logged: Option<&'a Logged>,
+        keys: &[&SampledKey],
+    ) -> Self {
+        let options = (sources.options)(name);
+        let remaining_s = sorted(keys.iter().filter_map(|key| key.ttl_s).map(plausible));
+        let sampled_ttls = SampledTtls::new(keys.iter().filter_map(aged).collect(), &remaining_s);
+        let is_catalogue = options.growth != KeyGrowth::PerVisitor;
+        let mut usage = logged.map_or(Usage::CACHE_ASIDE, |logged| logged.usage(is_catalogue));
+        let mut ttls = logged.map(Logged::ttls).unwrap_or_default();
+        let has_sampled_ttls = ttls.is_empty() && 2 * remaining_s.len() > keys.len();
+        if has_sampled_ttls {
+            ttls = sampled_ttls.shares();
+            // A log would show the commands that restart the TTL.
+            usage.renews = f64::from(sampled_ttls.is_sliding() && logged.is_none());
+        } else if ttls.is_empty() {
+            ttls.push((f64::INFINITY, 1.0));
+            usage.renews = 0.0;
+        }
+        usage.ttl_s = ttls.iter().map(|(ttl_s, _)| *ttl_s).fold(0.0, f64::max);
+        let is_missed_by_sample = |logged: &Logged| logged.keys * sources.sampled_share() > 50.0;
+        if keys.is_empty()
+            && logged.is_some_and(|one| one.tallies.all.writes == 0.0 && is_missed_by_sample(one))
+        {
+            (usage.stores, usage.first_stores) = (0.0, 0.0);
+        }
+        let mut known = Self {
+            name: name.to_owned(),
+            options,
+            logged,
+            idle_s: sorted(keys.iter().filter_map(|key| key.idle_s).map(plausible)),
+            remaining_s,
+            sampled_ttls,
+            has_sampled_ttls,
+            keys: keys.len() as f64 / sources.sampled_share().max(f64::MIN_POSITIVE),
+            bytes_today: 0.0,
+            usage,
+            ttls,
+            shape: Shape::default(),
+            has_sizes: false,
+        };
+        known.measure(sources, keys);
+        known
+    }
+
+    /// Takes the sizes from the sample, because a log shows only the keys that are written while it lasts.
+    fn measure(&mut self, sources: &Sources<'_>, keys: &[&SampledKey]) {
+        let kind = sources.capture.and_then(|one| one.kinds.get(&self.name));
+        let kinds = kind
+            .map(|kind| (kind.name_bytes, &kind.value_type))
+            .into_iter();
+        let kinds = kinds.chain(self.logged.map(|one| (one.name_bytes, &one.value_type)));
+        let name_bytes = kinds
+            .clone()
+            .map(|(bytes, _)| bytes)
+            .find(|bytes| *bytes > 0);
+        let value_type = kinds.map(|(_, name)| name).find(|name| !name.is_empty());
+        let logged_bytes = self.logged.map_or(&[][..], |one| &one.bytes);
+        let logged_keys = sources.log.map_or(0, |log| log.keys.len() as u64);
+        let mut measured = Measured {
+            server: sources.server.memory(),
+            bytes: logged_bytes,
+            includes_tables: false,
+            name_bytes: name_bytes
+                .unwrap_or(self.name.len() as u32 + IDENTIFIER_BYTES)
+                .min(1 << 16),
+            has_ttl: !self.has_no_ttl(),
+            all_keys: logged_keys.max(sources.keys() as u64),
+        };
+        let capture = sources
+            .capture
+            .filter(|_| keys.len() >= logged_bytes.len().clamp(1, SPLIT_MIN));
+        let calibration = capture.map(Calibration::of);
+        let sampled_bytes = sorted(
+            keys.iter()
+                .filter_map(|key| Some(calibration?.bytes(key.memory_bytes))),
+        );
+        let sampled_server = capture.and_then(Capture::server).unwrap_or(sources.server);
+        if capture.is_some() {
+            measured.server = sampled_server.memory();
+            (measured.bytes, measured.includes_tables) = (&sampled_bytes, true);
+        }
+        let enough = self
+            .logged
+            .map_or(1.0, |one| (one.keys / 2.0).min(SPLIT_MIN as f64));
+        self.has_sizes = capture.is_some() || logged_bytes.len() as f64 >= enough;
+        self.bytes_today = measured.on(measured.server, String::new()).memory_bytes;
+        self.shape = measured.on(
+            sources.server.memory(),
+            value_type.cloned().unwrap_or_default(),
+        );
+        if let Some(kind) = kind.filter(|_| sampled_server != sources.server) {
+            let servers = [sampled_server, sources.server];
+            let [tables, planned_tables] =
+                servers.map(|server| measured.table_bytes(server.memory()));
+            if let Some(bytes) =
+                (sources.convert)(kind, measured.has_ttl, self.bytes_today - tables, servers)
+            {
+                self.shape.memory_bytes = bytes + planned_tables;
+            }
+        }
+    }
+
+    pub(super) fn has_no_ttl(&self) -> bool {
+        self.ttls.iter().all(|(ttl_s, _)| ttl_s.is_infinite())
+    }
+
+    /// The longest time in seconds for which the sample shows that a key has been stored.
+    pub(super) fn oldest_s(&self) -> f64 {
+        let idle_s = self.idle_s.last().copied().unwrap_or(0.0);
+        let soonest = self
+            .remaining_s
+            .first()
+            .filter(|_| self.usage.ttl_s.is_finite());
+        soonest.map_or(idle_s, |left_s| idle_s.max(self.usage.ttl_s - left_s))
+    }
+}

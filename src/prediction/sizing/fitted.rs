@@ -1,0 +1,505 @@
+//! The model that was fitted to today's traffic, with how well it fits.
+
+use std::cell::RefCell;
+
+use super::access_log::KeyGrowth;
+use super::answer::{Basis, SourceKind};
+use super::calibration::Calibration;
+use super::details::{Compared, TodayCheck};
+use super::error::SizingError;
+use super::evidence::{self, Known, PatternOptions, Sources};
+use super::footprint_curve::Footprints;
+use super::forecast::Tables;
+use super::log::Log;
+use super::model::Shape;
+use super::model::fit::Quantity;
+use super::model::grid::Grid;
+use super::model::members::{MEMBERS, Members};
+use super::policy::Policy;
+use super::popularity::Popularity;
+use super::reading::{Attempt, Reader, Reading};
+use super::sampled_keys::{bytes_per_request, check_sample};
+use super::source_notes::source_notes;
+use super::today::{Disagreement, Today};
+use super::uncertainty::Uncertainty;
+use crate::model::server_memory::ServerVersion;
+
+/// If more than this share of a catalogue's touches goes to keys that are popular only for a while, it matters who repeats requests.
+const PASSING_MAX: f64 = 0.25;
+/// With a higher misfit, the traffic is clearly not that of the model.
+pub(super) const MISFIT_NOTED: f64 = 5.0;
+/// A sample is explained by writes only if at least this share of the stored keys follows a miss, or if the server was just filled.
+const MISSED_MIN: f64 = 0.5;
+/// The misses of a cache that still fills keep falling. Up to this share of those that were counted is therefore already over.
+const FILLING_LAG: f64 = 0.2;
+
+/// The classes of a pattern with their keys.
+#[derive(Debug, Clone)]
+pub(super) struct Population {
+    pub(super) grid: Grid,
+    pub(super) keys: Vec<Members>,
+    /// The classes describe this number of times the recorded traffic.
+    pub(super) traffic: f64,
+}
+
+/// One pattern of the model.
+#[derive(Debug, Clone)]
+pub(super) struct FittedPattern {
+    pub(super) name: String,
+    pub(super) options: PatternOptions,
+    pub(super) shape: Shape,
+    pub(super) population: Population,
+    /// The traffic of the sale if each visitor repeats only his own requests; absent if that makes no difference.
+    pub(super) repeated_by_visitor: Option<Population>,
+    /// Its keys on today's server and the mean memory of each there; 0 keys without a sample.
+    pub(super) keys_today: f64,
+    pub(super) bytes_today: f64,
+    /// Its reads and misses per second during the recording, where they are known.
+    pub(super) reads_per_s: Option<f64>,
+    pub(super) misses_per_s: Option<f64>,
+    /// The bytes per second that are appended to those of its keys that only grow.
+    pub(super) appended_per_s: f64,
+    /// Present if its keys are a fixed set.
+    pub(super) fixed: Option<FixedKeys>,
+}
+
+/// Keys that the server neither evicts nor fills after misses.
+#[derive(Debug, Clone)]
+pub(super) struct FixedKeys {
+    pub(super) new_per_s: f64,
+    /// The idle times of the sampled keys in ascending order.
+    pub(super) idle_s: Vec<f64>,
+}
+
+/// The model of today's traffic.
+#[derive(Debug, Clone)]
+pub(crate) struct Fitted {
+    pub(super) patterns: Vec<FittedPattern>,
+    pub(super) other_misses: Members,
+    pub(super) today: Today,
+    pub(super) basis: Basis,
+    pub(super) popularity: Popularity,
+    pub(super) server: ServerVersion,
+    /// The memory of one of today's nodes that belongs to no key, if it was measured.
+    pub(super) other_bytes: Option<u64>,
+    /// The memory of large keys that the sample has missed.
+    pub(super) unsampled_bytes: f64,
+    pub(super) policy: Option<Policy>,
+    pub(super) maxmemory_bytes: Option<u64>,
+    pub(super) reading: Reading,
+    /// Whether the log is a generated workload whose keys stay equally popular.
+    pub(super) is_steady: bool,
+    /// For how long today's server keeps a key that is not used, or without a sample the length of the log.
+    pub(super) age_s: f64,
+    /// The share of the stored keys that follows a miss, which is 1 unless the reading has writes.
+    pub(super) missed_share: f64,
+    pub(super) uncertainty: Uncertainty,
+    pub(super) footprints: Option<Footprints>,
+    pub(super) check: TodayCheck,
+    /// What the user should know about the sources, as complete sentences.
+    pub(crate) notes: Vec<String>,
+    /// Present if the model must not be used.
+    pub(crate) disagreement: Option<Disagreement>,
+    pub(super) tables: RefCell<Tables>,
+}
+
+impl Fitted {
+    /// Fits the model to all sources, for a sale with `traffic_factor` times today's traffic.
+    ///
+    /// # Errors
+    ///
+    /// When the sources lack something that is needed.
+    pub(crate) fn new(sources: &Sources<'_>, traffic_factor: f64) -> Result<Self, SizingError> {
+        SizingError::check_traffic_factor(traffic_factor)?;
+        match (sources.log, sources.capture) {
+            (Some(log), _) => log.check_length(traffic_factor)?,
+            (None, Some(capture)) => check_sample(capture, &sources.given)?,
+            (None, None) => return Err(SizingError::NoRate),
+        }
+        let stretched = at_given_rate(sources);
+        let log = stretched.as_ref().or(sources.log);
+        let today = Today::new(sources, log)?;
+        let mut patterns = evidence::patterns(sources)?;
+        if patterns
+            .iter()
+            .any(|one| one.has_sampled_ttls && one.sampled_ttls.peaks.len() > 1)
+        {
+            let reader = Reader {
+                sources,
+                log,
+                patterns: &patterns,
+                today: &today,
+            };
+            let ttls = reader.ttls_of_all_keys();
+            patterns
+                .iter_mut()
+                .zip(ttls)
+                .for_each(|(one, ttls)| one.ttls = ttls);
+        }
+        let reader = Reader {
+            sources,
+            log,
+            patterns: &patterns,
+            today: &today,
+        };
+        let attempt = reader.best();
+        let mut fitted = Self::from_attempt(&reader, &attempt);
+        let passing = attempt.passing;
+        let misfit = attempt.misfit.0;
+        if let Some(log) = log {
+            if passing > PASSING_MAX && traffic_factor > 1.0 {
+                fitted.add_repeats(&reader, traffic_factor * today.busier);
+            }
+            let is_unusual = passing > PASSING_MAX || misfit > MISFIT_NOTED;
+            if is_unusual && !attempt.reading.uses_sample && fitted.only_evicts() {
+                fitted.footprints = Some(fitted.footprints(log, sources));
+            }
+        }
+        let disagreement = today.contradiction(sources, &patterns);
+        let disagreement = disagreement.or_else(|| attempt.disagreement(&patterns));
+        fitted.disagreement = disagreement.or_else(|| fitted.too_few_misses());
+        fitted.check = fitted.compare(&reader, &attempt);
+        fitted.notes = source_notes(&reader, &attempt, &fitted);
+        Ok(fitted)
+    }
+
+    fn from_attempt(reader: &Reader<'_>, attempt: &Attempt) -> Self {
+        let (sources, today, reading) = (reader.sources, reader.today, attempt.reading);
+        let stored = attempt.fit.expected(Quantity::Misses, None).median();
+        let misses = today.misses_per_s().filter(|_| reading.has_writes);
+        let missed_share = misses.map_or(1.0, |misses| (misses / stored).min(1.0));
+        let patterns = (0..reader.patterns.len())
+            .map(|place| FittedPattern::new(reader, attempt, place, missed_share));
+        let patterns: Vec<FittedPattern> = patterns.collect();
+        let mut ttls = reader.patterns.iter().flat_map(|one| &one.ttls);
+        let is_filling = !reading.evicts && ttls.all(|(ttl_s, _)| *ttl_s > attempt.fit.age);
+        let activity = sources.capture.and_then(|one| one.activity.as_ref());
+        Self {
+            other_misses: match misses {
+                Some(misses) => Members::all((misses - stored).max(0.0)),
+                None if is_filling && attempt.fit.other_misses.median() < FILLING_LAG * stored => {
+                    Members::ZERO
+                }
+                None => attempt.fit.other_misses,
+            },
+            today: today.clone(),
+            basis: basis(reader, &patterns),
+            popularity: popularity(reader, &patterns),
+            server: sources.server,
+            other_bytes: activity.map(|one| one.other_bytes),
+            unsampled_bytes: sources.capture.map_or(0.0, |one| {
+                Calibration::of(one).unsampled_bytes / sources.coverage()
+            }),
+            policy: sources.policy(),
+            maxmemory_bytes: sources.maxmemory_bytes(),
+            reading,
+            is_steady: reader.log.is_some_and(|log| log.is_steady),
+            age_s: attempt.fit.age.max(
+                reader
+                    .log
+                    .filter(|_| !reading.uses_sample)
+                    .map_or(0.0, |log| log.seconds),
+            ),
+            missed_share,
+            uncertainty: Uncertainty::of(reader, attempt, missed_share),
+            footprints: None,
+            check: TodayCheck::default(),
+            notes: Vec::new(),
+            disagreement: None,
+            tables: RefCell::default(),
+            patterns,
+        }
+    }
+
+    fn add_repeats(&mut self, reader: &Reader<'_>, layers: f64) {
+        for (pattern, known) in self.patterns.iter_mut().zip(reader.patterns) {
+            let is_catalogue = matches!(known.options.growth, KeyGrowth::Same | KeyGrowth::Unknown);
+            if is_catalogue && pattern.fixed.is_none() && layers > 1.0 {
+                pattern.repeated_by_visitor =
+                    reader.layered(known, layers).map(|(grid, fit)| Population {
+                        grid,
+                        keys: fit.keys.into_iter().flatten().collect(),
+                        traffic: layers,
+                    });
+            }
+        }
+    }
+
+    /// Whether keys leave the cache only by eviction.
+    pub(super) fn only_evicts(&self) -> bool {
+        self.patterns.iter().all(|one| {
+            let usage = one.population.grid.usage;
+            !one.has_ttl() && usage.deletes < 0.001 && usage.stores == 1.0 && one.fixed.is_none()
+        })
+    }
+
+    pub(super) fn footprints(&self, log: &Log, sources: &Sources<'_>) -> Footprints {
+        // For each pattern of the log: its growth, the mean memory of a key, and what the log's own sizes lack of that.
+        let mut by_place = [(KeyGrowth::Same, 0.0, None); 256];
+        for logged in &log.patterns {
+            if let Some(own) = self.patterns.iter().find(|one| one.name == logged.name) {
+                let mean = logged.bytes.iter().sum::<f64>() / logged.bytes.len().max(1) as f64;
+                let tables = sources
+                    .capture
+                    .is_none()
+                    .then_some(own.shape.memory_bytes - mean);
+                by_place[usize::from(logged.place)] =
+                    (own.options.growth, own.shape.memory_bytes, tables);
+            }
+        }
+        Footprints::new(log, |number| {
+            let key = &log.keys[number as usize];
+            let (growth, mean, tables) = by_place[usize::from(key.pattern)];
+            let own = tables
+                .filter(|_| key.bytes > 0)
+                .map(|tables| f64::from(key.bytes) + tables);
+            (growth, own.unwrap_or(mean))
+        })
+    }
+
+    /// Writes explain a sample with few misses only if the keys were loaded recently. Otherwise the hit ratio may as well be wrong.
+    fn too_few_misses(&self) -> Option<Disagreement> {
+        let has_expired = |one: &FittedPattern| one.population.grid.longest_ttl_s() <= self.age_s;
+        let is_turning_over = self.reading.evicts || self.patterns.iter().any(has_expired);
+        let misses_per_s = self.today.misses_per_s()?;
+        (is_turning_over && self.missed_share < MISSED_MIN).then_some(Disagreement::TooFewMisses {
+            hit_ratio: self.today.hit_ratio?,
+            misses_per_s,
+            stored_per_s: self.stored_per_s(),
+        })
+    }
+
+    /// The keys that are stored per second according to the idle times.
+    pub(super) fn stored_per_s(&self) -> f64 {
+        let stored = self.patterns.iter().map(|one| {
+            let Population { grid, keys, .. } = &one.population;
+            let mut sum = Members::ZERO;
+            for (class, keys) in grid.classes.iter().zip(keys) {
+                sum.add_scaled(grid.effect(*class, self.age_s).misses_per_s, keys);
+            }
+            sum.median()
+        });
+        stored.sum()
+    }
+
+    /// Puts the figures of the model next to those of the server.
+    fn compare(&mut self, reader: &Reader<'_>, attempt: &Attempt) -> TodayCheck {
+        let reads_per_s = self.today.reads_per_s;
+        let logged = reader.patterns.iter().map(|one| reader.logged_misses(one));
+        let logged: Option<f64> = logged.sum();
+        let misses = self.today.misses_per_s().or(logged);
+        let hit_ratio = |misses: f64| (1.0 - misses / reads_per_s).clamp(0.0, 1.0);
+        let keys: f64 = self.patterns.iter().map(|one| one.keys_today).sum();
+        let memory: f64 = self
+            .patterns
+            .iter()
+            .map(|one| one.keys_today * one.shape.memory_bytes)
+            .sum();
+        let mut check = TodayCheck {
+            memory_bytes: (keys > 0.0).then_some(memory + self.unsampled_bytes),
+            misfit: attempt.misfit.0,
+            ..TodayCheck::default()
+        };
+        let model_misses = if attempt.reading.uses_sample {
+            let expected = |quantity| attempt.fit.expected(quantity, None).median();
+            let fixed = self.patterns.iter().filter(|one| one.fixed.is_some());
+            check.keys = Some(Compared {
+                server: keys,
+                model: expected(Quantity::Keys) + fixed.map(|one| one.keys_today).sum::<f64>(),
+            });
+            check.removed_per_s = self.today.removed_per_s.map(|server| Compared {
+                server,
+                model: expected(Quantity::Removed),
+            });
+            let of_patterns = self.patterns.iter().filter_map(|one| one.misses_per_s);
+            Some(of_patterns.sum::<f64>() + self.other_misses.median())
+        } else {
+            self.misses_without_sample(reader, &mut check, misses)
+        };
+        check.hit_ratio = misses.zip(model_misses).map(|(server, model)| Compared {
+            server: hit_ratio(server),
+            model: hit_ratio(model),
+        });
+        check
+    }
+
+    /// Returns the misses per second that a model of a log has with today's memory, if that is known. Notes a disagreement if they
+    /// are far from the `counted` ones, or if no memory at all reaches those.
+    fn misses_without_sample(
+        &mut self,
+        reader: &Reader<'_>,
+        check: &mut TodayCheck,
+        counted: Option<f64>,
+    ) -> Option<f64> {
+        let is_given = reader.sources.given.hit_ratio.is_some();
+        let counted =
+            counted.filter(|_| is_given || reader.log.is_some_and(|log| log.is_of_server))?;
+        let curve = self
+            .forecast(&self.scenario_of_today(1.0 / self.today.busier))
+            .curve(self);
+        let limit = reader
+            .sources
+            .given
+            .maxmemory_bytes
+            .filter(|bytes| *bytes > 0);
+        let memory = check.memory_bytes.or(limit.map(|bytes| bytes as f64));
+        let model = curve.at(memory.unwrap_or(f64::INFINITY)).misses;
+        let ratio = counted / self.today.reads_per_s;
+        let is_wrong = ratio < model.low / 1.25 || (limit.is_some() && ratio > model.high * 1.25);
+        if is_given && is_wrong && (ratio - model.value).abs() > 0.01 && self.disagreement.is_none()
+        {
+            self.disagreement = Some(Disagreement::Figure {
+                what: if memory.is_some() {
+                    "misses per second"
+                } else {
+                    "misses per second even with unlimited memory"
+                },
+                model: model.value * self.today.reads_per_s,
+                server: counted,
+                has_both: false,
+            });
+        }
+        check.memory_bytes = memory.or_else(|| curve.bytes_for(|point| point.misses.value, ratio));
+        memory.map(|_| model.value * self.today.reads_per_s)
+    }
+}
+
+impl FittedPattern {
+    fn new(reader: &Reader<'_>, attempt: &Attempt, place: usize, missed_share: f64) -> Self {
+        let known = &reader.patterns[place];
+        let is_fixed = |one: &&Known<'_>| Reader::is_fixed(one, attempt.reading);
+        let fixed_keys: f64 = reader
+            .patterns
+            .iter()
+            .filter(is_fixed)
+            .map(|one| one.keys)
+            .sum();
+        let mut keys = attempt.fit.keys[place].clone();
+        let mut misses_per_s = reader.logged_misses(known);
+        if is_fixed(&known) {
+            close(&mut keys, known.keys);
+        } else if attempt.reading.uses_sample {
+            misses_per_s =
+                Some(attempt.fit.expected(Quantity::Misses, Some(place)).median() * missed_share);
+        }
+        let reads = |log: &Log| known.logged.map_or(0.0, |one| log.per_s(log.reads_of(one)));
+        let is_alone = reader.patterns.len() == 1;
+        Self {
+            name: known.name.clone(),
+            options: known.options,
+            shape: known.shape.clone(),
+            population: Population {
+                grid: attempt.observed[place].grid.clone(),
+                keys,
+                traffic: 1.0,
+            },
+            repeated_by_visitor: None,
+            keys_today: known.keys,
+            bytes_today: known.bytes_today,
+            reads_per_s: reader
+                .log
+                .map(reads)
+                .or(is_alone.then_some(reader.today.reads_per_s)),
+            misses_per_s,
+            appended_per_s: (reader.log.zip(known.logged))
+                .filter(|_| known.has_no_ttl())
+                .map_or(0.0, |(log, logged)| log.per_s(logged.appended_bytes)),
+            fixed: is_fixed(&known).then(|| FixedKeys {
+                new_per_s: reader.new_without_ttl_per_s().unwrap_or(0.0) * known.keys / fixed_keys,
+                idle_s: known.idle_s.clone(),
+            }),
+        }
+    }
+
+    pub(super) fn has_ttl(&self) -> bool {
+        self.population
+            .grid
+            .ttls
+            .iter()
+            .any(|(ttl_s, _)| ttl_s.is_finite())
+    }
+}
+
+/// Changes the slowest classes, which come first, so that there are `all` keys.
+fn close(keys: &mut [Members], all: f64) {
+    for member in 0..MEMBERS {
+        let mut left = all;
+        for class in keys.iter_mut().rev() {
+            class[member] = class[member].min(left);
+            left -= class[member];
+        }
+        if let Some(slowest) = keys.first_mut() {
+            slowest[member] += left;
+        }
+    }
+}
+
+/// Returns the log at the rate that the user has given, unless its own times matter. Then that rate means more traffic.
+fn at_given_rate(sources: &Sources<'_>) -> Option<Log> {
+    let (log, rate) = (sources.log?, sources.given.requests_per_s?);
+    let times_matter =
+        log.has_times && (log.has_ttls() || log.is_of_server && sources.capture.is_some());
+    (!times_matter && rate.is_finite() && rate > 0.0).then(|| log.at_rate(rate))
+}
+
+fn basis(reader: &Reader<'_>, patterns: &[FittedPattern]) -> Basis {
+    let (sources, requests_per_s) = (reader.sources, reader.today.requests_per_s);
+    let Some(log) = sources.log else {
+        let bytes: f64 = patterns
+            .iter()
+            .map(|one| one.keys_today * one.bytes_today)
+            .sum();
+        return Basis {
+            source: SourceKind::KeySample,
+            observations: reader
+                .patterns
+                .iter()
+                .map(|one| one.idle_s.len() as u64)
+                .sum(),
+            keys: sources.keys().round() as u64,
+            duration_s: 0.0,
+            requests_per_s,
+            mean_key_bytes: bytes / sources.keys(),
+        };
+    };
+    let keys = reader
+        .patterns
+        .iter()
+        .map(|one| one.logged.map_or(0.0, |logged| logged.keys));
+    let bytes = keys
+        .clone()
+        .zip(patterns)
+        .map(|(keys, one)| keys * one.shape.memory_bytes);
+    let keys: f64 = keys.sum();
+    let tables = sources.server.memory().table_bytes(keys as u64) as f64;
+    Basis {
+        source: SourceKind::Requests,
+        observations: log.requests,
+        keys: keys as u64,
+        duration_s: if log.has_rate { log.seconds } else { 0.0 },
+        requests_per_s,
+        mean_key_bytes: (bytes.sum::<f64>() - tables).max(keys) / keys,
+    }
+}
+
+fn popularity(reader: &Reader<'_>, patterns: &[FittedPattern]) -> Popularity {
+    let Some(log) = reader.log else {
+        return Popularity::assumed(
+            reader
+                .sources
+                .capture
+                .map_or(0.0, |one| bytes_per_request(&one.sample)),
+        );
+    };
+    let mut mean_bytes = [0; 256];
+    for (known, pattern) in reader.patterns.iter().zip(patterns) {
+        if let Some(logged) = known.logged {
+            mean_bytes[usize::from(logged.place)] = pattern.shape.memory_bytes as u32;
+        }
+    }
+    let keys = log.keys.iter().filter(|key| key.requests > 0);
+    Popularity::from_requests(keys.map(|key| match key.bytes {
+        0 => (key.requests, mean_bytes[usize::from(key.pattern)]),
+        bytes => (key.requests, bytes),
+    }))
+}

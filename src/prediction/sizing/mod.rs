@@ -1,0 +1,57 @@
+//! Computes how much cache a shop needs for more traffic, from logs of its requests and from samples of its keys.
+//!
+//! `touches` and `log` read a log, and `evidence` joins it with a sample by pattern of key names. `reading` and `fitted` fit the
+//! `model` to that, and check it against `today`. `forecast` computes caches of all sizes from the model, and [`plan::plan`] the
+//! [`answer`]. Nothing here uses files, sockets or clocks.
+
+pub(crate) mod access_log;
+pub(crate) mod answer;
+mod assumptions;
+mod by_pattern;
+mod calibration;
+pub(crate) mod capture;
+mod changes;
+pub(crate) mod details;
+pub(crate) mod error;
+pub(crate) mod evidence;
+mod falling_fit;
+pub(crate) mod fitted;
+#[cfg(test)]
+pub(crate) mod fixture;
+mod footprint;
+mod footprint_curve;
+mod forecast;
+pub(crate) mod key_sample;
+mod key_shape;
+pub(crate) mod log;
+mod mismatch;
+mod miss_curve;
+pub(crate) mod model;
+mod node_loss;
+mod node_memory;
+mod notes;
+mod orders;
+pub(crate) mod plan;
+pub(crate) mod policy;
+mod popularity;
+pub(crate) mod price_list;
+mod price_units;
+mod questions;
+mod reading;
+mod sale;
+pub(crate) mod sampled_keys;
+mod sampled_ttls;
+mod self_test;
+mod situation;
+pub(crate) mod source;
+mod source_notes;
+pub(crate) mod today;
+pub(crate) mod touches;
+mod traffic_model;
+mod uncertainty;
+pub(crate) mod usage_profile;
+mod warming;
+mod window_counts;
+
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,122 @@
+//! The keys of a cache as classes of keys that behave alike. This is what a fit finds, and what a workload can be made of.
+//!
+//! A *touch* is a read with the writes that belong to it, or a write alone.
+
+use crate::prediction::sizing::access_log::KeyGrowth;
+
+/// The traffic of a cache, without any name or value of a key.
+#[derive(Debug, Clone, PartialEq)]
+pub(crate) struct Model {
+    pub(crate) patterns: Vec<Pattern>,
+    /// Reads per second that miss with any memory and that no pattern explains, such as those of keys that are never stored.
+    pub(crate) other_misses_per_s: f64,
+}
+
+/// The keys whose names have the same pattern.
+#[derive(Debug, Clone, PartialEq)]
+pub(crate) struct Pattern {
+    /// Such as `session:*`.
+    pub(crate) name: String,
+    pub(crate) growth: KeyGrowth,
+    pub(crate) shape: Shape,
+    pub(crate) usage: Usage,
+    /// Whether all keys exist before the traffic begins, as data that was loaded in advance does.
+    pub(crate) is_preloaded: bool,
+    pub(crate) classes: Vec<Class>,
+}
+
+impl Pattern {
+    pub(crate) fn reads_per_s(&self) -> f64 {
+        let usage = self.usage;
+        let reads = |class: &Class| {
+            class.keys
+                * (class.touches_per_s * usage.reads + class.deaths_per_s * usage.first_reads)
+        };
+        self.classes.iter().map(reads).sum()
+    }
+}
+
+/// The type and the sizes of the keys of a pattern.
+#[derive(Debug, Clone, Default, PartialEq)]
+pub(crate) struct Shape {
+    /// The reply to TYPE, such as `hash`; empty if no source shows it.
+    pub(crate) value_type: String,
+    /// Mean length of a name in bytes.
+    pub(crate) name_bytes: u32,
+    /// Equally likely lengths of strings that need as much memory as the values do, in ascending order.
+    pub(crate) value_bytes: Vec<u32>,
+    /// Mean memory of a key in bytes on the planned server, with its part of the hash tables.
+    pub(crate) memory_bytes: f64,
+}
+
+/// What touches do with the keys of a pattern.
+#[derive(Debug, Clone, Copy, PartialEq)]
+pub(crate) struct Usage {
+    /// The TTL in seconds that a key gets when it is stored; infinite without one.
+    pub(crate) ttl_s: f64,
+    /// Share of the touches that read, apart from the first touch of a new key.
+    pub(crate) reads: f64,
+    /// Share of the first touches of new keys that read, and therefore miss.
+    pub(crate) first_reads: f64,
+    /// Share of the touches of a missing key that store it, apart from the first touch of a new key.
+    pub(crate) stores: f64,
+    /// Share of the first touches of new keys that store them.
+    pub(crate) first_stores: f64,
+    /// Share of the touches of a stored key that restart its TTL: 0 for a fixed TTL, 1 for a sliding one.
+    pub(crate) renews: f64,
+    /// Share of the touches of a stored key that write its value.
+    pub(crate) updates: f64,
+    /// Deletions for each touch.
+    pub(crate) deletes: f64,
+}
+
+impl Usage {
+    /// Keys without a TTL that are read, and stored after a miss.
+    pub(crate) const CACHE_ASIDE: Self = Self {
+        ttl_s: f64::INFINITY,
+        reads: 1.0,
+        first_reads: 1.0,
+        stores: 1.0,
+        first_stores: 1.0,
+        renews: 0.0,
+        updates: 0.0,
+        deletes: 0.0,
+    };
+}
+
+/// Keys that are equally popular and live equally long on average.
+#[derive(Debug, Clone, Copy, PartialEq)]
+pub(crate) struct Class {
+    /// Number of keys that are in use at any time, whether the cache has them or not.
+    pub(crate) keys: f64,
+    /// How often each key is touched, at random times.
+    pub(crate) touches_per_s: f64,
+    /// The rate at which each key goes out of use for ever. A new key takes its place and is touched at once. 0 for a catalogue.
+    pub(crate) deaths_per_s: f64,
+}
+
+impl Class {
+    /// Returns the class at `factor` times the traffic.
+    pub(crate) fn grown(self, growth: KeyGrowth, factor: f64) -> Self {
+        let (touches, deaths) = (self.touches_per_s, self.deaths_per_s);
+        match growth {
+            KeyGrowth::PerVisitor => Self {
+                keys: self.keys * factor,
+                ..self
+            },
+            // More traffic also finds keys that today's traffic does not touch in their whole life.
+            KeyGrowth::Same | KeyGrowth::Unknown => Self {
+                keys: self.keys * factor * (touches + deaths) / (factor * touches + deaths),
+                touches_per_s: touches * factor,
+                ..self
+            },
+            // The additional requests go to keys that are in the cache anyway.
+            KeyGrowth::Flash => self,
+        }
+    }
+
+    /// Touches per second of all keys of the class, including the first touches of new keys.
+    pub(crate) fn all_touches_per_s(self) -> f64 {
+        self.keys * (self.touches_per_s + self.deaths_per_s)
+    }
+}

@@ -1,0 +1,256 @@
+//! The notes below the answer of `cachebench plan`: what the order does not achieve, and which keys it keeps or loses.
+
+use super::access_log::KeyGrowth;
+use super::answer::{Goal, SourceKind};
+use super::changes::EVICTED_MIN;
+use super::details::{Details, PatternResult};
+use super::orders::{too_slow, unknown_network};
+use super::questions::names;
+use super::situation::{Outcome, Situation};
+use crate::model::stats::format;
+
+/// A note says that the log is too short if the ordered cache keeps keys for this number of times its length.
+const UNSEEN: f64 = 3.0;
+/// There is no such note if the interval of the hit ratio is narrower than this.
+const UNSEEN_WIDTH_MIN: f64 = 0.02;
+/// A note gives the range of the memory for keys that must stay if its ends differ by more than this factor.
+const LEAST_RANGE: f64 = 1.5;
+
+/// Returns what the user should know besides the numbers.
+pub(super) fn notes(
+    situation: &Situation<'_>,
+    outcome: &Outcome,
+    details: &Details,
+) -> Vec<String> {
+    let (order, sale) = (&outcome.order, &outcome.sale);
+    let planned = details.changes.iter().filter(|change| change.is_planned);
+    let planned = planned.filter(|change| !change.consequences.is_empty());
+    let mut notes: Vec<String> = (!order.satisfies_goal)
+        .then(|| unsatisfied(situation, outcome))
+        .into_iter()
+        .collect();
+    notes.extend(planned.map(|change| {
+        format!(
+            "The plan is for `{}`. {}",
+            change.options,
+            change.consequences.join(" ")
+        )
+    }));
+    notes.extend(
+        [
+            never_evicted(situation, outcome),
+            appended(situation, outcome),
+            kept(situation, outcome),
+            unseen_growth(situation, outcome),
+            lost(details),
+            first_evictions(situation, details),
+        ]
+        .into_iter()
+        .flatten(),
+    );
+    notes.extend(situation.fitted.notes.iter().cloned());
+    notes.extend(other_policy(outcome));
+    notes.extend(too_short(situation, outcome));
+    notes.extend(unknown_network(situation.offers, order));
+    notes.extend(too_slow(
+        sale,
+        situation.goal,
+        situation.offers,
+        situation.replicas_per_master,
+        order,
+    ));
+    notes
+}
+
+fn never_evicted(situation: &Situation<'_>, outcome: &Outcome) -> Option<String> {
+    let (forecast, policy) = (&outcome.forecast, &outcome.scenario().policy);
+    if policy.evicts_nothing() {
+        return Some(format!(
+            "With `noeviction`, a full server rejects writes, so the order has room for all keys until the end of the sale: {}.",
+            format::redis_memory(forecast.least_bytes)
+        ));
+    }
+    let names = names(situation.fitted, |place, _| forecast.protected[place])?;
+    Some(format!(
+        "The keys {names} have no TTL, so `{}` never evicts them. They need {} at the end of the sale, and only the rest of the \
+         memory is a cache.",
+        policy.0,
+        format::redis_memory(forecast.protected_bytes)
+    ))
+}
+
+/// Only a log shows that a collection grows, and only if it is a list or a stream.
+fn appended(situation: &Situation<'_>, outcome: &Outcome) -> Option<String> {
+    let (fitted, forecast) = (situation.fitted, &outcome.forecast);
+    if let Some(names) = names(fitted, |place, _| forecast.appended_bytes[place] > 0.0) {
+        return Some(format!(
+            "The log appends to the keys {names} and never trims them, so the order has {} for what a sale of {} adds. Add what is \
+             appended before the sale. If they are trimmed at other times, less is enough.",
+            format::redis_memory(forecast.appended_bytes.iter().sum()),
+            format::long_seconds(outcome.scenario().lasts_s)
+        ));
+    }
+    let names = names(fitted, |place, one| {
+        forecast.protected[place] && !matches!(one.shape.value_type.as_str(), "" | "string")
+    })?;
+    Some(format!(
+        "The collections {names} are taken to keep their size. If elements pile up in them, add that memory to the order."
+    ))
+}
+
+/// A policy cannot spare a pattern, so keys that must stay make the cache keep all keys for as long.
+fn kept(situation: &Situation<'_>, outcome: &Outcome) -> Option<String> {
+    let (fitted, forecast) = (situation.fitted, &outcome.forecast);
+    let is_exposed =
+        |place: usize| fitted.patterns[place].options.is_kept && !forecast.protected[place];
+    let names = names(fitted, |place, _| is_exposed(place))
+        .filter(|_| !outcome.scenario().policy.evicts_nothing())?;
+    let bytes = |place: usize| {
+        let keys = forecast.of_pattern(place, f64::INFINITY, |row| &row.keys);
+        keys.median() * fitted.patterns[place].shape.memory_bytes
+    };
+    Some(format!(
+        "`{}` does not spare the keys {names}, so none of them is evicted only if the cache has {} for all keys. They need {} \
+         themselves; on a server of their own with `noeviction`, the cache could be smaller.",
+        outcome.scenario().policy.0,
+        format::redis_memory(forecast.least_bytes),
+        format::redis_memory(
+            (0..fitted.patterns.len())
+                .filter(|place| is_exposed(*place))
+                .map(bytes)
+                .sum()
+        )
+    ))
+}
+
+/// The sources show neither where a catalogue ends nor how many of the rarely used keys are never used again.
+fn unseen_growth(situation: &Situation<'_>, outcome: &Outcome) -> Option<String> {
+    let forecast = &outcome.forecast;
+    (forecast.least_bytes > LEAST_RANGE * forecast.least_at_best_bytes).then(|| {
+        format!(
+            "The sources show the keys of only {}, so the memory that loses none in a sale of {} is known only roughly: {} to {}, \
+             or less if the catalogue ends sooner. The order is for the upper end. Capture a server that has been running for longer \
+             than the sale, or give these keys a TTL (`--ttl`).",
+            format::seconds(situation.fitted.age_s.round()),
+            format::seconds(outcome.scenario().lasts_s),
+            format::redis_memory(forecast.least_at_best_bytes),
+            format::redis_memory(forecast.least_bytes)
+        )
+    })
+}
+
+fn lost(details: &Details) -> Option<String> {
+    let losing = details
+        .patterns
+        .iter()
+        .filter(|one| one.growth == KeyGrowth::PerVisitor && !one.is_never_evicted);
+    let rate = |one: &PatternResult| one.sale.lost_per_s.filter(|lost| *lost >= EVICTED_MIN);
+    let lost: Vec<String> = losing
+        .filter_map(|one| {
+            Some(format!(
+                "{} keys `{}`",
+                format::short(rate(one)?),
+                one.pattern
+            ))
+        })
+        .collect();
+    let is_assumed = details
+        .open_questions
+        .iter()
+        .any(|open| open.option == "--growth");
+    (!lost.is_empty() && !is_assumed).then(|| {
+        format!(
+            "In each second of the sale, {} are evicted that their visitors still need. If such keys must stay, name their pattern \
+             with `--keep`.",
+            format::list(&lost, 4)
+        )
+    })
+}
+
+/// Keys without a TTL may be the only copy of their data, and nobody notices while the server has room for all of them.
+fn first_evictions(situation: &Situation<'_>, details: &Details) -> Option<String> {
+    let fitted = situation.fitted;
+    let is_deleted = |name: &str| {
+        let mut results = details
+            .patterns
+            .iter()
+            .filter(|one| one.pattern == name && one.ttl_s.is_none());
+        results.any(|one| !one.is_never_evicted && one.sale.evicted_per_s >= Some(EVICTED_MIN))
+    };
+    let names = names(fitted, |_, one| is_deleted(&one.name))?;
+    let has_room =
+        fitted.reading.uses_sample && !fitted.reading.evicts && fitted.maxmemory_bytes.is_some();
+    has_room.then(|| {
+        format!(
+            "Today's server evicts nothing, but the ordered one evicts keys {names}, which have no TTL. If they must stay, name \
+             their pattern with `--keep`."
+        )
+    })
+}
+
+fn other_policy(outcome: &Outcome) -> Option<String> {
+    let policy = &outcome.scenario().policy;
+    policy.differs_from_lru().then(|| {
+        format!(
+            "The hit ratios are computed as if `{}` evicted the least recently used keys, so their intervals are wider. \
+             `cachebench simulate` compares policies on a log.",
+            policy.0
+        )
+    })
+}
+
+/// Returns a note if the ordered cache keeps keys for much longer than the trace lasts.
+fn too_short(situation: &Situation<'_>, outcome: &Outcome) -> Option<String> {
+    let (fitted, hit_ratio) = (situation.fitted, outcome.order.hit_ratio);
+    let needed = outcome.sale.curve.at(outcome.needed_bytes?);
+    let is_unseen =
+        !fitted.reading.uses_sample && !fitted.is_steady && needed.seconds > UNSEEN * fitted.age_s;
+    let width = (hit_ratio.high - hit_ratio.low).max(needed.misses.high - needed.misses.low);
+    (is_unseen && width >= UNSEEN_WIDTH_MIN).then(|| {
+        format!(
+            "The ordered cache keeps keys for longer than the trace lasts, so its hit ratio is less certain. Use a trace of at \
+             least {} min for a better answer.",
+            format::count((needed.seconds.min(3600.0) / 60.0).ceil() as u64)
+        )
+    })
+}
+
+/// Says why no order satisfies the goal.
+fn unsatisfied(situation: &Situation<'_>, outcome: &Outcome) -> String {
+    let (fitted, sale) = (situation.fitted, &outcome.sale);
+    let largest = sale.curve.last().database;
+    let [fewest, at_best] = [largest.value, largest.low].map(|misses| misses * sale.reads_per_s);
+    let count = |per_s: f64| format::count(per_s.ceil() as u64);
+    let is_sample_of_full = fitted.basis.source == SourceKind::KeySample && fitted.reading.evicts;
+    match situation.goal {
+        Goal::DatabaseLimitPerS(limit)
+            if at_best <= limit && fewest > limit && is_sample_of_full =>
+        {
+            format!(
+                "The server evicts keys, and a sample contains only those that are left. It therefore cannot tell whether a larger \
+             cache keeps the database below {} requests per second. Record a log too (`cachebench capture redis://HOST \
+             --with-log`), and give both files.",
+                count(limit)
+            )
+        }
+        Goal::DatabaseLimitPerS(limit) if at_best > limit => format!(
+            "No cache keeps the database below {} requests per second: even with unlimited memory, about {} requests per second \
+             are for keys that are new, have expired or were deleted. Load such keys into the cache before the sale, let them \
+             expire later, or make the database faster.",
+            count(limit),
+            count(fewest)
+        ),
+        Goal::DatabaseLimitPerS(limit) if fewest > limit => format!(
+            "The data do not show whether any cache keeps the database below {} requests per second: even with unlimited memory, \
+             {} to {} requests per second may miss the cache. A trace of a longer time gives a clear answer.",
+            count(limit),
+            count(at_best),
+            count(largest.high * sale.reads_per_s)
+        ),
+        _ => format!(
+            "None of the possible orders has the {} for keys that the goal needs. Add larger nodes to the price list (`--nodes \
+             nodes.csv`).",
+            format::redis_memory(outcome.needed_bytes.unwrap_or(sale.least_bytes))
+        ),
+    }
+}

@@ -1,0 +1,270 @@
+//! Computes the answer of `cachebench plan`: which nodes to order, and what they achieve.
+
+use super::access_log::KeyGrowth;
+use super::answer::{Answer, Goal, Question, SCHEMA, VisitorCase};
+use super::assumptions::assumptions;
+use super::by_pattern::by_pattern;
+use super::changes::changes;
+use super::details::{Details, OpenQuestion};
+use super::error::SizingError;
+use super::evidence::{Given, PatternOptions, Sources};
+use super::fitted::Fitted;
+use super::forecast::Scenario;
+use super::model::Model;
+use super::node_loss::node_loss;
+use super::notes::notes;
+use super::orders::{Load, Offer, common_nodes};
+use super::policy::Policy;
+use super::price_list::NodeType;
+use super::questions::worst_case;
+use super::self_test::self_test;
+use super::situation::{Outcome, Situation};
+use super::source::Source;
+use super::warming::warming;
+use crate::model::server_memory::ServerMemory;
+
+/// Without a database limit, the hit ratio may be lower than the best possible one by this difference.
+const NEAR_BEST: f64 = 0.01;
+
+/// The question of the user: the expected traffic, the limit of the database, and the nodes that can be ordered.
+#[derive(Debug, Clone)]
+pub struct PlanRequest {
+    /// The requests at the sale divided by today's, the same as for [`super::usage_profile::UsageProfile::new`].
+    pub traffic_factor: f64,
+    /// The highest number of requests per second that the database can answer.
+    pub database_limit_per_s: Option<f64>,
+    /// Today's requests per second at the busiest time, if the source does not contain this number or has a wrong one.
+    pub requests_per_s: Option<f64>,
+    /// The server that will be used. The sizes in a profile must be those on this server; those in a sample are converted.
+    pub server: ServerMemory,
+    /// The node types to choose from. Without any, nodes of common sizes are chosen.
+    pub node_types: Vec<NodeType>,
+    /// Replicas of each master, usually 1.
+    pub replicas_per_master: u32,
+}
+
+/// What the user says about the sale besides a [`PlanRequest`]. What is absent is an open question, or stays as it is today.
+#[derive(Debug, Clone, Default)]
+pub(crate) struct Wishes {
+    pub(crate) policy: Option<Policy>,
+    pub(crate) lasts_s: Option<f64>,
+    pub(crate) visitors_repeat: Option<bool>,
+    /// For each node type, the `maxmemory` that its provider allows.
+    pub(crate) usable_bytes: Vec<Option<u64>>,
+    /// The rate that nodes serve whose type does not say it.
+    pub(crate) node_requests_per_s: Option<f64>,
+}
+
+/// The whole result of a plan.
+#[derive(Debug, Clone)]
+pub(crate) struct Planned {
+    pub(crate) answer: Answer,
+    pub(crate) details: Details,
+    /// The traffic of the sale for which the order is.
+    pub(crate) sale: Model,
+}
+
+/// Says how much cache is needed for the expected traffic. Keys that are requested again soon are taken to be requested by
+/// different visitors. If the model does not reproduce today's server, no order satisfies the goal, and the first note says why.
+///
+/// # Errors
+///
+/// When a number of the request is out of range, when the source does not say how many requests there are, or when no node is
+/// large enough.
+pub fn plan(source: &Source, request: &PlanRequest) -> Result<Answer, SizingError> {
+    check(request)?;
+    let (log, capture) = match source {
+        Source::Requests(profile) => (Some(profile.log()), None),
+        Source::Keys(keys) => (None, Some(&*keys.capture)),
+    };
+    let sources = Sources {
+        log: log.as_deref(),
+        capture,
+        is_dump: false,
+        is_for_sizes: false,
+        given: Given {
+            requests_per_s: request.requests_per_s,
+            ..Given::default()
+        },
+        server: request.server.into(),
+        // A `KeySample` does not tell the types of its keys.
+        convert: |_, _, _, _| None,
+        options: &|pattern| PatternOptions {
+            growth: source.growth(pattern),
+            ..PatternOptions::default()
+        },
+    };
+    let wishes = Wishes {
+        visitors_repeat: Some(false),
+        ..Wishes::default()
+    };
+    let fitted = Fitted::new(&sources, request.traffic_factor)?;
+    let Planned {
+        mut answer,
+        details,
+        ..
+    } = plan_with(&sources, &fitted, request, &wishes)?;
+    answer
+        .notes
+        .extend(details.open_questions.iter().map(|open| {
+            format!(
+                "{} The order is for the worse answer: {}.",
+                open.question, open.answers[0].answer
+            )
+        }));
+    if let Some(disagreement) = fitted.disagreement {
+        answer
+            .notes
+            .insert(0, format!("Order nothing by this answer: {disagreement}."));
+        (answer.needed_cache_bytes, answer.cautious_order) = (None, None);
+        let orders = answer.candidates.iter_mut().chain([&mut answer.order]);
+        orders.for_each(|order| order.satisfies_goal = false);
+    }
+    Ok(answer)
+}
+
+/// Computes the order from the model that was fitted to `sources`.
+pub(crate) fn plan_with(
+    sources: &Sources<'_>,
+    fitted: &Fitted,
+    request: &PlanRequest,
+    wishes: &Wishes,
+) -> Result<Planned, SizingError> {
+    check(request)?;
+    let offers = offers(request, wishes);
+    let situation = Situation {
+        fitted,
+        goal: request
+            .database_limit_per_s
+            .map_or(Goal::NearBestHitRatio(NEAR_BEST), Goal::DatabaseLimitPerS),
+        offers: &offers,
+        replicas_per_master: request.replicas_per_master,
+        loads: Load::all(&fitted.popularity),
+    };
+    let usual = fitted.scenario(request.traffic_factor);
+    let wished = Scenario {
+        visitors_repeat: wishes.visitors_repeat.unwrap_or(false),
+        policy: wishes
+            .policy
+            .clone()
+            .unwrap_or_else(|| usual.policy.clone()),
+        lasts_s: wishes.lasts_s.unwrap_or(usual.lasts_s),
+        ttls_s: fitted
+            .patterns
+            .iter()
+            .map(|one| one.options.new_ttl_s)
+            .collect(),
+        ..usual.clone()
+    };
+    let requests_per_s = fitted.today.requests_per_s * request.traffic_factor;
+    let (outcome, open_questions) =
+        worst_case(&situation, wishes, wished).ok_or(SizingError::NoNodes { requests_per_s })?;
+    let unchanged_policy = match wishes.policy {
+        Some(_) => usual.policy,
+        None => outcome.scenario().policy.clone(),
+    };
+    let today = fitted.forecast(&Scenario {
+        policy: unchanged_policy.clone(),
+        ..fitted.scenario_of_today(1.0)
+    });
+    let (changes, cheapest_change) = changes(&situation, &outcome, unchanged_policy);
+    let details = Details {
+        today_check: fitted.check.clone(),
+        server_name: Some(fitted.server.name()),
+        key_spaces: Vec::new(),
+        policy_today: fitted.policy.clone().map(|policy| policy.0),
+        sale_lasts_s: outcome.scenario().lasts_s,
+        least_cache_bytes: outcome.sale.least_bytes,
+        patterns: by_pattern(fitted, &today, &outcome),
+        open_questions,
+        changes,
+        cheapest_change,
+        warming: Some(warming(&outcome.sale, situation.goal, &outcome.order)),
+    };
+    let mut answer = answer(&situation, &outcome, &details, request);
+    answer.today = today.curve(fitted).shown();
+    answer.self_test = self_test(sources, fitted, request.traffic_factor).unwrap_or_default();
+    let sale = fitted.model_of(&outcome.forecast, outcome.order.cache_bytes as f64);
+    Ok(Planned {
+        answer,
+        details,
+        sale,
+    })
+}
+
+/// Returns the answer without today's curve and the self-test.
+fn answer(
+    situation: &Situation<'_>,
+    outcome: &Outcome,
+    details: &Details,
+    request: &PlanRequest,
+) -> Answer {
+    let (sale, order, goal) = (&outcome.sale, &outcome.order, situation.goal);
+    let loss = node_loss(sale, order);
+    let overhead = sale.overhead(loss.request_share, 1.0 - order.hit_ratio.value);
+    let keys = sale.curve.at(order.cache_bytes as f64).bytes / f64::from(order.masters);
+    let orders = || outcome.candidates.iter().map(|candidate| &candidate.order);
+    let cautious = orders().find(|order| sale.surely_satisfies(goal, order.cache_bytes as f64));
+    Answer {
+        schema: SCHEMA.to_owned(),
+        question: Question {
+            traffic_factor: request.traffic_factor,
+            goal,
+            server: request.server,
+            policy: outcome.scenario().policy.0.clone(),
+            replicas_per_master: request.replicas_per_master,
+            has_price_list: !request.node_types.is_empty(),
+        },
+        basis: situation.fitted.basis.clone(),
+        requests_per_s: sale.requests_per_s(),
+        order: order.clone(),
+        needed_cache_bytes: outcome.needed_bytes,
+        cautious_order: cautious.filter(|cautious| *cautious != order).cloned(),
+        candidates: orders().cloned().collect(),
+        today: super::answer::Curve::default(),
+        sale: sale.curve.shown(),
+        if_visitors: visitor_case(outcome, &details.open_questions),
+        assumptions: assumptions(situation, outcome),
+        node_memory: overhead.parts(order.node_bytes, keys),
+        node_loss: loss,
+        self_test: Vec::new(),
+        notes: notes(situation, outcome, details),
+        files: Vec::new(),
+    }
+}
+
+pub(crate) fn check(request: &PlanRequest) -> Result<(), SizingError> {
+    SizingError::check_traffic_factor(request.traffic_factor)?;
+    match request.database_limit_per_s {
+        Some(limit) if !(limit.is_finite() && limit > 0.0) => {
+            Err(SizingError::DatabaseLimit(limit))
+        }
+        _ => Ok(()),
+    }
+}
+
+fn offers(request: &PlanRequest, wishes: &Wishes) -> Vec<Offer> {
+    let nodes = match request.node_types.as_slice() {
+        [] => common_nodes(),
+        nodes => nodes.to_vec(),
+    };
+    let offers = nodes.into_iter().enumerate().map(|(place, node)| Offer {
+        node: NodeType {
+            requests_per_s: node.requests_per_s.or(wishes.node_requests_per_s),
+            ..node
+        },
+        usable_bytes: wishes.usable_bytes.get(place).copied().flatten(),
+    });
+    offers.collect()
+}
+
+fn visitor_case(outcome: &Outcome, questions: &[OpenQuestion]) -> Option<VisitorCase> {
+    let growth = questions.iter().find(|open| open.option == "--growth")?;
+    let case =
+        &growth.answers[usize::from(outcome.scenario().unknown_growth != KeyGrowth::PerVisitor)];
+    Some(VisitorCase {
+        visitor_share: 1.0,
+        order: case.order.clone(),
+        sale: case.sale.clone(),
+    })
+}

@@ -1,0 +1,91 @@
+//! The units in price lists. Each function gets the [words](crate::support::input::heading::words) of a unit, and returns its factor.
+
+use crate::requests::workload::{bytes as size, duration, number};
+use crate::support::input::heading::{self, symbol};
+
+/// Providers count a month as a twelfth of 365 days.
+const HOURS_PER_MONTH: f64 = 730.0;
+/// The code and the sign of each currency.
+const CURRENCIES: [(&str, &str); 9] = [
+    ("usd", "$"),
+    ("eur", "€"),
+    ("gbp", "£"),
+    ("jpy", "¥"),
+    ("cny", "¥"),
+    ("inr", "₹"),
+    ("cad", "$"),
+    ("aud", "$"),
+    ("chf", "CHF"),
+];
+
+/// `GB` and `GiB` both mean 2^30 bytes, as in `redis.conf`.
+pub(super) fn bytes(unit: &str) -> Option<f64> {
+    let is_word = unit.chars().all(char::is_alphabetic);
+    let bytes = size(&format!("1{}", symbol(unit))).ok();
+    bytes.filter(|_| is_word).map(|bytes| bytes as f64)
+}
+
+pub(super) fn per_month(unit: &str) -> Option<f64> {
+    let is_period = |word: &&str| *word != "per" && !is_currency(word);
+    let period: Vec<&str> = unit.split(' ').filter(is_period).map(symbol).collect();
+    match period[..] {
+        [] | ["month" | "monthly" | "mo"] => Some(1.0),
+        ["h"] => Some(HOURS_PER_MONTH),
+        ["d"] => Some(HOURS_PER_MONTH / 24.0),
+        ["year" | "yearly" | "yr"] => Some(1.0 / 12.0),
+        _ => None,
+    }
+}
+
+pub(super) fn mbit_per_s(unit: &str) -> Option<f64> {
+    let (amount, seconds) = per_time(unit)?;
+    let mbit = match amount.trim_end_matches("ps").trim_end_matches('s') {
+        "mbit" | "mb" | "megabit" => 1.0,
+        "gbit" | "gb" | "gigabit" => 1e3,
+        "megabyte" => 8.0,
+        "gigabyte" => 8e3,
+        _ => return None,
+    };
+    Some(mbit / seconds)
+}
+
+pub(super) fn per_s(unit: &str) -> Option<f64> {
+    let (amount, seconds) = per_time(unit)?;
+    // The words are in lower case, and nobody counts thousandths of requests.
+    let count = number(&format!("1{}", amount.replace('m', "M"))).ok();
+    let count = count.filter(|_| amount.chars().all(char::is_alphabetic))?;
+    Some(count / seconds)
+}
+
+/// Splits a unit such as `mbit per s` into what is counted and the seconds in which it is.
+fn per_time(unit: &str) -> Option<(&str, f64)> {
+    let Some((amount, time)) = unit.split_once("per ") else {
+        return Some((unit, 1.0));
+    };
+    let time = duration(&format!("1{}", symbol(time))).ok()?;
+    Some((amount.trim(), time.as_secs_f64()))
+}
+
+/// Spells out the bytes in a bandwidth, because only the case of a letter tells `MB/s` from `Mb/s`.
+pub(super) fn with_bytes_spelled(text: &str) -> String {
+    let text = text.replace("Bps", "B/s");
+    text.replace("MB/s", "megabytes/s")
+        .replace("GB/s", "gigabytes/s")
+}
+
+/// Whether `text` is a currency such as `$`, `US$` or `EUR`, or empty.
+pub(super) fn is_currency(text: &str) -> bool {
+    let is_it = |(code, sign): &(&str, &str)| {
+        text.eq_ignore_ascii_case(code)
+            || text.trim_start_matches(|one: char| one.is_ascii_uppercase()) == *sign
+    };
+    text.is_empty() || CURRENCIES.iter().any(is_it)
+}
+
+/// Returns the sign of the currency of a price.
+pub(super) fn currency_in(price: &str) -> Option<&'static str> {
+    let words = heading::words(price);
+    let mut currencies = CURRENCIES.into_iter();
+    let (_, sign) = currencies.find(|(code, sign)| price.contains(sign) || words.contains(code))?;
+    Some(sign)
+}

@@ -1,0 +1,256 @@
+//! The notes about the sources of a plan: what they do not show, and what was assumed to explain them.
+
+use super::access_log::KeyGrowth;
+use super::fitted::{Fitted, MISFIT_NOTED};
+use super::popularity::ASSUMED_HOTTEST;
+use super::questions::names;
+use super::reading::{Attempt, Reader};
+use super::today::RECORD;
+use crate::model::stats::format;
+
+/// A note says so if a larger share of the misses belongs to no pattern.
+const UNEXPLAINED_MAX: f64 = 0.1;
+/// A note says so if a larger share of the reads repeats a miss.
+const REPEATED_MAX: f64 = 0.01;
+/// A note says so if the model's hit ratio for today differs more from that of the server.
+const HIT_RATIO_DIFFERENCE: f64 = 0.03;
+
+pub(super) fn source_notes(reader: &Reader<'_>, attempt: &Attempt, fitted: &Fitted) -> Vec<String> {
+    let sources = reader.sources;
+    let remarks = sources
+        .capture
+        .iter()
+        .flat_map(|one| one.sample.remarks.iter().cloned());
+    let own = [
+        part_of_cluster("RDB files contain", sources.coverage()),
+        part_of_cluster("logs contain", reader.log.map_or(1.0, |log| log.coverage)),
+        written(reader, fitted),
+        unexplained(fitted),
+        repeated_misses(fitted),
+        unsampled(fitted),
+        missing_fields(fitted),
+        misfit(reader, attempt),
+        only_sizes(reader, attempt),
+        other_hit_ratio(fitted),
+        sliding_catalogue(reader),
+        short_log(reader, attempt),
+        other_server(reader, fitted),
+        partial_collections(reader, fitted),
+        only_sample(reader, attempt),
+    ];
+    remarks.chain(own.into_iter().flatten()).collect()
+}
+
+fn part_of_cluster(files_contain: &str, share: f64) -> Option<String> {
+    (share < 1.0).then(|| {
+        format!(
+            "The {files_contain} only {} of the hash slots, so they come from some nodes of a cluster. The plan is for the whole \
+             cluster and takes the other nodes to be alike; `--rate` and `--maxmemory` mean all masters together. Give the files \
+             of all masters for a better answer.",
+            format::percent((share * 100.0).round() / 100.0)
+        )
+    })
+}
+
+fn written(reader: &Reader<'_>, fitted: &Fitted) -> Option<String> {
+    let hit_ratio = format::percent(fitted.today.hit_ratio?);
+    if fitted.missed_share < 0.97 {
+        return Some(format!(
+            "The hit ratio of {hit_ratio} explains only {} of the keys that are stored. The plan assumes that the others are \
+             written without a miss. Check the hit ratio, or {RECORD}.",
+            format::percent(fitted.missed_share)
+        ));
+    }
+    let is_protected = reader
+        .sources
+        .policy()
+        .is_some_and(|policy| !policy.evicts_all());
+    (fitted.reading.has_fixed_keys && !is_protected).then(|| {
+        format!(
+            "Misses at a hit ratio of {hit_ratio} do not explain the keys without a TTL. The plan assumes that they were loaded in \
+             advance, and that their number stays. Check the hit ratio, or {RECORD}."
+        )
+    })
+}
+
+fn unexplained(fitted: &Fitted) -> Option<String> {
+    let share = fitted.other_misses.median() / fitted.today.misses_per_s()?;
+    (share > UNEXPLAINED_MAX).then(|| {
+        format!(
+            "The stored keys do not explain {} of today's misses. The plan takes them for reads of keys that were deleted or are \
+             never stored, which miss with any memory and grow with the traffic. Check the hit ratio; a trace of `cachebench \
+             record` shows which keys miss.",
+            format::percent((share.min(1.0) * 100.0).round() / 100.0)
+        )
+    })
+}
+
+fn repeated_misses(fitted: &Fitted) -> Option<String> {
+    let per_s = fitted.today.repeated_misses_per_s;
+    (per_s > REPEATED_MAX * fitted.today.reads_per_s).then(|| {
+        format!(
+            "{} reads per second look for a missing key a second time before it is stored. The plan leaves them out, because the \
+             database gets no further request, so its hit ratios are higher than those of INFO.",
+            format::estimated_count(per_s)
+        )
+    })
+}
+
+fn unsampled(fitted: &Fitted) -> Option<String> {
+    (fitted.unsampled_bytes > 0.0).then(|| {
+        format!(
+            "The sampled keys do not explain {} of the server's memory. The plan takes that for a few large keys, which stay as they \
+             are; `redis-cli --memkeys` finds them.",
+            format::redis_memory(fitted.unsampled_bytes)
+        )
+    })
+}
+
+/// No source shows whether a read of a hash has found its field.
+fn missing_fields(fitted: &Fitted) -> Option<String> {
+    let names = names(fitted, |_, one| {
+        one.shape.value_type == "hash"
+            && one.options.growth != KeyGrowth::PerVisitor
+            && one.fixed.is_none()
+    })?;
+    Some(format!(
+        "Like INFO, the plan counts a read of the hashes {names} as a hit if only its field is missing. If their fields are cached \
+         one by one, the database gets more requests than planned, possibly several times as many."
+    ))
+}
+
+fn misfit(reader: &Reader<'_>, attempt: &Attempt) -> Option<String> {
+    let (misfit, place) = attempt.misfit;
+    let name = &reader.patterns.get(place)?.name;
+    // A long log shows even small differences from the model, which change nothing.
+    let limit = if reader.log.is_some() {
+        4.0 * MISFIT_NOTED
+    } else {
+        MISFIT_NOTED
+    };
+    (misfit > limit).then(|| {
+        format!(
+            "The model describes the keys `{name}` only roughly, so the intervals are wider. This happens if the traffic changed \
+             during the recording, or if the keys have very different TTLs."
+        )
+    })
+}
+
+fn only_sizes(reader: &Reader<'_>, attempt: &Attempt) -> Option<String> {
+    let is_of_server = reader.log.is_some_and(|log| log.is_of_server);
+    let has_idle_times = reader.patterns.iter().any(|one| !one.idle_s.is_empty());
+    let ignores_reads = reader
+        .sources
+        .policy()
+        .is_some_and(|policy| policy.ignores_reads());
+    if !is_of_server || !has_idle_times || ignores_reads || attempt.reading.uses_sample {
+        return None;
+    }
+    let why = match reader.today.other_traffic(reader.sources) {
+        Some(counted) => format!(
+            "The log has {} reads per second, but the server counted {} during the sample",
+            format::estimated_count(reader.today.reads_per_s),
+            format::estimated_count(counted)
+        ),
+        None => "The idle times of the sample do not agree with the log".to_owned(),
+    };
+    Some(format!(
+        "{why}, so only the sizes of the sampled keys are used. To use all of it, {RECORD}."
+    ))
+}
+
+/// Without idle times, the server's hit ratio is not fitted, because its policy is not that of the model.
+fn other_hit_ratio(fitted: &Fitted) -> Option<String> {
+    let hit_ratio = fitted
+        .check
+        .hit_ratio
+        .filter(|_| !fitted.reading.uses_sample)?;
+    ((hit_ratio.model - hit_ratio.server).abs() > HIT_RATIO_DIFFERENCE).then(|| {
+        format!(
+            "With today's memory, the model of the log has a hit ratio of {}, but the server has {}. The prediction for the sale \
+             may be off by as much; a longer log helps.",
+            format::percent(hit_ratio.model),
+            format::percent(hit_ratio.server)
+        )
+    })
+}
+
+fn sliding_catalogue(reader: &Reader<'_>) -> Option<String> {
+    let mut sliding = reader
+        .patterns
+        .iter()
+        .filter(|one| one.logged.is_none() && one.usage.renews > 0.0);
+    let pattern =
+        sliding.find(|one| one.options.growth == KeyGrowth::Same && one.idle_s.len() > 100)?;
+    reader.sources.is_dump.then(|| {
+        format!(
+            "None of the keys `{}` was read after its TTL was set. Either every read restarts the TTL, as the plan assumes, or the \
+             RDB file is that of a replica that serves no reads; then use the file of its master.",
+            pattern.name
+        )
+    })
+}
+
+fn short_log(reader: &Reader<'_>, attempt: &Attempt) -> Option<String> {
+    let log = reader
+        .log
+        .filter(|log| log.is_of_server && !attempt.reading.uses_sample)?;
+    let mut expiring = reader
+        .patterns
+        .iter()
+        .filter(|one| one.usage.ttl_s.is_finite());
+    let pattern = expiring.find(|one| one.usage.ttl_s > 5.0 * log.seconds)?;
+    Some(format!(
+        "The log is much shorter than the TTL of `{}`, so it hardly shows how many keys a large cache holds. For a better answer, \
+         {RECORD}.",
+        pattern.name
+    ))
+}
+
+fn other_server(reader: &Reader<'_>, fitted: &Fitted) -> Option<String> {
+    let capture = reader.sources.capture?;
+    let is_guessed = |name: &String| {
+        let kind = capture.kinds.get(name);
+        kind.is_some_and(|kind| {
+            !matches!(kind.value_type.as_str(), "" | "string") && kind.elements == 0
+        })
+    };
+    let pattern = fitted.patterns.iter().find(|one| is_guessed(&one.name))?;
+    (capture.server()? != fitted.server).then(|| {
+        format!(
+            "The sample is from {}, and does not show how many elements collections such as `{}` have. For their memory on {}, that \
+             number is estimated from their memory and encoding. An RDB file shows it.",
+            capture.sample.server,
+            pattern.name,
+            fitted.server.name()
+        )
+    })
+}
+
+fn partial_collections(reader: &Reader<'_>, fitted: &Fitted) -> Option<String> {
+    let mut patterns = fitted
+        .patterns
+        .iter()
+        .filter(|_| reader.sources.capture.is_none());
+    let pattern = patterns.find(|one| !matches!(one.shape.value_type.as_str(), "" | "string"))?;
+    Some(format!(
+        "Of collections such as `{}`, the log shows only the elements that were written while it lasted, so they may need more \
+         memory. Add a sample of their sizes: `cachebench capture redis://HOST --out keys.json`.",
+        pattern.name
+    ))
+}
+
+fn only_sample(reader: &Reader<'_>, attempt: &Attempt) -> Option<String> {
+    let larger = match attempt.reading.evicts {
+        true => " It also says little about caches with more than twice today's keys.",
+        false => "",
+    };
+    reader.log.is_none().then(|| {
+        format!(
+            "A sample of keys shows neither whether a visitor repeats his own requests, which would lower the hit ratio, nor the \
+             most popular key, which is assumed to get {} of the requests.{larger} A log shows this: add one with `cachebench \
+             capture redis://HOST --with-log`.",
+            format::percent(ASSUMED_HOTTEST)
+        )
+    })
+}

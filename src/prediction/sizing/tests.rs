@@ -1,0 +1,655 @@
+//! Tests of complete answers, from generated requests.
+
+use super::access_log::{Access, KeyGrowth};
+use super::answer::{Answer, Curve, Estimate, Goal, MemoryPartKind};
+use super::capture::Capture;
+use super::evidence::{Given, PatternOptions, Sources};
+use super::fitted::Fitted;
+use super::key_sample::{KeySample, SampledKey};
+use super::orders::{Offer, unknown_network};
+use super::plan::{PlanRequest, Wishes, plan, plan_with};
+use super::price_list::read_price_list;
+use super::sampled_keys::SampledKeys;
+use super::source::Source;
+use super::usage_profile::UsageProfile;
+use crate::model::server_memory::ServerMemory;
+
+const KEYS: usize = 3000;
+const KEY_BYTES: u32 = 200;
+
+/// Returns the keys of generated requests, which arrive at 1,000 per second and follow Zipf's law. Every 10 seconds, other keys
+/// are popular.
+fn shop(requests: usize) -> Vec<u32> {
+    let weights = (1..=KEYS).scan(0.0, |sum, rank| {
+        *sum += 1.0 / (rank as f64).powf(0.9);
+        Some(*sum)
+    });
+    let weights: Vec<f64> = weights.collect();
+    let mut random = 1_u64;
+    let keys = (0..requests).map(|request| {
+        random = random
+            .wrapping_mul(6_364_136_223_846_793_005)
+            .wrapping_add(1);
+        let chosen = (random >> 11) as f64 / (1_u64 << 53) as f64 * weights[KEYS - 1];
+        let rank = weights.partition_point(|weight| *weight < chosen);
+        ((rank * 7 + request / 10_000 * 20) % KEYS) as u32
+    });
+    keys.collect()
+}
+
+fn profile(requests: &[u32], traffic_factor: f64, growth: KeyGrowth) -> Source {
+    let mut profile = UsageProfile::new(traffic_factor);
+    for (at_ms, key) in requests.iter().enumerate() {
+        let access = Access {
+            key: *key,
+            bytes: KEY_BYTES,
+            similar_bytes: 0,
+            growth,
+            is_read: true,
+        };
+        profile.request(at_ms as u64, access);
+    }
+    Source::Requests(profile.finish().unwrap())
+}
+
+fn request(traffic_factor: f64) -> PlanRequest {
+    PlanRequest {
+        traffic_factor,
+        database_limit_per_s: None,
+        requests_per_s: None,
+        server: ServerMemory::Redis82,
+        node_types: Vec::new(),
+        replicas_per_master: 1,
+    }
+}
+
+/// Returns the hit ratio of an exact LRU cache with room for `size` keys. The first half of the requests fills it and is not
+/// counted.
+fn lru_hit_ratio(requests: &[u32], size: usize) -> f64 {
+    let mut cache: Vec<u32> = Vec::new();
+    let mut hits = 0;
+    for (number, key) in requests.iter().enumerate() {
+        match cache.iter().rposition(|cached| cached == key) {
+            Some(position) => {
+                cache.remove(position);
+                hits += usize::from(number >= requests.len() / 2);
+            }
+            None if cache.len() == size => {
+                cache.remove(0);
+            }
+            None => {}
+        }
+        cache.push(*key);
+    }
+    hits as f64 / (requests.len() - requests.len() / 2) as f64
+}
+
+fn with_keys(curve: &Curve, keys: f64) -> Estimate {
+    let Some(next) = curve.points.iter().position(|point| point.keys >= keys) else {
+        return curve.points.last().unwrap().hit_ratio;
+    };
+    let (from, to) = (curve.points[next - 1], curve.points[next]);
+    let between = |a: f64, b: f64| a + (b - a) * (keys - from.keys) / (to.keys - from.keys);
+    Estimate {
+        value: between(from.hit_ratio.value, to.hit_ratio.value),
+        low: between(from.hit_ratio.low, to.hit_ratio.low),
+        high: between(from.hit_ratio.high, to.hit_ratio.high),
+    }
+}
+
+#[test]
+fn todays_curve_is_that_of_an_lru_cache() {
+    let requests = shop(60_000);
+    let answer = plan(&profile(&requests, 1.0, KeyGrowth::Same), &request(1.0)).unwrap();
+    for size in [100, 300, 1000] {
+        let (curve, exact) = (
+            with_keys(&answer.today, size as f64),
+            lru_hit_ratio(&requests, size),
+        );
+        assert!(
+            (curve.value - exact).abs() < 0.02,
+            "{size}: {curve:?}, {exact}"
+        );
+    }
+}
+
+#[test]
+fn four_times_the_traffic_is_predicted_from_a_quarter_of_the_requests() {
+    let sale = shop(80_000);
+    let mut random = 7_u64;
+    let mut profile = UsageProfile::new(4.0);
+    for (at_ms, key) in sale.iter().enumerate() {
+        random = random
+            .wrapping_mul(6_364_136_223_846_793_005)
+            .wrapping_add(1);
+        if random >> 62 == 0 {
+            let access = Access {
+                key: *key,
+                bytes: KEY_BYTES,
+                similar_bytes: 0,
+                growth: KeyGrowth::Same,
+                is_read: true,
+            };
+            profile.request(at_ms as u64, access);
+        }
+    }
+    let answer = plan(&Source::Requests(profile.finish().unwrap()), &request(4.0)).unwrap();
+    for size in [100, 300, 1000] {
+        let (predicted, exact) = (
+            with_keys(&answer.sale, size as f64),
+            lru_hit_ratio(&sale, size),
+        );
+        assert!(
+            (predicted.value - exact).abs() < 0.04,
+            "{size}: {predicted:?}, {exact}"
+        );
+        assert!(
+            predicted.low < exact && exact < predicted.high,
+            "{size}: {predicted:?}, {exact}"
+        );
+    }
+    assert!((answer.requests_per_s / 1000.0 - 1.0).abs() < 0.03);
+}
+
+/// The trace requests the same 40 keys again and again, so a large cache has no misses after a moment.
+#[test]
+fn a_short_trace_is_not_certain_of_a_full_hit_ratio() {
+    let interval = |requests: u32| {
+        let requests: Vec<u32> = (0..requests).map(|request| request * 7 % 40).collect();
+        let answer = plan(&profile(&requests, 6.0, KeyGrowth::Same), &request(6.0)).unwrap();
+        assert!(answer.order.hit_ratio.value > 0.9999);
+        1.0 - answer.order.hit_ratio.low
+    };
+    assert!(interval(4000) > 0.005, "{}", interval(4000));
+    assert!(interval(100_000) < 0.0005);
+}
+
+/// The keys of this catalogue are always equally popular. The hit ratio of a cache then does not depend on the traffic.
+#[test]
+fn more_traffic_of_a_steady_workload_changes_no_hit_ratio() {
+    let mut random = 3_u64;
+    let mut profile = UsageProfile::new(6.0).steady();
+    for at_ms in 0..60_000 {
+        random = random
+            .wrapping_mul(6_364_136_223_846_793_005)
+            .wrapping_add(1);
+        let access = Access {
+            key: (random >> 33) as u32 % 3000,
+            bytes: KEY_BYTES,
+            similar_bytes: 0,
+            growth: KeyGrowth::Same,
+            is_read: true,
+        };
+        profile.request(at_ms, access);
+    }
+    let answer = plan(&Source::Requests(profile.finish().unwrap()), &request(6.0)).unwrap();
+    for share in [0.1, 0.5, 0.9, 0.97] {
+        let hit_ratio = with_keys(&answer.sale, share * 3000.0);
+        assert!(
+            (hit_ratio.value - share).abs() < 0.03,
+            "{share}: {hit_ratio:?}"
+        );
+    }
+}
+
+#[test]
+fn keys_of_visitors_need_memory_in_proportion_to_the_traffic() {
+    let requests = shop(60_000);
+    let curve = |growth: KeyGrowth| plan(&profile(&requests, 5.0, growth), &request(5.0)).unwrap();
+    let [visitors, same, flash] =
+        [KeyGrowth::PerVisitor, KeyGrowth::Same, KeyGrowth::Flash].map(curve);
+    let today = with_keys(&visitors.today, 200.0).value;
+    assert!((with_keys(&visitors.sale, 1000.0).value - today).abs() < 0.02);
+    let [visitors, same, flash] =
+        [visitors, same, flash].map(|answer| with_keys(&answer.sale, 300.0).value);
+    assert!(
+        visitors < same && same < flash,
+        "{visitors}, {same}, {flash}"
+    );
+}
+
+/// Asks for nodes of at most 1 MB, because the generated traffic needs no larger ones.
+fn with_small_nodes(traffic_factor: f64, database_limit_per_s: f64) -> PlanRequest {
+    let prices = "name,memory,price\nsmall,0.25 MB,10\nmedium,0.5 MB,19\nlarge,1 MB,37\n";
+    PlanRequest {
+        database_limit_per_s: Some(database_limit_per_s),
+        node_types: read_price_list(prices).unwrap(),
+        ..request(traffic_factor)
+    }
+}
+
+fn answer(database_limit_per_s: f64) -> Answer {
+    let source = profile(&shop(60_000), 3.0, KeyGrowth::Same);
+    plan(&source, &with_small_nodes(3.0, database_limit_per_s)).unwrap()
+}
+
+#[test]
+fn the_order_is_the_cheapest_that_spares_the_database() {
+    let answer = answer(330.0);
+    let order = &answer.order;
+    assert!(
+        order.satisfies_goal && order.database_per_s.value <= 330.0,
+        "{order:?}"
+    );
+    for cheaper in answer
+        .candidates
+        .iter()
+        .take_while(|candidate| *candidate != order)
+    {
+        assert!(!cheaper.satisfies_goal, "{cheaper:?}");
+    }
+    assert!(answer.candidates.contains(order));
+    assert!(
+        answer
+            .candidates
+            .is_sorted_by(|a, b| a.hit_ratio.value < b.hit_ratio.value)
+    );
+    let cautious = answer.cautious_order.unwrap();
+    assert!(
+        cautious.database_per_s.high <= 330.0 && cautious.price_per_month > order.price_per_month
+    );
+}
+
+#[test]
+fn a_high_load_on_a_network_of_unknown_speed_is_told() {
+    let mut order = super::fixture::answer().order;
+    let nodes = |network: &str| {
+        let prices = format!(
+            "name,memory,price,network\n{},26 GB,10,{network}\n",
+            order.node_type
+        );
+        let node = read_price_list(prices).unwrap().remove(0);
+        [Offer {
+            node,
+            usable_bytes: None,
+        }]
+    };
+    let (unknown, known) = (nodes(""), nodes("5000"));
+    assert_eq!(unknown_network(&unknown, &order), None);
+    order.busiest_master_mbit_per_s = 2340.0;
+    assert_eq!(unknown_network(&known, &order), None);
+    for nodes in [&unknown[..], &[]] {
+        let note = unknown_network(nodes, &order).unwrap();
+        assert!(note.contains("2.3 Gbit/s"), "{note}");
+    }
+}
+
+#[test]
+fn the_memory_of_a_node_is_explained_completely() {
+    let answer = answer(600.0);
+    let sum: u64 = answer.node_memory.iter().map(|part| part.bytes).sum();
+    assert_eq!(sum, answer.order.node_bytes);
+    let keys = answer
+        .node_memory
+        .iter()
+        .find(|part| part.kind == MemoryPartKind::Keys)
+        .unwrap();
+    assert!(keys.bytes <= answer.order.maxmemory_bytes && keys.bytes > sum / 4);
+}
+
+#[test]
+fn a_lost_master_sends_its_requests_to_the_database_until_it_is_replaced() {
+    let answer = answer(600.0);
+    let (loss, before) = (&answer.node_loss, answer.order.database_per_s.value);
+    let hits = answer.requests_per_s - before;
+    assert!((loss.peak_per_s - before - loss.request_share * hits).abs() < 1.0);
+    assert!(
+        loss.series
+            .iter()
+            .skip(1)
+            .is_sorted_by(|a, b| a.empty_node_per_s >= b.empty_node_per_s)
+    );
+    assert!(
+        loss.recovery_s
+            .is_some_and(|seconds| seconds > 0.0 && seconds < 60.0),
+        "{loss:?}"
+    );
+}
+
+#[test]
+fn an_impossible_limit_is_explained() {
+    let mut requests = shop(60_000);
+    for (number, key) in requests.iter_mut().enumerate().step_by(10) {
+        // Each tenth request is for a new key.
+        *key = (KEYS + number) as u32;
+    }
+    let source = profile(&requests, 3.0, KeyGrowth::Same);
+    let answer = plan(&source, &with_small_nodes(3.0, 1.0)).unwrap();
+    assert!(!answer.order.satisfies_goal && answer.needed_cache_bytes.is_none());
+    assert!(answer.notes[0].starts_with("No cache keeps the database below 1 requests per second"));
+    assert_eq!(answer.question.goal, Goal::DatabaseLimitPerS(1.0));
+}
+
+/// Returns the sample that `cachebench capture` would take of a server after the last request.
+fn sample(requests: &[u32]) -> KeySample {
+    let last = |key: u32| requests.iter().rposition(|requested| *requested == key);
+    let idle = (0..KEYS as u32)
+        .filter_map(last)
+        .map(|last| (requests.len() - last) as f64 / 1000.0);
+    // A server subtracts two readings of a clock of whole seconds, and a capture asks at any time within a second.
+    let sampled = idle.enumerate().map(|(number, idle_s)| SampledKey {
+        pattern: "product:*".to_owned(),
+        idle_s: Some((idle_s + (number as f64 * 0.618).fract()).floor()),
+        frequency: None,
+        memory_bytes: 180,
+        ttl_s: None,
+    });
+    let sampled: Vec<SampledKey> = sampled.collect();
+    KeySample {
+        schema: super::key_sample::SCHEMA.to_owned(),
+        server: "redis 8.2.3".to_owned(),
+        taken_at: "2026-12-23T19:00:00Z".to_owned(),
+        maxmemory_bytes: Some(0),
+        maxmemory_policy: "allkeys-lru".to_owned(),
+        keys: sampled.len() as u64,
+        dataset_bytes: sampled.len() as u64 * u64::from(KEY_BYTES),
+        reads_per_s: Some(1000.0),
+        hit_ratio: None,
+        remarks: Vec::new(),
+        sampled,
+    }
+}
+
+#[test]
+fn idle_times_show_the_curve_of_a_server() {
+    let requests = shop(60_000);
+    let keys = SampledKeys::new(&sample(&requests), |_| KeyGrowth::Same).unwrap();
+    let answer = plan(&Source::Keys(keys), &request(1.0)).unwrap();
+    assert!((answer.basis.mean_key_bytes - f64::from(KEY_BYTES)).abs() < 0.1);
+    for size in [500, 1000, 2000] {
+        let (curve, exact) = (
+            with_keys(&answer.today, size as f64),
+            lru_hit_ratio(&requests, size),
+        );
+        assert!(
+            (curve.value - exact).abs() < 0.05,
+            "{size}: {curve:?}, {exact}"
+        );
+    }
+}
+
+/// The server holds 600 of the shop's 3,000 keys, which all fit into a somewhat larger cache.
+#[test]
+fn a_sample_of_a_server_that_evicts_calls_no_limit_impossible() {
+    let requests = shop(60_000);
+    let mut full = sample(&requests);
+    full.sampled
+        .sort_by(|a, b| a.idle_s.partial_cmp(&b.idle_s).unwrap());
+    full.sampled.truncate(600);
+    full.keys = 600;
+    full.dataset_bytes = 600 * u64::from(KEY_BYTES);
+    full.maxmemory_bytes = Some(full.dataset_bytes);
+    full.hit_ratio = Some(lru_hit_ratio(&requests, 600));
+    let keys = SampledKeys::new(&full, |_| KeyGrowth::Same).unwrap();
+    let answer = plan(&Source::Keys(keys), &with_small_nodes(4.0, 10.0)).unwrap();
+    let all = with_keys(&answer.today, KEYS as f64);
+    let exact = lru_hit_ratio(&requests, KEYS);
+    assert!(all.low < exact && exact <= all.high, "{all:?}, {exact}");
+    assert!(!answer.order.satisfies_goal && answer.order.database_per_s.low < 10.0);
+    let note = &answer.notes[0];
+    assert!(
+        note.starts_with("The server evicts keys") && note.contains("--with-log"),
+        "{note}"
+    );
+}
+
+/// Something that happens to a key in the generated traffic.
+enum Event {
+    Read,
+    Write,
+    Expire,
+}
+
+/// Sends reads to a cache without a size limit. Each miss is followed by a write, and the key expires 5 seconds later. Calls
+/// `observe` for everything that happens to a key, and returns the hit ratio.
+fn with_expirations(requests: &[(u64, u32)], mut observe: impl FnMut(u64, u32, Event)) -> f64 {
+    let mut expirations = std::collections::VecDeque::new();
+    let mut is_cached = vec![false; KEYS];
+    let mut hits = 0;
+    for (at_ms, key) in requests {
+        while let Some((expires_ms, expired)) =
+            expirations.pop_front_if(|(time, _)| *time <= *at_ms)
+        {
+            is_cached[expired as usize] = false;
+            observe(expires_ms, expired, Event::Expire);
+        }
+        observe(*at_ms, *key, Event::Read);
+        if std::mem::replace(&mut is_cached[*key as usize], true) {
+            hits += 1;
+        } else {
+            observe(*at_ms, *key, Event::Write);
+            expirations.push_back((at_ms + 5000, *key));
+        }
+    }
+    f64::from(hits) / requests.len() as f64
+}
+
+#[test]
+fn expired_keys_miss_in_a_cache_of_any_size() {
+    let sale: Vec<(u64, u32)> = (0..).zip(shop(400_000)).collect();
+    let quarter = sale.iter().filter(|(at_ms, _)| at_ms * 7919 % 1009 < 252);
+    let today: Vec<(u64, u32)> = quarter.copied().collect();
+    let exact_sale = with_expirations(&sale, |_, _, _| {});
+    let mut profile = UsageProfile::new(4.0);
+    let exact_today = with_expirations(&today, |at_ms, key, event| {
+        if matches!(event, Event::Expire) {
+            return profile.remove(key);
+        }
+        let access = Access {
+            key,
+            bytes: KEY_BYTES,
+            similar_bytes: 0,
+            growth: KeyGrowth::Same,
+            is_read: matches!(event, Event::Read),
+        };
+        profile.request(at_ms, access);
+    });
+    let answer = plan(&Source::Requests(profile.finish().unwrap()), &request(4.0)).unwrap();
+    for (curve, exact) in [(&answer.today, exact_today), (&answer.sale, exact_sale)] {
+        let best = with_keys(curve, f64::INFINITY).value;
+        assert!((best - exact).abs() < 0.03, "{best}, {exact}");
+    }
+}
+
+#[test]
+fn missing_data_are_errors_that_say_what_to_do() {
+    let mut profile = UsageProfile::new(6.0);
+    let mut access = Access {
+        key: 0,
+        bytes: 0,
+        similar_bytes: 0,
+        growth: KeyGrowth::Same,
+        is_read: true,
+    };
+    profile.request(0, access);
+    let short = profile.clone().finish().unwrap_err().to_string();
+    assert!(
+        short.contains("has 1 requests") && short.contains("at least 3,000"),
+        "{short}"
+    );
+    for key in 0..5000 {
+        access.key = key;
+        profile.request(0, access);
+    }
+    let sizes = profile.clone().finish().unwrap_err().to_string();
+    assert!(sizes.contains("for 100% of its keys") && sizes.contains("--sizes keys.json"));
+    access.bytes = 100;
+    for key in 0..5000 {
+        access.key = key;
+        profile.request(0, access);
+    }
+    let mut writes = UsageProfile::new(1.0);
+    for _ in 0..5000 {
+        let is_read = false;
+        writes.request(0, Access { is_read, ..access });
+    }
+    let writes = writes.finish().unwrap_err().to_string();
+    assert!(writes.contains("has 0 reads"), "{writes}");
+    let source = Source::Requests(profile.finish().unwrap());
+    let rate = plan(&source, &request(6.0)).unwrap_err().to_string();
+    assert!(rate.contains("--rate"), "{rate}");
+    let factor = plan(&source, &request(0.5)).unwrap_err().to_string();
+    assert!(factor.contains("0.5; it must be from 1 to 100"), "{factor}");
+
+    let mut idle = sample(&shop(20_000));
+    let source = Source::Keys(SampledKeys::new(&idle, |_| KeyGrowth::Same).unwrap());
+    let quiet = PlanRequest {
+        requests_per_s: Some(10.0),
+        ..request(6.0)
+    };
+    let rate = plan(&source, &quiet).unwrap_err().to_string();
+    assert!(rate.contains("given as 10 per second"), "{rate}");
+    for key in &mut idle.sampled {
+        key.idle_s = None;
+    }
+    idle.maxmemory_policy = "allkeys-lfu".to_owned();
+    let idle = SampledKeys::new(&idle, |_| KeyGrowth::Same)
+        .unwrap_err()
+        .to_string();
+    assert!(
+        idle.contains("policy `allkeys-lfu`") && idle.contains("with MONITOR"),
+        "{idle}"
+    );
+}
+
+#[test]
+fn a_sample_without_todays_misses_is_no_answer() {
+    let message = |change: fn(&mut KeySample)| {
+        let mut sample = sample(&shop(20_000));
+        change(&mut sample);
+        let keys = SampledKeys::new(&sample, |_| KeyGrowth::Same);
+        keys.err().map(|error| error.to_string())
+    };
+    let asked = |message: Option<String>| message.is_some_and(|text| text.contains("--hit-ratio"));
+    assert_eq!(message(|_| ()), None);
+    assert!(asked(message(|dump| dump.maxmemory_bytes = None)));
+    let full = message(|full| full.maxmemory_bytes = Some(full.dataset_bytes));
+    assert!(
+        full.as_ref()
+            .is_some_and(|text| !text.contains("maxmemory"))
+    );
+    assert!(asked(full));
+    assert!(asked(message(|expiring| {
+        for key in &mut expiring.sampled {
+            key.ttl_s = Some(30.0);
+        }
+    })));
+    let modified = message(|sample| sample.maxmemory_policy = "allkeys-lrm".to_owned()).unwrap();
+    assert!(
+        modified.contains("`allkeys-lrm`") && modified.contains("--monitor"),
+        "{modified}"
+    );
+}
+
+#[test]
+fn keys_that_are_only_read_need_sizes() {
+    let profile = |similar_bytes: u32| {
+        let mut profile = UsageProfile::new(1.0);
+        for (at_ms, number) in (0..20_000).enumerate() {
+            let is_read = number % 2 == 0;
+            let access = Access {
+                key: number % 1000,
+                bytes: if is_read { 0 } else { KEY_BYTES },
+                similar_bytes,
+                growth: KeyGrowth::Same,
+                is_read,
+            };
+            profile.request(at_ms as u64, access);
+        }
+        profile.finish()
+    };
+    let message = profile(0).unwrap_err().to_string();
+    assert!(message.starts_with("for 50% of its keys"), "{message}");
+    let source = Source::Requests(profile(15_000).unwrap());
+    let mean_key_bytes = plan(&source, &request(1.0)).unwrap().basis.mean_key_bytes;
+    let expected = f64::midpoint(15_000.0, f64::from(KEY_BYTES));
+    assert!((mean_key_bytes - expected).abs() < 1e-6, "{mean_key_bytes}");
+}
+
+#[test]
+fn the_network_carries_large_values_as_often_as_they_are_requested() {
+    let mut profile = UsageProfile::new(1.0);
+    for (at_ms, number) in (0..60_000).enumerate() {
+        let is_offer = number % 2 == 0;
+        let access = Access {
+            key: if is_offer { number / 2 % 50 } else { number },
+            bytes: if is_offer { 100_000 } else { 200 },
+            similar_bytes: 0,
+            growth: KeyGrowth::Same,
+            is_read: true,
+        };
+        profile.request(at_ms as u64, access);
+    }
+    let source = Source::Requests(profile.finish().unwrap());
+    let prices = "name,memory,price,network\nslow,64 MB,1,300\nfast,64 MB,2,1000\n";
+    let request = PlanRequest {
+        node_types: read_price_list(prices).unwrap(),
+        database_limit_per_s: Some(900.0),
+        ..request(1.0)
+    };
+    let answer = plan(&source, &request).unwrap();
+    // 500 offers per second with 0.8 Mbit each.
+    let mbit_per_s = answer.order.busiest_master_mbit_per_s;
+    assert!((mbit_per_s - 400.0).abs() < 5.0, "{:?}", answer.order);
+    let note = answer.notes.iter().find(|note| note.contains("type slow"));
+    assert!(note.is_some_and(|note| note.contains("the node can serve 300")));
+}
+
+#[test]
+fn many_requests_need_several_masters() {
+    let source = profile(&shop(60_000), 6.0, KeyGrowth::Same);
+    let busy = |requests_per_s: f64| PlanRequest {
+        requests_per_s: Some(requests_per_s),
+        ..request(6.0)
+    };
+    assert_eq!(plan(&source, &busy(10_000.0)).unwrap().order.masters, 1);
+    let order = plan(&source, &busy(30_000.0)).unwrap().order;
+    assert!(
+        order.masters >= 3 && order.busiest_master_per_s <= 80_000.0,
+        "{order:?}"
+    );
+    let impossible = plan(&source, &busy(1e9)).unwrap_err().to_string();
+    assert!(
+        impossible.contains("keep the most popular keys in the application"),
+        "{impossible}"
+    );
+}
+
+#[test]
+fn a_sample_that_contradicts_its_hit_ratio_gets_no_order() {
+    let mut full = sample(&shop(60_000));
+    full.sampled.retain(|key| key.idle_s < Some(8.0));
+    full.keys = full.sampled.len() as u64;
+    full.dataset_bytes = full.keys * u64::from(KEY_BYTES);
+    (full.maxmemory_bytes, full.hit_ratio) = (Some(full.dataset_bytes), Some(0.999));
+    let keys = SampledKeys::new(&full, |_| KeyGrowth::Same).unwrap();
+    let answer = plan(&Source::Keys(keys), &request(4.0)).unwrap();
+    assert!(!answer.order.satisfies_goal);
+    assert!(
+        answer.notes[0].starts_with("Order nothing by this answer: a hit ratio of 99.9%"),
+        "{:?}",
+        answer.notes
+    );
+}
+
+#[test]
+fn the_model_has_the_reads_of_today_and_of_the_sale() {
+    let capture = Capture::from(sample(&shop(60_000)));
+    let sources = Sources {
+        log: None,
+        capture: Some(&capture),
+        is_dump: false,
+        is_for_sizes: false,
+        given: Given::default(),
+        server: ServerMemory::Redis82.into(),
+        convert: |_, _, _, _| None,
+        options: &|_| PatternOptions::default(),
+    };
+    let fitted = Fitted::new(&sources, 4.0).unwrap();
+    let planned = plan_with(&sources, &fitted, &request(4.0), &Wishes::default()).unwrap();
+    for (model, reads_per_s) in [(fitted.model(), 1000.0), (planned.sale, 4000.0)] {
+        let classes = model.patterns.iter().flat_map(|pattern| &pattern.classes);
+        let touches: f64 = classes.map(|class| class.all_touches_per_s()).sum();
+        assert!((touches / reads_per_s - 1.0).abs() < 0.03, "{touches}");
+    }
+}

@@ -1,0 +1,223 @@
+//! Picks one member of the fit as a [`Model`], from which traffic can be generated.
+
+use super::access_log::KeyGrowth;
+use super::fitted::{Fitted, FittedPattern};
+use super::forecast::Forecast;
+use super::model::members::{MEMBERS, Members};
+use super::model::{Class, Model, Pattern, Usage};
+use super::policy::Policy;
+use crate::model::server_memory::ServerVersion;
+
+/// A class is left out if it has less than this share of the touches of its pattern, unless its keys are a fixed set.
+const TOUCHES_MIN: f64 = 2e-5;
+/// A key that is touched this often per second is always in the cache, so the fit does not depend on its exact rate.
+const HOT: f64 = 1.0;
+/// Reads that no class explains go in equal parts to these numbers of hot keys.
+const HOT_KEYS: [f64; 3] = [8.0, 24.0, 72.0];
+
+/// Today's cache, as far as the sources show it.
+pub(crate) struct TodayCache {
+    pub(crate) server: ServerVersion,
+    pub(crate) policy: Policy,
+    /// The room for keys; absent without a limit.
+    pub(crate) bytes: Option<u64>,
+    /// For how many seconds it keeps a key that is not used.
+    pub(crate) age_s: f64,
+}
+
+impl Fitted {
+    pub(crate) fn cache(&self) -> TodayCache {
+        let limit = self.maxmemory_bytes.filter(|bytes| *bytes > 0);
+        let room = limit.map(|bytes| bytes.saturating_sub(self.other_bytes.unwrap_or(0)));
+        let stored = self.check.memory_bytes.unwrap_or(0.0) as u64;
+        TodayCache {
+            server: self.server,
+            policy: self.scenario(1.0).policy,
+            bytes: room.map(|room| room.max(stored)),
+            age_s: self.age_s,
+        }
+    }
+
+    /// Returns today's traffic at its busiest time.
+    pub(crate) fn model(&self) -> Model {
+        let bytes = self.check.memory_bytes.unwrap_or(f64::INFINITY);
+        self.model_of(&self.forecast(&self.scenario(1.0)), bytes)
+    }
+
+    /// Returns the traffic of a forecast, by the member whose misses with `bytes` of memory are nearest to the median.
+    pub(super) fn model_of(&self, forecast: &Forecast, bytes: f64) -> Model {
+        let mut distance = Members::ZERO;
+        for place in 0..self.patterns.len() {
+            for size in [bytes / 2.0, bytes] {
+                let misses = forecast.of_pattern(place, size, |row| &row.misses_per_s);
+                let median = misses.median();
+                distance.add_scaled(1.0, &Members::of(|member| (misses[member] - median).abs()));
+            }
+        }
+        let member = (0..MEMBERS)
+            .min_by(|a, b| distance[*a].total_cmp(&distance[*b]))
+            .unwrap_or(0);
+        let factor = forecast.scenario.factor * self.today.busier;
+        let other_misses_per_s = self.other_misses.median() * factor;
+        let by_ttl = self
+            .patterns
+            .iter()
+            .enumerate()
+            .map(|(place, one)| self.patterns_of(forecast, (place, one), member));
+        let mut by_ttl: Vec<Vec<Pattern>> = by_ttl.collect();
+        let reads = |parts: &[Pattern]| parts.iter().map(Pattern::reads_per_s).sum::<f64>();
+        // A sample does not show the reads of each pattern. Those that it leaves unexplained go to the catalogues.
+        let is_shared =
+            |parts: &[Pattern]| parts.iter().any(|one| one.growth != KeyGrowth::PerVisitor);
+        let has_shared = by_ttl.iter().any(|parts| is_shared(parts));
+        let weight = |parts: &[Pattern]| {
+            if is_shared(parts) || !has_shared {
+                reads(parts)
+            } else {
+                0.0
+            }
+        };
+        let weights: f64 = by_ttl.iter().map(|parts| weight(parts)).sum();
+        let missing = forecast.reads_per_s
+            - other_misses_per_s
+            - by_ttl.iter().map(|parts| reads(parts)).sum::<f64>();
+        for (parts, fitted) in by_ttl.iter_mut().zip(&self.patterns) {
+            let has = reads(parts);
+            let logged = fitted
+                .reads_per_s
+                .filter(|_| self.patterns.len() > 1)
+                .map(|reads| reads * factor);
+            let wanted = logged.unwrap_or(has + missing * weight(parts) / weights);
+            if let Some(hot) = parts
+                .first()
+                .and_then(|part| hits_apart(part, wanted - has, wanted))
+            {
+                parts.push(hot);
+            } else if has > 0.0 && wanted > 0.0 {
+                parts
+                    .iter_mut()
+                    .for_each(|part| set_reads(part, part.reads_per_s() * wanted / has));
+            }
+        }
+        Model {
+            patterns: by_ttl
+                .into_iter()
+                .flatten()
+                .filter(|one| !one.classes.is_empty())
+                .collect(),
+            other_misses_per_s,
+        }
+    }
+
+    /// Returns a pattern once for each of its TTLs.
+    fn patterns_of(
+        &self,
+        forecast: &Forecast,
+        (place, pattern): (usize, &FittedPattern),
+        member: usize,
+    ) -> Vec<Pattern> {
+        let scenario = &forecast.scenario;
+        let (population, grid) = (scenario.population(pattern), scenario.grid(pattern, place));
+        let (growth, factor) = (
+            scenario.growth(pattern),
+            scenario.factor * self.today.busier / population.traffic,
+        );
+        let mut classes: Vec<Class> = Vec::new();
+        let (mut births, mut first_reads) = (0.0, 0.0);
+        for (rates, keys) in grid.classes.iter().zip(&population.keys) {
+            let today = Class {
+                keys: keys[member],
+                touches_per_s: rates.touches,
+                deaths_per_s: rates.deaths,
+            };
+            let class = today.grown(growth, factor);
+            births += class.keys * rates.deaths;
+            first_reads += class.keys * rates.deaths * rates.first_reads;
+            let is_same = |other: &&mut Class| {
+                (other.touches_per_s, other.deaths_per_s)
+                    == (class.touches_per_s, class.deaths_per_s)
+            };
+            match classes.iter_mut().find(is_same) {
+                Some(same) => same.keys += class.keys,
+                None => classes.push(class),
+            }
+        }
+        let least = TOUCHES_MIN
+            * classes
+                .iter()
+                .map(|class| class.all_touches_per_s())
+                .sum::<f64>();
+        classes.retain(|class| {
+            class.all_touches_per_s() > least || pattern.fixed.is_some() && class.keys >= 0.5
+        });
+        let missed = self.missed_share.max(0.5);
+        let usage = Usage {
+            first_reads: missed
+                * if births > 0.0 {
+                    first_reads / births
+                } else {
+                    grid.usage.first_reads
+                },
+            reads: missed * grid.usage.reads,
+            updates: grid.usage.updates.max(1.0 - missed),
+            ..grid.usage
+        };
+        let with_ttl = |&(ttl_s, share): &(f64, f64)| Pattern {
+            name: pattern.name.clone(),
+            growth,
+            shape: pattern.shape.clone(),
+            usage: Usage { ttl_s, ..usage },
+            is_preloaded: pattern.fixed.is_some(),
+            classes: classes
+                .iter()
+                .map(|class| Class {
+                    keys: class.keys * share,
+                    ..*class
+                })
+                .collect(),
+        };
+        grid.ttls.iter().map(with_ttl).collect()
+    }
+}
+
+/// Changes the rates of the hot keys, or adds some, so that a pattern has this number of reads per second.
+fn set_reads(pattern: &mut Pattern, wanted: f64) {
+    let missing = (wanted - pattern.reads_per_s()) / pattern.usage.reads;
+    let is_hot = |class: &Class| class.touches_per_s >= HOT.max(100.0 * class.deaths_per_s);
+    let hot = pattern.classes.iter().filter(|class| is_hot(class));
+    let hot_touches: f64 = hot.map(|class| class.keys * class.touches_per_s).sum();
+    if hot_touches > 0.0 && missing < 10.0 * hot_touches {
+        let factor = (1.0 + missing / hot_touches).max(0.25);
+        pattern
+            .classes
+            .iter_mut()
+            .filter(|class| is_hot(class))
+            .for_each(|class| class.touches_per_s *= factor);
+    } else if missing.is_finite() && missing > 0.02 * wanted {
+        pattern.classes.extend(hot_classes(missing));
+    }
+}
+
+fn hot_classes(touches_per_s: f64) -> [Class; HOT_KEYS.len()] {
+    HOT_KEYS.map(|keys| Class {
+        keys,
+        touches_per_s: touches_per_s / HOT_KEYS.len() as f64 / keys,
+        deaths_per_s: 0.0,
+    })
+}
+
+/// Returns hot keys for the `missing` reads per second of a pattern, if more touches of its own keys would mostly be writes, or
+/// reads that never store their key.
+fn hits_apart(pattern: &Pattern, missing: f64, wanted: f64) -> Option<Pattern> {
+    let usage = pattern.usage;
+    let is_unfit = usage.reads.min(usage.stores) < 0.2 && !pattern.is_preloaded;
+    (is_unfit && missing > 0.02 * wanted).then(|| Pattern {
+        usage: Usage {
+            ttl_s: usage.ttl_s,
+            renews: 1.0,
+            ..Usage::CACHE_ASIDE
+        },
+        classes: hot_classes(missing).into(),
+        ..pattern.clone()
+    })
+}

@@ -1,0 +1,227 @@
+//! Reads logs of commands, and counts for each key pattern what the application does with its keys.
+//!
+//! A log is read twice. The first pass collects the names of the keys, from which the patterns follow. The second counts the commands
+//! as they were sent, and executes them to learn what they did to the keys.
+
+mod sent;
+mod shared_words;
+mod stored;
+pub(crate) mod table;
+
+use crate::model::command_table::Command;
+use crate::model::server_memory::ServerMemory;
+use crate::model::usage::{NO_KEY, PatternUsage, Usage};
+use crate::prediction::execution::{EventKind, Executed, Execution};
+use crate::requests::key_pattern::of_traces::{KeyNames, Patterns, of_glob};
+use crate::requests::trace::{Action, Exchange, Outcome, Request, Trace};
+use sent::{SentCommand, SentCounter, is_pop};
+use shared_words::SharedWords;
+use stored::StoredCounter;
+
+/// The commands whose cost grows with the whole database.
+const DATABASE_COMMANDS: [&str; 7] = [
+    "keys", "scan", "flushdb", "flushall", "swapdb", "save", "bgsave",
+];
+/// Further arguments of KEYS and SCAN are counted together.
+const GLOBS_MAX: usize = 1000;
+
+/// A log of commands.
+pub(crate) struct Log<'a> {
+    pub(crate) file: String,
+    pub(crate) open: &'a dyn Fn() -> Result<Trace, String>,
+}
+
+/// Reads up to `limit` records of one log, or of two that get the same patterns. Where only one of two shows round trips and replies,
+/// these are not used, so that both are counted alike.
+pub(crate) fn read<const N: usize>(logs: &[Log<'_>; N], limit: u64) -> Result<[Usage; N], String> {
+    let (mut names, mut keys, mut are_recorded) = (KeyNames::default(), Vec::new(), true);
+    let shared = match &logs[..] {
+        [first, second] => SharedWords::of([&(first.open)()?, &(second.open)()?]),
+        _ => SharedWords::All,
+    };
+    for (index, log) in logs.iter().enumerate() {
+        let (trace, _) = for_each_command(log, &shared, limit, &mut |words, _, _| {
+            if let Some(command) = Command::of(words).filter(|one| one.find_keys(words, &mut keys))
+            {
+                for name in keys.iter().filter_map(|place| words.get(*place)) {
+                    names.add(name, &shared.comparable(name), command.name, index > 0);
+                }
+            }
+        })?;
+        are_recorded &= trace.is_recorded();
+    }
+    let patterns = names.patterns();
+    let mut all = [(); N].map(|()| Usage::default());
+    for (usage, log) in all.iter_mut().zip(logs) {
+        *usage = count(log, &shared, limit, &patterns, are_recorded)?;
+    }
+    Ok(all)
+}
+
+/// Returns the trace, and whether it has more than `limit` records.
+fn for_each_command(
+    log: &Log<'_>,
+    shared: &SharedWords,
+    limit: u64,
+    tell: &mut impl FnMut(&[Vec<u8>], &Request<'_>, &Exchange<'_>),
+) -> Result<(Trace, bool), String> {
+    let (mut trace, mut left) = ((log.open)()?, limit);
+    shared.restore_in(&mut trace);
+    while let Some((request, exchange)) =
+        trace.next_exchange().map_err(|error| error.to_string())?
+    {
+        if left == 0 {
+            return Ok((trace, true));
+        }
+        left -= 1;
+        if let Action::Command(words) = request.action {
+            tell(words, &request, &exchange);
+        }
+    }
+    Ok((trace, false))
+}
+
+fn count(
+    log: &Log<'_>,
+    shared: &SharedWords,
+    limit: u64,
+    patterns: &Patterns,
+    has_round_trips: bool,
+) -> Result<Usage, String> {
+    let mut counter = Counter {
+        usage: Usage::default(),
+        shared,
+        sent: SentCounter::new(patterns),
+        stored: StoredCounter::new(patterns),
+        keys: Vec::new(),
+    };
+    let mut execution = Execution::new(ServerMemory::Redis82);
+    let (trace, is_shortened) =
+        for_each_command(log, shared, limit, &mut |words, request, exchange| {
+            let mut exchange = *exchange;
+            if !has_round_trips {
+                exchange.round_trip = None;
+                exchange
+                    .reply
+                    .take_if(|reply| reply.outcome != Outcome::Error);
+            }
+            counter.count_sent(words, request, &exchange);
+            execution.accept(request, &exchange, &mut |executed| {
+                counter.count_executed(executed)
+            });
+        })?;
+    execution.finish(&mut |executed| counter.count_executed(executed));
+    counter.sent.finish();
+    counter.stored.finish();
+    let names = patterns.names().iter().map(String::as_str).chain([NO_KEY]);
+    let counts = counter.sent.sent.into_iter().zip(counter.stored.stored);
+    let all = names
+        .zip(counts)
+        .enumerate()
+        .map(|(index, (name, (sent, stored)))| PatternUsage {
+            name: name.to_owned(),
+            has_random_keys: patterns.has_random_keys(index),
+            sent,
+            stored,
+        });
+    let coverage = execution.coverage();
+    Ok(Usage {
+        file: log.file.clone(),
+        is_recorded: trace.is_recorded(),
+        is_shortened,
+        has_unknown_words: (patterns.names().iter()).any(|name| shared.lacks_word_of(name)),
+        gaps: trace.gaps().filter(|_| !is_shortened),
+        exit_code: trace.exit_code(),
+        left_out: coverage
+            .sentence()
+            .filter(|_| coverage.left_out_share() > 0.0),
+        left_out_share: coverage.left_out_share(),
+        round_trips: counter.sent.round_trips,
+        patterns: all.collect(),
+        sequences: counter.sent.sequences,
+        ..counter.usage
+    })
+}
+
+struct Counter<'a> {
+    usage: Usage,
+    shared: &'a SharedWords,
+    sent: SentCounter<'a>,
+    stored: StoredCounter<'a>,
+    keys: Vec<usize>,
+}
+
+impl Counter<'_> {
+    fn count_sent(&mut self, words: &[Vec<u8>], request: &Request<'_>, exchange: &Exchange<'_>) {
+        self.usage.commands += u64::from(!exchange.is_in_script);
+        let Some(command) = Command::of(words) else {
+            return;
+        };
+        if !command.find_keys(words, &mut self.keys) {
+            self.keys.clear();
+        }
+        let error = exchange
+            .reply
+            .as_ref()
+            .filter(|reply| reply.outcome == Outcome::Error);
+        let error = error.map(|reply| reply.error.as_str());
+        // The client sends the script itself next. How often that happens depends on what the server had loaded before.
+        if error == Some("NOSCRIPT") {
+            return;
+        }
+        self.sent.count(&SentCommand {
+            at_ns: request.at_ns,
+            database: request.database,
+            connection: exchange.connection,
+            round_trip: exchange.round_trip,
+            is_in_script: exchange.is_in_script,
+            command,
+            words,
+            keys: &self.keys,
+            error,
+        });
+        if self.keys.is_empty() && DATABASE_COMMANDS.contains(&command.name) {
+            self.count_database_command(command, words, request.database);
+        }
+    }
+
+    fn count_database_command(
+        &mut self,
+        command: &'static Command,
+        words: &[Vec<u8>],
+        database: u32,
+    ) {
+        let glob = match command.name {
+            "keys" => words.get(1),
+            _ => words
+                .iter()
+                .skip_while(|word| !word.eq_ignore_ascii_case(b"match"))
+                .nth(1),
+        };
+        let calls = &mut self.usage.database_commands;
+        let mut call = (
+            command.name,
+            glob.map_or(String::new(), |glob| of_glob(&self.shared.comparable(glob))),
+        );
+        if calls.len() >= GLOBS_MAX && !calls.contains_key(&call) {
+            call.1.clear();
+        }
+        *calls.entry(call).or_default() += 1;
+        if command.name.starts_with("flush") {
+            self.usage.flushes += 1;
+            self.sent
+                .flush((command.name == "flushdb").then_some(database));
+        }
+    }
+
+    fn count_executed(&mut self, executed: &Executed<'_>) {
+        self.stored.count(executed);
+        if is_pop(executed.command.command) {
+            let mut kinds = executed.events.iter().map(|event| event.kind);
+            let has_taken =
+                kinds.any(|kind| matches!(kind, EventKind::Changed(_) | EventKind::Removed));
+            self.sent
+                .note_pop(executed.command.exchange.connection, !has_taken);
+        }
+    }
+}

@@ -1,0 +1,404 @@
+//! Counts the commands and round trips of each pattern.
+
+use std::collections::HashMap;
+
+use crate::model::command_table::{Command, Flag};
+use crate::model::usage::{Batch, Sent, Step};
+use crate::requests::key_pattern::of_traces::Patterns;
+
+/// A client may write a longer pipeline in pieces, and get replies between them.
+const PIECE_BYTES_MIN: usize = 4096;
+/// A key is used again if at most so many round trips lie between the uses.
+const REPEATED_WITHIN: u64 = 3;
+/// A worker that sends more commands between two pops on an empty queue is not idle.
+const IDLE_COMMANDS_MAX: usize = 32;
+/// A client that sends the same read so often, with pauses of [`PAUSE_NS_MIN`], is waiting.
+const PAUSES_MIN: u64 = 4;
+const PAUSE_NS_MIN: u64 = 5_000_000;
+const SEQUENCES_MAX: usize = 100_000;
+/// A log has no ends of connections, so all are forgotten when there are so many.
+const CONNECTIONS_MAX: usize = 100_000;
+const ERROR_KINDS_MAX: usize = 20;
+
+/// A command as a client has sent it, or as a script has executed it.
+pub(super) struct SentCommand<'a> {
+    pub(super) at_ns: u64,
+    pub(super) database: u32,
+    pub(super) connection: u64,
+    /// Without it, each command is a round trip, and so is each transaction.
+    pub(super) round_trip: Option<u64>,
+    pub(super) is_in_script: bool,
+    pub(super) command: &'static Command,
+    pub(super) words: &'a [Vec<u8>],
+    /// The indices of the keys in `words`.
+    pub(super) keys: &'a [usize],
+    /// The first word of the reply, if that is an error.
+    pub(super) error: Option<&'a str>,
+}
+
+#[derive(Default)]
+struct Connection {
+    /// The number of round trips with keys so far.
+    serial: u64,
+    recorded_round_trip: Option<u64>,
+    is_in_transaction: bool,
+    /// The bytes that were sent since the last reply.
+    piece_bytes: usize,
+    /// What the current round trip has used: patterns, commands and numbers of keys.
+    uses: Vec<(usize, &'static Command, u64)>,
+    commands: u64,
+    previous: Step,
+    /// Whether `previous` describes the current round trip.
+    has_step: bool,
+    writes: u64,
+    /// The patterns that were used since a pop has found nothing.
+    since_empty_pop: Option<Vec<usize>>,
+}
+
+/// The uses of a key since the last flush.
+#[derive(Default)]
+struct KeyUses {
+    pattern: usize,
+    round_trips: u64,
+    /// The connection that has used the key last, and its serial number at that time.
+    last: (u64, u64),
+    visit_round_trips: u64,
+    visit_commands: u64,
+    reader: Option<Reader>,
+}
+
+/// A connection that may be waiting for a key to change.
+struct Reader {
+    connection: u64,
+    command: &'static str,
+    /// The connection's writes at its last read. A client that writes is not waiting.
+    writes: u64,
+    at_ns: u64,
+    repeats: u64,
+    pauses: u64,
+    has_changed: bool,
+}
+
+pub(super) struct SentCounter<'a> {
+    patterns: &'a Patterns,
+    /// For each pattern, and then for the commands without keys.
+    pub(super) sent: Vec<Sent>,
+    pub(super) round_trips: u64,
+    pub(super) sequences: HashMap<[Step; 2], u64>,
+    connections: HashMap<u64, Connection>,
+    /// By database and number of the name.
+    keys: HashMap<u32, HashMap<usize, KeyUses>>,
+    /// The commands of each name in the whole trace.
+    commands_of_names: Vec<u64>,
+}
+
+impl<'a> SentCounter<'a> {
+    pub(super) fn new(patterns: &'a Patterns) -> Self {
+        let sent = std::iter::repeat_with(Sent::default).take(patterns.names().len() + 1);
+        Self {
+            patterns,
+            sent: sent.collect(),
+            round_trips: 0,
+            sequences: HashMap::new(),
+            connections: HashMap::new(),
+            keys: HashMap::new(),
+            commands_of_names: vec![0; patterns.keys() + 1],
+        }
+    }
+
+    pub(super) fn count(&mut self, one: &SentCommand<'_>) {
+        if self.connections.len() >= CONNECTIONS_MAX {
+            self.end_connections();
+        }
+        let mut connection = self.connections.remove(&one.connection).unwrap_or_default();
+        if !one.is_in_script {
+            if !self.continues_round_trip(&mut connection, one) {
+                self.end_round_trip(&mut connection);
+                self.round_trips += 1;
+            }
+            match one.command.name {
+                "multi" => connection.is_in_transaction = true,
+                "exec" | "discard" | "reset" => connection.is_in_transaction = false,
+                _ if one.keys.is_empty() => self.count_keyless(&mut connection, one),
+                _ => connection.commands += 1,
+            }
+        }
+        // Patterns that the command has used already. Nearly always there is one.
+        let (mut previous, mut others) = (None, Vec::new());
+        for name in one.keys.iter().filter_map(|place| one.words.get(*place)) {
+            let (number, pattern) = self.patterns.of(name);
+            let is_first = previous != Some(pattern) && !others.contains(&pattern);
+            if is_first {
+                others.extend(previous.replace(pattern));
+                self.count_command(&mut connection, one, pattern);
+            }
+            self.count_name(name, number, pattern);
+            if !one.is_in_script {
+                self.count_key(&mut connection, one, number, pattern);
+            }
+        }
+        connection.writes += u64::from(one.command.has(Flag::Write));
+        self.connections.insert(one.connection, connection);
+    }
+
+    fn continues_round_trip(&self, connection: &mut Connection, one: &SentCommand<'_>) -> bool {
+        let Some(number) = one.round_trip else {
+            return connection.is_in_transaction;
+        };
+        let bytes = one.words.iter().map(Vec::len).sum();
+        if connection.recorded_round_trip.replace(number) == Some(number) {
+            connection.piece_bytes += bytes;
+            return true;
+        }
+        let was_long = std::mem::replace(&mut connection.piece_bytes, bytes) >= PIECE_BYTES_MIN;
+        let name = one.keys.first().and_then(|place| one.words.get(*place));
+        let is_alike = |name: &Vec<u8>| {
+            let pattern = self.patterns.of(name).1;
+            let mut uses = connection.uses.iter();
+            uses.any(|(used, command, _)| *used == pattern && command.name == one.command.name)
+        };
+        was_long && (connection.is_in_transaction || name.is_some_and(is_alike))
+    }
+
+    fn count_keyless(&mut self, connection: &mut Connection, one: &SentCommand<'_>) {
+        let command = one.command;
+        // How often a client logs in and loads scripts depends on the number of its connections.
+        let is_setup = connection.serial == 0
+            || command.has(Flag::Connection)
+            || command.has(Flag::Scripting)
+            || command.name.starts_with("client");
+        if !is_setup {
+            let pattern = self.sent.len() - 1;
+            self.count_command(connection, one, pattern);
+            self.note_step(connection, command, pattern, false);
+            add_use(connection, pattern, command);
+            connection.commands += 1;
+        }
+    }
+
+    fn count_command(
+        &mut self,
+        connection: &mut Connection,
+        one: &SentCommand<'_>,
+        pattern: usize,
+    ) {
+        let sent = &mut self.sent[pattern];
+        sent.is_used_by_scripts |= one.is_in_script || one.command.has(Flag::Scripting);
+        sent.is_of_idle_worker |= one.command.has(Flag::Blocking);
+        let idle = &mut connection.since_empty_pop;
+        idle.take_if(|patterns| patterns.len() >= IDLE_COMMANDS_MAX);
+        idle.iter_mut().for_each(|patterns| patterns.push(pattern));
+        if one.is_in_script {
+            sent.commands_in_scripts += 1;
+            return;
+        }
+        sent.commands += 1;
+        let uses = sent.by_command.entry(one.command.name).or_default();
+        uses.commands += 1;
+        uses.is_write = one.command.has(Flag::Write);
+        if let Some(error) = one.error.filter(|_| sent.errors.len() < ERROR_KINDS_MAX) {
+            *sent.errors.entry(error.to_owned()).or_default() += 1;
+        }
+    }
+
+    fn count_name(&mut self, name: &[u8], number: usize, pattern: usize) {
+        let (sent, commands) = (&mut self.sent[pattern], &mut self.commands_of_names[number]);
+        sent.keys += u64::from(*commands == 0);
+        *commands += 1;
+        let (hottest, most) = sent.hottest.get_or_insert_default();
+        if *commands > *most {
+            name.clone_into(hottest);
+            *most = *commands;
+        }
+    }
+
+    fn count_key(
+        &mut self,
+        connection: &mut Connection,
+        one: &SentCommand<'_>,
+        number: usize,
+        pattern: usize,
+    ) {
+        let no_key = self.sent.len() - 1;
+        if connection.uses.iter().all(|(used, ..)| *used == no_key) {
+            connection.serial += 1;
+        }
+        add_use(connection, pattern, one.command);
+        let sent = &mut self.sent[pattern];
+        let key = self.keys.entry(one.database).or_default().entry(number);
+        let key = key.or_insert_with(|| KeyUses {
+            pattern,
+            ..KeyUses::default()
+        });
+        let is_same_connection = key.round_trips > 0 && key.last.0 == one.connection;
+        let distance = is_same_connection.then(|| connection.serial.wrapping_sub(key.last.1));
+        if distance.is_none_or(|distance| distance > 1) {
+            key.end_visit(sent);
+        }
+        let is_new_round_trip = u64::from(distance != Some(0));
+        key.round_trips += is_new_round_trip;
+        key.visit_round_trips += is_new_round_trip;
+        key.visit_commands += 1;
+        key.last = (one.connection, connection.serial);
+        sent.key_uses += 1;
+        sent.polls += key.polls(one, connection.writes, distance == Some(1));
+        let is_repeated = distance.is_some_and(|distance| distance <= REPEATED_WITHIN + 1);
+        self.note_step(connection, one.command, pattern, is_repeated);
+    }
+
+    fn note_step(
+        &mut self,
+        connection: &mut Connection,
+        command: &'static Command,
+        pattern: usize,
+        is_repeated: bool,
+    ) {
+        if std::mem::replace(&mut connection.has_step, true) {
+            return;
+        }
+        let step = Step {
+            command: command.name,
+            pattern,
+            is_repeated,
+        };
+        let sequence = [std::mem::replace(&mut connection.previous, step), step];
+        if self.sequences.len() < SEQUENCES_MAX || self.sequences.contains_key(&sequence) {
+            *self.sequences.entry(sequence).or_default() += 1;
+        }
+    }
+
+    fn end_round_trip(&mut self, connection: &mut Connection) {
+        let uses = &connection.uses;
+        let is_batch = uses.iter().map(|(_, _, keys)| keys).sum::<u64>() > 1;
+        for (index, &(pattern, command, keys)) in uses.iter().enumerate() {
+            let sent = &mut self.sent[pattern];
+            sent.round_trips += u64::from(uses[..index].iter().all(|(used, ..)| *used != pattern));
+            let counts = sent.by_command.entry(command.name).or_default();
+            if !is_batch {
+                counts.alone += keys;
+                continue;
+            }
+            counts.batched += keys;
+            let batch = Batch {
+                command: command.name,
+                keys,
+                is_pipeline: connection.commands > 1,
+            };
+            *sent.batches.entry(batch).or_default() += 1;
+        }
+        connection.uses.clear();
+        (connection.commands, connection.has_step) = (0, false);
+    }
+
+    /// Notes that `connection` has tried to take an element from a queue.
+    pub(super) fn note_pop(&mut self, connection: u64, is_empty: bool) {
+        let Some(connection) = self.connections.get_mut(&connection) else {
+            return;
+        };
+        let between = std::mem::replace(&mut connection.since_empty_pop, is_empty.then(Vec::new));
+        if is_empty {
+            let uses = connection
+                .uses
+                .iter()
+                .filter(|(_, command, _)| is_pop(command) || command.has(Flag::Scripting));
+            let queues = uses.map(|(pattern, ..)| *pattern);
+            for pattern in between.into_iter().flatten().chain(queues) {
+                self.sent[pattern].is_of_idle_worker = true;
+            }
+        }
+    }
+
+    /// Ends the uses of the keys in `database`, or in all databases.
+    pub(super) fn flush(&mut self, database: Option<u32>) {
+        let is_flushed = |number: &u32, _: &mut _| database.is_none_or(|one| one == *number);
+        for (_, keys) in self.keys.extract_if(is_flushed) {
+            for mut key in keys.into_values() {
+                let sent = &mut self.sent[key.pattern];
+                key.end_visit(sent);
+                sent.round_trips_per_key.add(key.round_trips);
+            }
+        }
+    }
+
+    fn end_connections(&mut self) {
+        for mut connection in std::mem::take(&mut self.connections).into_values() {
+            self.end_round_trip(&mut connection);
+        }
+    }
+
+    pub(super) fn finish(&mut self) {
+        self.end_connections();
+        self.flush(None);
+    }
+}
+
+/// Whether `command` takes elements from a queue.
+pub(super) fn is_pop(command: &Command) -> bool {
+    command.has(Flag::Blocking) || command.name.contains("pop") || command.name == "lmove"
+}
+
+fn add_use(connection: &mut Connection, pattern: usize, command: &'static Command) {
+    let mut uses = connection.uses.iter_mut().rev();
+    match uses.find(|(used, by, _)| *used == pattern && by.name == command.name) {
+        Some((.., keys)) => *keys += 1,
+        None => connection.uses.push((pattern, command, 1)),
+    }
+}
+
+impl KeyUses {
+    fn end_visit(&mut self, sent: &mut Sent) {
+        if self.visit_commands > 0 {
+            sent.round_trips_per_visit.add(self.visit_round_trips);
+            sent.commands_per_visit.add(self.visit_commands);
+        }
+        (self.visit_round_trips, self.visit_commands) = (0, 0);
+    }
+
+    /// Returns how many reads `one` shows to have been polls: they were repeated until another connection changed the key, or after
+    /// pauses with nothing between them.
+    fn polls(&mut self, one: &SentCommand<'_>, writes: u64, is_next_round_trip: bool) -> u64 {
+        let is_own = |reader: &Reader| reader.connection == one.connection;
+        if !one.command.has(Flag::Readonly) {
+            self.reader.take_if(|reader| is_own(reader));
+            self.reader
+                .iter_mut()
+                .for_each(|reader| reader.has_changed = true);
+            return 0;
+        }
+        match &mut self.reader {
+            Some(reader)
+                if is_own(reader)
+                    && reader.command == one.command.name
+                    && reader.writes == writes =>
+            {
+                let pause_ns = one
+                    .at_ns
+                    .saturating_sub(std::mem::replace(&mut reader.at_ns, one.at_ns));
+                let has_paused = is_next_round_trip && pause_ns >= PAUSE_NS_MIN;
+                reader.pauses = if has_paused { reader.pauses + 1 } else { 0 };
+                reader.repeats += 1;
+                if !std::mem::take(&mut reader.has_changed) && reader.pauses < PAUSES_MIN {
+                    return 0;
+                }
+                // With a pool of connections, one often reads what another has just written.
+                match std::mem::take(&mut reader.repeats) {
+                    1 if reader.pauses < PAUSES_MIN => 0,
+                    repeats => repeats,
+                }
+            }
+            Some(reader) if !is_own(reader) && reader.repeats > 0 => 0,
+            reader => {
+                *reader = Some(Reader {
+                    connection: one.connection,
+                    command: one.command.name,
+                    writes,
+                    at_ns: one.at_ns,
+                    repeats: 0,
+                    pauses: 0,
+                    has_changed: false,
+                });
+                0
+            }
+        }
+    }
+}

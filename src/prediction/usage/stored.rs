@@ -1,0 +1,244 @@
+//! Counts what happens to the keys of each pattern in the server: lookups, sizes and TTLs.
+
+use crate::model::command_table::{Flag, Miss};
+use crate::model::usage::Stored;
+use crate::prediction::execution::{EventKind, Executed, KeyState, Keys};
+use crate::requests::key_pattern::of_traces::Patterns;
+use crate::requests::trace::Outcome;
+use crate::requests::trace::replayed::Replayed;
+
+/// The time between sending a command and executing it can move a deadline by so much.
+const SAME_DEADLINE_MS: u64 = 2;
+
+/// A key from its creation to its removal.
+#[derive(Debug, Default)]
+struct Life {
+    bytes: u64,
+    most_bytes: u64,
+    /// The bytes of a string.
+    length: u64,
+    deadline_ms: Option<u64>,
+    /// Whether the last write has removed the TTL. The next command may set it again.
+    has_just_lost_ttl: bool,
+    has_lost_ttl: bool,
+    /// Whether the key holds a value that someone is meant to read, unlike a lock, a counter or a queue.
+    is_value: bool,
+    is_read: bool,
+}
+
+#[derive(Debug)]
+struct Key {
+    pattern: usize,
+    life: Option<Life>,
+}
+
+pub(super) struct StoredCounter<'a> {
+    patterns: &'a Patterns,
+    pub(super) stored: Vec<Stored>,
+    /// The memory of each pattern now.
+    bytes: Vec<u64>,
+    /// By the numbers that the execution has given them.
+    keys: Vec<Key>,
+}
+
+impl<'a> StoredCounter<'a> {
+    pub(super) fn new(patterns: &'a Patterns) -> Self {
+        let count = patterns.names().len() + 1;
+        Self {
+            patterns,
+            stored: std::iter::repeat_with(Stored::default)
+                .take(count)
+                .collect(),
+            bytes: vec![0; count],
+            keys: Vec::new(),
+        }
+    }
+
+    pub(super) fn count(&mut self, executed: &Executed<'_>) {
+        for number in self.keys.len() as u32..executed.keys.len() {
+            let (_, pattern) = self.patterns.of(executed.keys.name(number));
+            self.keys.push(Key {
+                pattern,
+                life: None,
+            });
+        }
+        let mut lookups = 0;
+        for event in executed.events {
+            let key = event.key as usize;
+            match event.kind {
+                EventKind::Lookup { is_hit, is_access } => {
+                    self.look_up(executed, (event.key, lookups), is_hit, is_access);
+                    lookups += 1;
+                }
+                EventKind::Access => {}
+                EventKind::Changed(state) => {
+                    self.change(executed.command, executed.keys, event.key, state)
+                }
+                EventKind::Removed => {
+                    let name = executed.command.command.name;
+                    // A pop or a rename has used the value.
+                    if let Some(life) = &mut self.keys[key].life {
+                        life.is_read |= name.contains("pop") || name.starts_with("rename");
+                    }
+                    self.end(key, !name.starts_with("flush"));
+                }
+                EventKind::Expired => self.end(key, false),
+            }
+        }
+    }
+
+    /// `place` is the number of lookups of the command before this one.
+    fn look_up(
+        &mut self,
+        executed: &Executed<'_>,
+        (number, place): (u32, usize),
+        is_in_keyspace: bool,
+        is_access: bool,
+    ) {
+        let (command, key) = (executed.command, &mut self.keys[number as usize]);
+        let stored = &mut self.stored[key.pattern];
+        if !recorded_hit(command, place).unwrap_or(is_in_keyspace) {
+            stored.misses += 1;
+            return;
+        }
+        stored.hits += 1;
+        let has_fields = command.lookup().is_some_and(|one| one.no_field.is_some());
+        let lacks_field = match command.exchange.reply {
+            Some(_) if !is_in_keyspace => has_fields && command.exchange.sizes.contains(&None),
+            _ => executed.missing_fields > 0,
+        };
+        // That a set lacks a member is an answer, and no miss.
+        let is_hash = command.command.name.starts_with('h');
+        stored.incomplete_hits += u64::from(lacks_field && is_hash);
+        if let Some(life) = &mut key.life {
+            life.is_read = true;
+            life.has_lost_ttl |= life.has_just_lost_ttl;
+        }
+        let is_string = command
+            .lookup()
+            .is_some_and(|one| matches!(one.miss, Miss::Nil | Miss::EachNil));
+        let sizes = command.exchange.sizes;
+        let bytes = match (command.exchange.reply, is_string) {
+            _ if !is_access || lacks_field => None,
+            (Some(_), true) if !sizes.is_empty() => {
+                sizes.get(place).copied().flatten().map(u64::from)
+            }
+            (Some(reply), false) => Some(reply.bytes / command.keys.len().max(1) as u64),
+            (_, true) => key.life.as_ref().map(|life| life.length),
+            (None, false) => Some((executed.reply.len() / command.keys.len().max(1)) as u64),
+        };
+        if let Some(bytes) = bytes {
+            stored.read_bytes.add(bytes);
+            note_size(stored, executed.keys.name(number), bytes);
+        }
+    }
+
+    fn change(&mut self, replayed: &Replayed<'_>, keys: &Keys, number: u32, state: KeyState) {
+        let key = &mut self.keys[number as usize];
+        let (stored, bytes) = (&mut self.stored[key.pattern], &mut self.bytes[key.pattern]);
+        let (command, life) = (replayed.command, key.life.get_or_insert_default());
+        *bytes = *bytes + state.bytes - life.bytes;
+        stored.memory_bytes = stored.memory_bytes.max(*bytes);
+        stored.has_collections |= state.type_name != "string";
+        note_size(stored, keys.name(number), state.bytes);
+        (life.bytes, life.length) = (state.bytes, state.length);
+        life.most_bytes = life.most_bytes.max(state.bytes);
+        if command.has(Flag::WholeValue) {
+            stored.written_bytes.add(state.length);
+        } else if command.has(Flag::Elements) {
+            let words = replayed.words.iter().skip(2);
+            stored
+                .written_bytes
+                .add(words.map(|word| word.len() as u64).sum());
+        }
+        life.is_value |= stores_value(replayed);
+        life.is_read |= command.name.contains("incr") || command.name.starts_with("decr");
+        let deadline_ms = state
+            .ttl_ms
+            .map(|ttl_ms| (replayed.at_ns / 1_000_000).saturating_add(ttl_ms));
+        let before_ms = std::mem::replace(&mut life.deadline_ms, deadline_ms);
+        life.has_just_lost_ttl =
+            deadline_ms.is_none() && (before_ms.is_some() || life.has_just_lost_ttl);
+        let is_kept = before_ms
+            .zip(deadline_ms)
+            .is_some_and(|(a, b)| a.abs_diff(b) <= SAME_DEADLINE_MS);
+        let is_set =
+            command.in_ms.is_some() || command.date.is_some() || command.has(Flag::WholeValue);
+        let keeps = replayed
+            .words
+            .last()
+            .is_some_and(|word| word.eq_ignore_ascii_case(b"keepttl"));
+        if let Some(ttl_ms) = state.ttl_ms.filter(|_| !is_kept || is_set && !keeps) {
+            stored.ttls_ms.add(ttl_ms);
+            stored.has_computed_ttls |= command.date.is_some() || !ttl_ms.is_multiple_of(100);
+        }
+    }
+
+    fn end(&mut self, number: usize, is_deleted: bool) {
+        let key = &mut self.keys[number];
+        let Some(life) = key.life.take() else {
+            return;
+        };
+        self.bytes[key.pattern] -= life.bytes;
+        let stored = &mut self.stored[key.pattern];
+        stored.bytes_per_key.add(life.most_bytes);
+        match life.deadline_ms {
+            Some(_) if !life.has_lost_ttl => stored.keys_with_ttl += 1,
+            _ if is_deleted => stored.deleted_keys += 1,
+            _ => stored.keys_without_ttl += 1,
+        }
+        match life.is_read {
+            _ if !life.is_value => {}
+            true => stored.reused_keys += 1,
+            false => stored.unread_keys += 1,
+        }
+    }
+
+    pub(super) fn finish(&mut self) {
+        (0..self.keys.len()).for_each(|number| self.end(number, false));
+    }
+}
+
+fn note_size(stored: &mut Stored, name: &[u8], bytes: u64) {
+    let (largest, most) = stored.largest.get_or_insert_default();
+    if bytes > *most {
+        name.clone_into(largest);
+        *most = bytes;
+    }
+}
+
+/// A write with NX takes a lock or marks something as done, and its reply is all that the application wants to know. The same command
+/// fills a cache, but with a longer value.
+fn stores_value(replayed: &Replayed<'_>) -> bool {
+    const TOKEN_BYTES_MAX: usize = 64;
+    let command = replayed.command;
+    let mut options = replayed.words.iter().skip(3);
+    let is_conditional =
+        command.has(Flag::IfAbsent) || options.any(|word| word.eq_ignore_ascii_case(b"nx"));
+    let is_token = replayed
+        .words
+        .get(2)
+        .is_none_or(|value| value.len() <= TOKEN_BYTES_MAX);
+    command.has(Flag::WholeValue) && !(is_conditional && is_token)
+        || matches!(command.name, "hset" | "hmset")
+}
+
+/// Whether the recorded reply shows that the key at `place` among those that `replayed` looks up was there. The result is none if it
+/// does not show that. A server may have had the key before the trace began, or may have evicted it.
+fn recorded_hit(replayed: &Replayed<'_>, place: usize) -> Option<bool> {
+    let (reply, sizes) = (replayed.exchange.reply?, replayed.exchange.sizes);
+    let has_value = reply.outcome == Outcome::Value;
+    match replayed.lookup()?.miss {
+        Miss::Nil | Miss::Empty => Some(has_value),
+        Miss::EachNil => Some(sizes.get(place)?.is_some()),
+        Miss::Count => match u64::try_from(reply.number?).ok()? {
+            0 => Some(false),
+            found => (found == replayed.keys.len() as u64).then_some(true),
+        },
+        Miss::Marker if replayed.command.name != "type" => Some(reply.number? != -2),
+        Miss::MaybeEmpty => {
+            (has_value && (sizes.is_empty() || sizes.iter().any(Option::is_some))).then_some(true)
+        }
+        _ => None,
+    }
+}

@@ -1,0 +1,155 @@
+//! The table by key pattern, as reports show it and as it is stored beside a recording.
+
+use std::cmp::Reverse;
+
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
+use crate::model::usage::{NO_KEY, PatternUsage, Usage};
+
+/// The version of the data model.
+const SCHEMA: &str = "cachebench.key_patterns/1";
+/// Longer names of keys are cut.
+const NAME_BYTES_MAX: usize = 80;
+
+/// What an application does with the keys of each pattern, according to a trace or a log of MONITOR.
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
+pub(crate) struct KeyTable {
+    /// `cachebench.key_patterns/1`.
+    pub(crate) schema: String,
+    /// The path of the trace.
+    pub(crate) file: String,
+    /// Whether the trace has replies and round trips. For a log of MONITOR, hits are those of a server that starts empty.
+    pub(crate) has_replies: bool,
+    /// Whether the figures cover only the first commands of the trace.
+    pub(crate) is_shortened: bool,
+    /// The commands that clients have sent, without those that scripts have executed.
+    pub(crate) commands: u64,
+    /// How often a client has waited for replies; absent for a log of MONITOR.
+    pub(crate) round_trips: Option<u64>,
+    /// The patterns, those with the most requests first.
+    pub(crate) patterns: Vec<PatternRow>,
+    /// What is missing in the trace, or could not be executed.
+    pub(crate) warnings: Vec<String>,
+}
+
+/// The figures of a key pattern.
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
+pub(crate) struct PatternRow {
+    /// The names of the keys with `*` for identifiers, such as `user:*:cart`.
+    pub(crate) pattern: String,
+    /// The number of different names.
+    pub(crate) keys: u64,
+    /// The commands that name these keys, also those that scripts execute.
+    pub(crate) requests: u64,
+    /// The round trips that use these keys. In a log of MONITOR, each command and each transaction counts as one.
+    pub(crate) round_trips: u64,
+    /// Lookups as `keyspace_hits` counts them.
+    pub(crate) hits: u64,
+    /// Lookups as `keyspace_misses` counts them.
+    pub(crate) misses: u64,
+    /// Absent without lookups.
+    pub(crate) hit_ratio: Option<f64>,
+    /// The bytes of the values that were read.
+    pub(crate) read_bytes: u64,
+    /// The bytes of the values that were written.
+    pub(crate) written_bytes: u64,
+    /// The most memory that the written keys have at the same time in Redis 8.8 without a limit.
+    pub(crate) memory_bytes: u64,
+    /// The shortest and the longest TTL that was set, in seconds; absent if none was.
+    pub(crate) ttl_s: Option<[f64; 2]>,
+    /// The keys that were left without a TTL, and not deleted.
+    pub(crate) keys_without_ttl: u64,
+    /// The strings and hashes that were written and never read, apart from locks and counters.
+    pub(crate) unread_keys: u64,
+    /// The key with the most requests, and their number.
+    pub(crate) hottest_key: Option<NamedKey>,
+    /// The key with the most memory or the largest reply, and that size in bytes.
+    pub(crate) largest_key: Option<NamedKey>,
+}
+
+/// A key with a figure.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub(crate) struct NamedKey {
+    /// The name, with escapes for bytes that are not printable. Its ids are shortened and end with `…`, unless `--show-names` was given.
+    pub(crate) name: String,
+    /// A number of requests or bytes.
+    pub(crate) value: u64,
+}
+
+impl KeyTable {
+    pub(crate) fn of(usage: &Usage) -> Self {
+        let used = usage
+            .patterns
+            .iter()
+            .filter(|one| one.is_used() && one.name != NO_KEY);
+        let mut patterns: Vec<PatternRow> = used.map(PatternRow::of).collect();
+        patterns.sort_by_key(|row| Reverse(row.requests));
+        Self {
+            schema: SCHEMA.to_owned(),
+            file: usage.file.clone(),
+            has_replies: usage.is_recorded,
+            is_shortened: usage.is_shortened,
+            commands: usage.commands,
+            round_trips: usage.is_recorded.then_some(usage.round_trips),
+            patterns,
+            warnings: usage.gaps.iter().chain(&usage.left_out).cloned().collect(),
+        }
+    }
+
+    /// Shortens the ids in the names of keys, which can be secrets such as the ids of sessions.
+    pub(crate) fn shorten_names(&mut self) {
+        for row in &mut self.patterns {
+            for key in row.hottest_key.iter_mut().chain(&mut row.largest_key) {
+                key.name = crate::support::mask::key_name(&key.name, &row.pattern);
+            }
+        }
+    }
+}
+
+impl PatternRow {
+    pub(crate) fn of(usage: &PatternUsage) -> Self {
+        let (sent, stored) = (&usage.sent, &usage.stored);
+        let lookups = stored.hits + stored.misses;
+        let named = |key: &Option<(Vec<u8>, u64)>| {
+            let (name, value) = key.as_ref().filter(|(_, value)| *value > 0)?;
+            let shown = name.get(..NAME_BYTES_MAX).unwrap_or(name);
+            let cut = if shown.len() < name.len() { "…" } else { "" };
+            let shown = str::from_utf8(shown)
+                .ok()
+                .filter(|text| !text.contains(char::is_control))
+                .map_or_else(|| shown.escape_ascii().to_string(), str::to_owned);
+            Some(NamedKey {
+                name: format!("{shown}{cut}"),
+                value: *value,
+            })
+        };
+        Self {
+            pattern: usage.name.clone(),
+            keys: sent.keys,
+            requests: sent.commands + sent.commands_in_scripts,
+            round_trips: sent.round_trips,
+            hits: stored.hits,
+            misses: stored.misses,
+            hit_ratio: (lookups > 0).then(|| stored.hits as f64 / lookups as f64),
+            read_bytes: stored.read_bytes.sum(),
+            written_bytes: stored.written_bytes.sum(),
+            memory_bytes: stored.memory_bytes,
+            ttl_s: (stored.ttls_ms.range())
+                .map(|(least, most)| [least, most].map(|ms| ms as f64 / 1000.0)),
+            keys_without_ttl: stored.keys_without_ttl,
+            unread_keys: stored.unread_keys,
+            hottest_key: named(&sent.hottest),
+            largest_key: named(&stored.largest),
+        }
+    }
+
+    /// The row without names of keys, which can be secrets such as the ids of sessions.
+    pub(crate) fn without_names(self) -> Self {
+        Self {
+            hottest_key: None,
+            largest_key: None,
+            ..self
+        }
+    }
+}

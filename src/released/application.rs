@@ -1,0 +1,3 @@
+//! The released items of `cachebench::application`.
+
+pub use crate::load::application::Application;

@@ -1,0 +1,3 @@
+//! The released items of `cachebench::cli`.
+
+pub use crate::command_line::{Exit, main};

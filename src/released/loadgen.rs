@@ -1,0 +1,86 @@
+//! The released items of `cachebench::loadgen`.
+
+pub use crate::load::loadgen::{
+    Access, InterleavedLoad, Job, KeyHistory, Limits, LoadError, PhaseProgress, PhaseResult,
+    Published, ReceivedMessages, Share, SliceResult, StopFlag, StoredValue, SubscriberShare,
+    ThreadUsage, TraceReplay, VirtualTime, drive, open_connection, read_back, run_for_each_key,
+    run_phases_in_parallel, run_share,
+};
+pub use crate::requests::phase::phase_traffic::PhaseTraffic;
+pub use crate::requests::phase::requested_keys::RegeneratedRequests;
+
+pub mod acked_writes {
+    pub use crate::load::loadgen::acked_writes::{AckedWrites, ExpectedValue, version};
+}
+
+pub mod applied_writes {
+    pub use crate::load::loadgen::applied_writes::{AppliedWrites, CountedRequests};
+}
+
+pub mod cluster {
+    pub use crate::load::loadgen::cluster::{
+        ClusterConnection, Interruption, Library, LibraryConnection, Map, RedirectCounts,
+    };
+
+    pub mod topology {
+        pub use crate::load::loadgen::cluster::topology::{Shard, replicas, shards};
+    }
+}
+
+pub mod counters {
+    pub use crate::load::loadgen::counters::{
+        Counts, Latencies, Measured, MeasuredKind, WorkerCounters,
+    };
+}
+
+pub mod last_access {
+    pub use crate::verdicts::survival::last_access::{AccessTimes, KeyAccess};
+}
+
+pub mod latency_buckets {
+    pub use crate::load::loadgen::latency_buckets::LatencyBuckets;
+}
+
+pub mod memcached {
+    pub use crate::load::loadgen::memcached::{Dialect, NotMemcached, Translator};
+}
+
+pub mod replay {
+    pub use crate::load::loadgen::replay::TraceReplay;
+    pub use crate::requests::key_uses::{KeyUse, key_uses, number};
+}
+
+pub mod resp {
+
+    pub mod encode {
+        pub use crate::requests::phase::encode::{Encoder, RequestKeys, append_command};
+    }
+
+    pub mod scan {
+        pub use crate::load::loadgen::resp::scan::{LINE_LIMIT, Malformed, Reply, Scanner, Step};
+    }
+
+    pub mod value {
+        pub use crate::load::loadgen::resp::value::{FromReply, Value};
+    }
+}
+
+pub mod schedule {
+    pub use crate::load::loadgen::schedule::{PreciseSleep, Schedule, nanoseconds};
+}
+
+pub mod server_address {
+    pub use crate::load::loadgen::server_address::{Access, LoginCommand, Peer};
+}
+
+pub mod timeline {
+    pub use crate::load::loadgen::timeline::{Interval, Intervals, Timeline};
+}
+
+pub mod tls {
+    pub use crate::load::loadgen::tls::{Blocking, Connector, Encrypted};
+}
+
+pub mod transport {
+    pub use crate::load::loadgen::transport::Stream;
+}

@@ -1,0 +1,190 @@
+//! Checks the traces of a plan before anything is started. It also computes their checksums, which show later whether
+//! two recordings used the same trace.
+
+use std::collections::HashSet;
+use std::io::{self, Read as _};
+
+use xxhash_rust::xxh3::Xxh3;
+
+use super::traces::{self, open};
+use crate::model::limits;
+use crate::model::plan::{Action, Choice, Load, Plan, RecordedTrace, Speed, TraceContent};
+use crate::requests::key_uses::KeyUse;
+use crate::requests::trace;
+use crate::support::words;
+
+/// Maximum number of requests that are read from each trace for the check.
+const LOOKED_AT: u64 = 1 << 16;
+/// Time without requests in a replay above which the user is told about it, in hours.
+const WAIT_MAX_HOURS: f64 = 0.2;
+/// Number of reads from which the user is told that no key is requested twice.
+const UNREPEATED_MIN: u64 = 1000;
+/// Maximum number of bytes of a trace that its checksum covers. Computing it takes a third of a second.
+const HASHED: u64 = 1 << 30;
+
+/// The result of checking all traces that a plan replays.
+#[derive(Debug, Clone, Default)]
+pub struct Look {
+    /// Notes for the user about how the traces are read, for example which columns of a table are used.
+    pub remarks: Vec<String>,
+    /// Size and checksum of each trace, in the order of the phases that replay them.
+    contents: Vec<TraceContent>,
+    /// Whether a trace has no replies, and so lacks the sizes of values that are only read.
+    lacks_replies: bool,
+}
+
+/// Opens every trace of `plan` and reads its first requests.
+///
+/// # Errors
+///
+/// A message about the first trace that cannot be replayed.
+pub fn look(plan: &Plan) -> Result<Look, String> {
+    let mut look = Look::default();
+    for phase in &plan.phases {
+        let Action::Load(load) = &phase.action else {
+            continue;
+        };
+        let Some(recorded) = load.recorded.as_deref() else {
+            continue;
+        };
+        look.remarks.extend(read(recorded, load)?);
+        look.lacks_replies |= !open(recorded)?.is_recorded();
+        let content = content(recorded);
+        look.contents.push(content.map_err(|error| {
+            let file = recorded.file.display();
+            format!(
+                "cannot read the trace {file}: {error}; check that the file still exists and is readable"
+            )
+        })?);
+    }
+    Ok(look)
+}
+
+impl Look {
+    /// Adds the size and checksum of each trace to the plan.
+    #[must_use]
+    pub fn within(self, mut plan: Plan) -> Plan {
+        if !self.lacks_replies && !self.contents.is_empty() && !plan.has(Choice::TracesWithReplies)
+        {
+            plan.choose(Choice::TracesWithReplies);
+        }
+        let recorded = plan
+            .phases
+            .iter_mut()
+            .filter_map(|phase| match &mut phase.action {
+                Action::Load(load) => load.recorded.as_deref_mut(),
+                Action::Pause(_) => None,
+            });
+        for (recorded, content) in recorded.zip(self.contents) {
+            recorded.content = Some(content);
+        }
+        plan
+    }
+}
+
+/// Reads the first requests of the trace that `load` replays. Returns notes for the user, for example if the trace may have been
+/// read differently than intended.
+fn read(recorded: &RecordedTrace, load: &Load) -> Result<Vec<String>, String> {
+    let mut trace = open(recorded)?;
+    let (mut requests, mut largest) = (0, 0);
+    let (mut latest_ns, mut longest_wait) = (0, (0, 0));
+    let (mut keys, mut reads) = (HashSet::new(), 0);
+    while requests < load.until.count().unwrap_or(u64::MAX).min(LOOKED_AT)
+        && let Some(request) = trace.next().map_err(|error| error.to_string())?
+    {
+        longest_wait = longest_wait.max((request.at_ns.saturating_sub(latest_ns), requests));
+        latest_ns = request.at_ns;
+        requests += 1;
+        if let trace::Action::Access(access) = request.action {
+            largest = largest.max(access.size.unwrap_or(0));
+            keys.insert(KeyUse::of(access).id);
+            reads += u64::from(access.kind == trace::Kind::Get);
+        }
+    }
+    let file = recorded.file.display();
+    if requests == 0 {
+        return Err(format!(
+            "{file} contains no requests; check that `file` names the right trace, and that `format` fits it"
+        ));
+    }
+    let in_flight = u64::from(load.clients) * u64::from(load.pipeline);
+    let bytes = in_flight.saturating_mul(u64::from(largest));
+    if bytes > limits::BYTES_IN_FLIGHT {
+        return Err(format!(
+            "{file} has values of up to {largest} bytes, so {} clients with {} requests in flight each could need {} of memory; \
+             the limit is {}: lower `pipeline` or `clients`",
+            load.clients,
+            load.pipeline,
+            words::bytes(bytes),
+            words::bytes(limits::BYTES_IN_FLIGHT)
+        ));
+    }
+    let unrepeated = (reads >= UNREPEATED_MIN && keys.len() as u64 == requests).then(|| {
+        format!(
+            "{file}: no key occurs twice in the first {requests} requests, so none of them can be a hit in an empty cache; check that \
+             the keys are not whole lines of a log, or numbers of rows. `columns` in a workload names the column of the keys"
+        )
+    });
+    let remarks = trace.remark().map(str::to_owned).into_iter();
+    Ok(remarks
+        .chain(trace.gaps())
+        .chain(unrepeated)
+        .chain(wait(recorded, longest_wait))
+        .collect())
+}
+
+/// Returns a note for the user if the replay sends nothing for a long time. `longest_ns` is the longest recorded time without requests,
+/// which follows after `requests` requests.
+fn wait(recorded: &RecordedTrace, (longest_ns, requests): (u64, u64)) -> Option<String> {
+    let Speed::Times(speed) = recorded.speed else {
+        return None;
+    };
+    let hours = longest_ns as f64 / 3.6e12 / speed;
+    (hours > WAIT_MAX_HOURS).then(|| {
+        format!(
+            "{}: after request {requests}, nothing was recorded for a long time, and the replay sends nothing for {hours:.1} hours; check \
+             the times of the trace, or replay it with a higher `speed`",
+            recorded.file.display()
+        )
+    })
+}
+
+fn content(recorded: &RecordedTrace) -> io::Result<TraceContent> {
+    let (mut hash, mut buffer, mut bytes) = (Xxh3::new(), vec![0; 1 << 18], 0);
+    for path in traces::paths(recorded) {
+        bytes += traces::size(path)?;
+        let mut file = traces::bytes(path).map_err(io::Error::other)?.take(HASHED);
+        while let read @ 1.. = file.read(&mut buffer)? {
+            hash.update(buffer.get(..read).unwrap_or_default());
+        }
+    }
+    Ok(TraceContent {
+        bytes,
+        xxh128: format!("{:032x}", hash.digest128()),
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::requests::workload::{Overrides, load};
+
+    #[test]
+    fn a_long_wait_is_told_before_the_replay() {
+        let folder = tempfile::tempdir().unwrap();
+        let file = folder.path().join("t.csv");
+        std::fs::write(&file, "time,key\n0,a\n1,b\n7201,c\n").unwrap();
+        let remarks = |speed: &str| {
+            let yaml = format!(
+                "phases: [ replay: {{ file: '{}', format: csv, columns: {{ time: time, key: key }}, speed: {speed} }} ]",
+                file.display()
+            );
+            let plan = load("w.yaml", &yaml, &Overrides::default()).unwrap();
+            look(&plan).unwrap().remarks
+        };
+        assert!(
+            remarks("1x")[0].contains("after request 2") && remarks("1x")[0].contains("2.0 hours")
+        );
+        assert!(remarks("100x").is_empty() && remarks("as_fast_as_possible").is_empty());
+    }
+}

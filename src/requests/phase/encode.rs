@@ -1,0 +1,801 @@
+//! Encodes requests in the Redis protocol. The parts that are the same in every request are encoded once at the start
+//! of a phase.
+
+use std::ops::Range;
+use std::sync::Arc;
+
+use crate::model::plan::{
+    Argument, ArgumentPart, FanOut, KeySpace, NewEachWrite, Operation, PhaseOptions, Ttl,
+    text_bytes,
+};
+use crate::requests::phase::own_data::OwnData;
+use crate::requests::traffic::number_text::{
+    append_decimal, decimal_digits, write_at_end, write_over_zeros,
+};
+use crate::requests::traffic::rng::below;
+use crate::requests::traffic::{KeyNames, NumberedText, Stream, TtlDistribution, ValueGenerator};
+
+/// Number of decimal digits of the largest 64-bit number.
+const DIGITS_MAX: usize = 20;
+/// Up to this size in bytes, it is faster to copy room for a value with the rest of a request, and to fill it afterwards.
+const SHORT_VALUE_MAX: usize = 256;
+
+/// Encodes the requests of one phase.
+#[derive(Debug, Clone)]
+pub struct Encoder {
+    keys: KeyNames,
+    values: ValueGenerator,
+    lifetimes: TtlDistribution,
+    /// The template for the requests of each operation, in the order of the load's operations.
+    requests: Vec<Request>,
+    data: Arc<OwnData>,
+}
+
+/// The keys of one request, and the version of the values that it writes.
+#[derive(Debug, Clone, Copy)]
+pub struct RequestKeys<'a> {
+    /// The number of the first or only key in the request.
+    pub first: u64,
+    /// The numbers of the other keys in the request.
+    pub others: &'a [u64],
+    /// Version that is stored in the written values; 0 if versions are not used.
+    pub version: u32,
+}
+
+/// The template for the requests of one operation.
+#[derive(Debug, Clone)]
+struct Request {
+    /// The start of the request including its first key, encoded in advance. `None` if another variable part, such as a
+    /// value, comes before the key, or if there are several formats of key names.
+    front: Option<RequestPrefix>,
+    /// The other parts of the request, which follow `front`.
+    pieces: Vec<Piece>,
+}
+
+/// The start of a request, encoded in advance: the bytes before the key, the key, and the bytes up to the next variable
+/// part.
+#[derive(Debug, Clone)]
+struct RequestPrefix {
+    least_digits: usize,
+    /// The encoded start of the request for each possible number of digits in the key, beginning with the smallest.
+    by_digits: Vec<Ready>,
+}
+
+/// Encoded bytes with a place into which the number of the key is written.
+#[derive(Debug, Clone)]
+struct Ready {
+    bytes: Box<[u8]>,
+    /// Position of the key's digits in `bytes`, which are zeros at first.
+    digits: Range<usize>,
+    /// Position of the value in `bytes`; empty if they contain none.
+    value: Range<usize>,
+}
+
+/// A part of a request. Variable parts consist of the length and the bytes of an argument. The `$` before them and the
+/// line break after them belong to the adjacent constant parts.
+#[derive(Debug, Clone)]
+enum Piece {
+    /// Encoded bytes that are the same in every request.
+    Bytes(Box<[u8]>),
+    Key,
+    /// The value that is written to the first key of the request.
+    Value,
+    /// An argument that consists of several parts, such as a text and a random number.
+    Joined(Box<[Part]>),
+    /// All keys of the request, each as one argument.
+    Keys,
+    /// All keys of the request, each followed by the value that is written to it.
+    Pairs,
+    /// Like `Value`, if values come from a file or change with each write.
+    OwnValue,
+    /// The cursor of a command such as SCAN. It is given in the place of a second key, which such commands do not have.
+    Cursor,
+}
+
+/// A part of an argument.
+#[derive(Debug, Clone)]
+enum Part {
+    Bytes(Box<[u8]>),
+    Changing(ArgumentPart),
+    /// The number of the further key with this index, with at least this many digits.
+    Draw(usize, usize),
+}
+
+impl Encoder {
+    /// Creates an encoder for requests of these `operations`, with the key names, values and TTLs of a phase.
+    #[must_use]
+    pub fn new(keys: KeyNames, values: ValueGenerator, ttl: Ttl, operations: &[Operation]) -> Self {
+        let lifetimes = TtlDistribution::new(ttl);
+        let request = |operation: &Operation| {
+            Build::new(keys.only(), lifetimes)
+                .request(operation)
+                .with_short_value(&values)
+        };
+        let requests = operations.iter().map(request).collect();
+        Self {
+            keys,
+            values,
+            lifetimes,
+            requests,
+            data: Arc::default(),
+        }
+    }
+
+    /// Lets the requests of these `operations` have cursors, and the names and values in `data`.
+    pub(crate) fn use_details(
+        &mut self,
+        operations: &[Operation],
+        options: &PhaseOptions,
+        data: &Arc<OwnData>,
+    ) {
+        let request = |(index, operation): (usize, &Operation)| {
+            let keys = self.keys.only().filter(|_| data.names.is_none());
+            let mut build = Build::new(keys, self.lifetimes);
+            (build.cursor, build.has_own_data) = (options.command(index).cursor, !data.is_empty());
+            build.request(operation).with_short_value(&self.values)
+        };
+        self.requests = operations.iter().enumerate().map(request).collect();
+        self.data = Arc::clone(data);
+    }
+
+    /// Returns the size of the value that is written to `key`, unless the sizes change with each write.
+    #[inline]
+    pub(crate) fn value_bytes(&self, key: u64) -> u64 {
+        match self.data.file_of(key) {
+            Some((values, number)) => values.get(number).len() as u64,
+            None => self.values.length(key) as u64,
+        }
+    }
+
+    /// Creates an encoder for an operation that writes no values.
+    #[must_use]
+    pub fn without_values(keys: &KeySpace, operation: &Operation) -> Self {
+        let values = ValueGenerator::Text(NumberedText::new(&keys.name));
+        let operation = std::slice::from_ref(operation);
+        Self::new(KeyNames::new(keys), values, Ttl::None, operation)
+    }
+
+    /// Appends a request for the operation with index `operation`. Random numbers in it are taken from `stream`.
+    #[inline(always)]
+    pub fn append(
+        &self,
+        operation: u16,
+        keys: RequestKeys<'_>,
+        stream: &mut Stream,
+        out: &mut Vec<u8>,
+    ) {
+        let Some(request) = self.requests.get(usize::from(operation)) else {
+            return;
+        };
+        if let Some(front) = &request.front {
+            front.append(keys.first, &self.values, out);
+        }
+        if !request.pieces.is_empty() {
+            self.append_pieces(&request.pieces, keys, stream, out);
+        }
+    }
+
+    fn append_pieces(
+        &self,
+        pieces: &[Piece],
+        keys: RequestKeys<'_>,
+        stream: &mut Stream,
+        out: &mut Vec<u8>,
+    ) {
+        for piece in pieces {
+            match piece {
+                Piece::Bytes(bytes) => out.extend_from_slice(bytes),
+                Piece::Value => self.append_value(keys.first, keys.version, out),
+                Piece::Key => self.append_key(keys.first, out),
+                Piece::Joined(parts) => self.append_joined(parts, keys, stream, out),
+                Piece::Keys => self.append_all(keys, None, out),
+                Piece::Pairs => self.append_all(keys, Some(stream), out),
+                Piece::OwnValue => {
+                    self.append_own_value(keys.first, keys.version, stream, out, append_length)
+                }
+                Piece::Cursor => append_cursor(keys.others.first().copied().unwrap_or(0), out),
+            }
+        }
+    }
+
+    /// Appends a request with the single key `key` for the encoder's first operation.
+    pub fn append_of(&self, key: u64, stream: &mut Stream, out: &mut Vec<u8>) {
+        let keys = RequestKeys {
+            first: key,
+            others: &[],
+            version: 0,
+        };
+        self.append(0, keys, stream, out);
+    }
+
+    #[inline]
+    fn append_key(&self, key: u64, out: &mut Vec<u8>) {
+        if let Some(names) = &self.data.names {
+            append_length(names.get(key).len(), out);
+            return out.extend_from_slice(names.get(key));
+        }
+        append_number(self.keys.length(key) as u64, out);
+        out.extend_from_slice(b"\r\n");
+        self.keys.append(key, out);
+    }
+
+    #[inline]
+    fn append_value(&self, key: u64, version: u32, out: &mut Vec<u8>) {
+        append_number(self.values.length(key) as u64, out);
+        out.extend_from_slice(b"\r\n");
+        self.values.append(key, version, out);
+    }
+
+    /// Appends a value that may come from a file or change with each write. `begin` is called with its length before.
+    #[inline(never)]
+    fn append_own_value(
+        &self,
+        key: u64,
+        version: u32,
+        stream: &mut Stream,
+        out: &mut Vec<u8>,
+        begin: fn(usize, &mut Vec<u8>),
+    ) {
+        let changes = self.data.new_each_write;
+        let word = (changes != NewEachWrite::Nothing).then(|| stream.word());
+        if let Some((values, number)) = self.data.file_of(key) {
+            let value = values.get(word.unwrap_or(number));
+            begin(value.len(), out);
+            return out.extend_from_slice(value);
+        }
+        let length = match (word, changes) {
+            (Some(word), NewEachWrite::Size) => self.values.drawn_length(key, word),
+            _ => self.values.length(key),
+        };
+        begin(length, out);
+        match word {
+            Some(word) => self.values.append_new((key, version), (word, length), out),
+            None => self.values.append(key, version, out),
+        }
+    }
+
+    /// Appends all keys. With random numbers for `values`, each key is followed by its value.
+    fn append_all(
+        &self,
+        keys: RequestKeys<'_>,
+        mut values: Option<&mut Stream>,
+        out: &mut Vec<u8>,
+    ) {
+        let is_generated = self.data.is_empty();
+        let mut between: &[u8] = b"";
+        for key in std::iter::once(&keys.first).chain(keys.others) {
+            out.extend_from_slice(between);
+            self.append_key(*key, out);
+            if let Some(stream) = &mut values {
+                out.extend_from_slice(b"\r\n$");
+                match is_generated {
+                    true => self.append_value(*key, keys.version, out),
+                    false => self.append_own_value(*key, keys.version, stream, out, append_length),
+                }
+            }
+            between = b"\r\n$";
+        }
+    }
+
+    /// Appends an argument that consists of several parts. The length of the argument is inserted before it afterwards.
+    fn append_joined(
+        &self,
+        parts: &[Part],
+        keys: RequestKeys<'_>,
+        stream: &mut Stream,
+        out: &mut Vec<u8>,
+    ) {
+        let start = out.len();
+        for part in parts {
+            match part {
+                Part::Bytes(bytes) => out.extend_from_slice(bytes),
+                Part::Changing(part) => self.append_part(part, keys, stream, out),
+                Part::Draw(index, digits) => {
+                    let number = self
+                        .keys
+                        .number(*keys.others.get(*index).unwrap_or(&keys.first));
+                    append_decimal(number, decimal_digits(number).max(*digits), out);
+                }
+            }
+        }
+        let length = out.len() - start;
+        let digits = decimal_digits(length as u64);
+        out.resize(start + digits + 2 + length, 0);
+        out.copy_within(start..start + length, start + digits + 2);
+        if let Some(front) = out.get_mut(start..start + digits) {
+            front.fill(b'0');
+            write_over_zeros(length as u64, front);
+        }
+        if let Some(end) = out.get_mut(start + digits..start + digits + 2) {
+            end.copy_from_slice(b"\r\n");
+        }
+    }
+
+    fn append_part(
+        &self,
+        part: &ArgumentPart,
+        keys: RequestKeys<'_>,
+        stream: &mut Stream,
+        out: &mut Vec<u8>,
+    ) {
+        let key = keys.first;
+        match part {
+            ArgumentPart::Text(text) => out.extend_from_slice(&text_bytes::bytes(text)),
+            ArgumentPart::Key => match &self.data.names {
+                Some(names) => out.extend_from_slice(names.get(key)),
+                None => self.keys.append(key, out),
+            },
+            ArgumentPart::KeyNumber(width) => {
+                let number = self.keys.number(key);
+                let digits = decimal_digits(number).max(usize::from(*width));
+                append_decimal(number, digits, out);
+            }
+            ArgumentPart::Value if self.data.is_empty() => {
+                self.values.append(key, keys.version, out)
+            }
+            ArgumentPart::Value => self.append_own_value(key, keys.version, stream, out, |_, _| ()),
+            ArgumentPart::Message => {
+                let key = stream.word();
+                let length = self.values.length(key).max(FanOut::HEADER_BYTES as usize);
+                self.values.append_of_length(key, length, out);
+            }
+            ArgumentPart::Number(range) => {
+                let count = range.end.saturating_sub(range.start).max(1);
+                append_number(range.start + below(stream.word(), count).0, out);
+            }
+            ArgumentPart::TtlMs => append_number(self.lifetimes.draw_ms(stream), out),
+            ArgumentPart::TtlS => append_number(self.lifetimes.draw_ms(stream).div_ceil(1000), out),
+        }
+    }
+}
+
+impl RequestPrefix {
+    /// Encodes the bytes `before` the key, the key, and the bytes `after` it.
+    fn new(before: &[u8], keys: &NumberedText, after: &[u8]) -> Self {
+        let least_digits = keys.least_digits();
+        let ready = |digits| Ready::new(before, keys.with_zeros(digits), after);
+        Self {
+            least_digits,
+            by_digits: (least_digits..=DIGITS_MAX.max(least_digits))
+                .map(ready)
+                .collect(),
+        }
+    }
+
+    #[inline(always)]
+    fn append(&self, key: u64, values: &ValueGenerator, out: &mut Vec<u8>) {
+        let more_digits = decimal_digits(key).saturating_sub(self.least_digits);
+        let Some(ready) = self.by_digits.get(more_digits) else {
+            return;
+        };
+        let start = out.len();
+        out.extend_from_slice(&ready.bytes);
+        let written = out.get_mut(start..).unwrap_or_default();
+        if let Some(until_digits) = written.get_mut(..ready.digits.end) {
+            write_at_end(key, ready.digits.len(), until_digits);
+        }
+        if let Some(value @ [_, ..]) = written.get_mut(ready.value.clone()) {
+            values.write(key, value);
+        }
+    }
+}
+
+impl Request {
+    /// Moves a short value with a fixed size, which directly follows the start of the request, into that start.
+    fn with_short_value(mut self, values: &ValueGenerator) -> Self {
+        let (Some(front), [Piece::Value, Piece::Bytes(after), ..]) =
+            (&mut self.front, self.pieces.as_slice())
+        else {
+            return self;
+        };
+        let Some(length) = values
+            .fixed_length()
+            .filter(|length| *length <= SHORT_VALUE_MAX)
+        else {
+            return self;
+        };
+        for ready in &mut front.by_digits {
+            let mut bytes = [&ready.bytes[..], format!("{length}\r\n").as_bytes()].concat();
+            ready.value = bytes.len()..bytes.len() + length;
+            bytes.resize(ready.value.end, 0);
+            bytes.extend_from_slice(after);
+            ready.bytes = bytes.into();
+        }
+        self.pieces.drain(..2);
+        self
+    }
+}
+
+impl Ready {
+    fn new(before: &[u8], (key, digits): (Vec<u8>, Range<usize>), after: &[u8]) -> Self {
+        let head = [before, format!("${}\r\n", key.len()).as_bytes()].concat();
+        Self {
+            digits: head.len() + digits.start..head.len() + digits.end,
+            bytes: [head.as_slice(), &key, after].concat().into(),
+            value: 0..0,
+        }
+    }
+}
+
+/// Builds the template for the requests of one operation. Constant bytes are collected until a variable part, such as a
+/// key, follows.
+struct Build<'a> {
+    /// The format of key names, if all keys have the same one. Then the start of the request can be encoded in advance.
+    keys: Option<&'a NumberedText>,
+    lifetimes: TtlDistribution,
+    bytes: Vec<u8>,
+    /// The bytes before the key, and the format of the key's name. `None` until a key has been added as the first
+    /// variable part.
+    before: Option<(Vec<u8>, &'a NumberedText)>,
+    /// The index of the word that is a cursor.
+    cursor: Option<usize>,
+    has_own_data: bool,
+    /// How often `{draw}` has occurred so far.
+    draws: usize,
+    pieces: Vec<Piece>,
+}
+
+impl<'a> Build<'a> {
+    fn new(keys: Option<&'a NumberedText>, lifetimes: TtlDistribution) -> Self {
+        Self {
+            keys,
+            lifetimes,
+            bytes: Vec::new(),
+            before: None,
+            cursor: None,
+            has_own_data: false,
+            draws: 0,
+            pieces: Vec::new(),
+        }
+    }
+
+    fn request(mut self, operation: &Operation) -> Request {
+        let keys = operation.keys() as usize;
+        let count: usize = operation
+            .words
+            .iter()
+            .map(|word| arguments(word, keys))
+            .sum();
+        self.bytes = format!("*{count}\r\n").into_bytes();
+        for (index, word) in operation.words.iter().enumerate() {
+            match self.cursor == Some(index) {
+                true => self.changing(Piece::Cursor),
+                false => self.word(word),
+            }
+        }
+        self.flush();
+        let front = self.before.take().map(|(before, keys)| {
+            let after = self.take_first_bytes();
+            RequestPrefix::new(&before, keys, &after)
+        });
+        Request {
+            front,
+            pieces: self.pieces,
+        }
+    }
+
+    /// Removes the constant bytes at the start of the template and returns them.
+    fn take_first_bytes(&mut self) -> Box<[u8]> {
+        match self.pieces.first_mut() {
+            Some(Piece::Bytes(bytes)) => {
+                let bytes = std::mem::take(bytes);
+                self.pieces.remove(0);
+                bytes
+            }
+            _ => Box::default(),
+        }
+    }
+
+    fn word(&mut self, word: &Argument) {
+        match word {
+            Argument::One(parts) => self.one(parts),
+            Argument::Keys(_) => self.changing(Piece::Keys),
+            Argument::Pairs(_) => self.changing(Piece::Pairs),
+            Argument::Fields(count) => {
+                for field in 0..*count {
+                    self.text(format!("field{field}").as_bytes());
+                    self.value();
+                }
+            }
+        }
+    }
+
+    fn one(&mut self, parts: &[ArgumentPart]) {
+        let parts: Vec<ArgumentPart> = parts.iter().map(|part| self.settled(part)).collect();
+        let texts: Option<String> = parts
+            .iter()
+            .map(|part| match part {
+                ArgumentPart::Text(text) => Some(text.as_str()),
+                _ => None,
+            })
+            .collect();
+        match (texts, parts.as_slice()) {
+            (Some(text), _) => self.text(&text_bytes::bytes(&text)),
+            (None, [ArgumentPart::Key]) => self.key(),
+            (None, [ArgumentPart::Value]) => self.value(),
+            (None, _) => {
+                let part = |part| match part {
+                    ArgumentPart::Text(text) => Part::Bytes(text_bytes::bytes(&text).into()),
+                    other => other
+                        .digits_of_draw()
+                        .map_or(Part::Changing(other), |digits| {
+                            self.draws += 1;
+                            Part::Draw(self.draws - 1, digits)
+                        }),
+                };
+                let parts = parts.into_iter().map(part).collect();
+                self.changing(Piece::Joined(parts));
+            }
+        }
+    }
+
+    fn value(&mut self) {
+        self.changing(if self.has_own_data {
+            Piece::OwnValue
+        } else {
+            Piece::Value
+        });
+    }
+
+    /// Adds a key to the template. If the key is the first variable part, it is encoded together with the bytes before
+    /// it.
+    fn key(&mut self) {
+        match self.keys {
+            Some(keys) if self.before.is_none() && self.pieces.is_empty() => {
+                self.before = Some((std::mem::replace(&mut self.bytes, b"\r\n".to_vec()), keys));
+            }
+            _ => self.changing(Piece::Key),
+        }
+    }
+
+    /// Converts a TTL that is the same for all requests to constant text.
+    fn settled(&self, part: &ArgumentPart) -> ArgumentPart {
+        let Some(milliseconds) = self.lifetimes.fixed_ms() else {
+            return part.clone();
+        };
+        match part {
+            ArgumentPart::TtlMs => ArgumentPart::Text(milliseconds.to_string()),
+            ArgumentPart::TtlS => ArgumentPart::Text(milliseconds.div_ceil(1000).to_string()),
+            other => other.clone(),
+        }
+    }
+
+    /// Adds an argument to the template that is the same in every request.
+    fn text(&mut self, text: &[u8]) {
+        self.bytes
+            .extend_from_slice(format!("${}\r\n", text.len()).as_bytes());
+        self.bytes.extend_from_slice(text);
+        self.bytes.extend_from_slice(b"\r\n");
+    }
+
+    /// Adds one or more arguments to the template that differ between requests.
+    fn changing(&mut self, piece: Piece) {
+        self.bytes.push(b'$');
+        self.flush();
+        self.pieces.push(piece);
+        self.bytes = b"\r\n".to_vec();
+    }
+
+    fn flush(&mut self) {
+        if !self.bytes.is_empty() {
+            self.pieces
+                .push(Piece::Bytes(std::mem::take(&mut self.bytes).into()));
+        }
+    }
+}
+
+/// Returns the number of arguments that `word` of the command template stands for. A word for all keys stands for
+/// several arguments.
+fn arguments(word: &Argument, keys: usize) -> usize {
+    match word {
+        Argument::One(_) => 1,
+        Argument::Keys(_) => keys,
+        Argument::Pairs(_) => 2 * keys,
+        Argument::Fields(count) => 2 * *count as usize,
+    }
+}
+
+/// Appends a command with these `words` to `out`, as a RESP array of bulk strings.
+pub fn append_command(words: &[&[u8]], out: &mut Vec<u8>) {
+    out.push(b'*');
+    append_number(words.len() as u64, out);
+    for word in words {
+        out.extend_from_slice(b"\r\n$");
+        append_number(word.len() as u64, out);
+        out.extend_from_slice(b"\r\n");
+        out.extend_from_slice(word);
+    }
+    out.extend_from_slice(b"\r\n");
+}
+
+/// Appends the length of an argument, which comes between its `$` and its bytes.
+fn append_length(length: usize, out: &mut Vec<u8>) {
+    append_number(length as u64, out);
+    out.extend_from_slice(b"\r\n");
+}
+
+fn append_cursor(cursor: u64, out: &mut Vec<u8>) {
+    append_length(decimal_digits(cursor), out);
+    append_number(cursor, out);
+}
+
+#[inline]
+pub(crate) fn append_number(number: u64, out: &mut Vec<u8>) {
+    append_decimal(number, decimal_digits(number), out);
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::model::plan::{Action, Template, Values};
+    use crate::requests::workload;
+    use std::time::Duration;
+
+    fn encoder(before: &str, ttl: Ttl, operation: &Operation) -> Encoder {
+        let template = |before: &str| Template {
+            before: before.to_owned(),
+            width: 0,
+            after: String::new(),
+        };
+        let values = ValueGenerator::new(&Values::Template(template("value-")), 1);
+        let keys = KeyNames::from(NumberedText::new(&template(before)));
+        Encoder::new(keys, values, ttl, std::slice::from_ref(operation))
+    }
+
+    fn request(encoder: &Encoder, first: u64, others: &[u64]) -> Vec<u8> {
+        let mut out = Vec::new();
+        let keys = RequestKeys {
+            first,
+            others,
+            version: 0,
+        };
+        encoder.append(0, keys, &mut Stream::new(1, 0, 0, 0), &mut out);
+        out
+    }
+
+    fn plain(words: &[&str]) -> Vec<u8> {
+        let words: Vec<&[u8]> = words.iter().map(|word| word.as_bytes()).collect();
+        let mut out = Vec::new();
+        append_command(&words, &mut out);
+        out
+    }
+
+    /// Returns the operation of a phase that consists only of the command `command`.
+    fn operation(command: &str) -> Operation {
+        let yaml = format!(
+            "keys: {{ count: 9 }}\nphases: [ save: {{ operations: '{command}', ttl: 1h }} ]"
+        );
+        let yaml = if command.contains("ttl") {
+            yaml
+        } else {
+            yaml.replace(", ttl: 1h", "")
+        };
+        let plan = workload::parse(&yaml).unwrap();
+        match &plan.phases[0].action {
+            Action::Load(load) => load.operations[0].clone(),
+            Action::Pause(_) => panic!("a load was asked for"),
+        }
+    }
+
+    /// Of 3,000 values of 200 bytes, some continue at the start of the data from which values are copied.
+    #[test]
+    fn short_values_and_long_numbers_are_encoded_like_others() {
+        let plan =
+            workload::parse("keys: { count: 9 }\nvalues: { fixed: 200b }\nphases: [ save: {} ]")
+                .unwrap();
+        let (names, values) = (
+            KeyNames::new(&plan.keys),
+            ValueGenerator::new(&plan.values, 1),
+        );
+        let second = Ttl::After(Duration::from_secs(1));
+        let encoder = Encoder::new(
+            names.clone(),
+            values.clone(),
+            second,
+            &[Operation::set(true)],
+        );
+        for key in (0..3000).chain([99_999_999, 100_000_000, u64::MAX]) {
+            let (mut name, mut value, mut expected) = (Vec::new(), Vec::new(), Vec::new());
+            names.append(key, &mut name);
+            values.append(key, 0, &mut value);
+            append_command(&[b"SET", &name, &value, b"PX", b"1000"], &mut expected);
+            assert_eq!(request(&encoder, key, &[]), expected, "{key}");
+        }
+    }
+
+    #[test]
+    fn requests_are_encoded_as_arrays_of_bulk_strings() {
+        let second = Ttl::After(Duration::from_secs(1));
+        let requests = [
+            request(&encoder("key-", Ttl::None, &Operation::get()), 7, &[]),
+            request(&encoder("key-", Ttl::None, &Operation::set(false)), 12, &[]),
+            request(&encoder("key-", second, &Operation::set(true)), 7, &[]),
+        ];
+        let expected = [
+            "*2\r\n$3\r\nGET\r\n$5\r\nkey-7\r\n",
+            "*3\r\n$3\r\nSET\r\n$6\r\nkey-12\r\n$8\r\nvalue-12\r\n",
+            "*5\r\n$3\r\nSET\r\n$5\r\nkey-7\r\n$7\r\nvalue-7\r\n$2\r\nPX\r\n$4\r\n1000\r\n",
+        ];
+        assert_eq!(
+            requests.map(|request| String::from_utf8(request).unwrap()),
+            expected
+        );
+    }
+
+    #[test]
+    fn requests_from_templates_equal_plain_commands() {
+        let by_template = |command: &str, others: &[u64]| {
+            let ttl = Ttl::After(Duration::from_millis(1500));
+            request(&encoder("key-", ttl, &operation(command)), 7, others)
+        };
+        for (command, others, words) in [
+            ("PING", &[][..], &["PING"][..]),
+            (
+                "HSET user:{key} a {value}",
+                &[],
+                &["HSET", "user:key-7", "a", "value-7"],
+            ),
+            (
+                "HSET {key} {fields:2}",
+                &[],
+                &["HSET", "key-7", "field0", "value-7", "field1", "value-7"],
+            ),
+            (
+                "A x{i:03}y {number:5..6} {key}",
+                &[],
+                &["A", "x007y", "5", "key-7"],
+            ),
+            (
+                "MGET {keys:3}",
+                &[8, 9],
+                &["MGET", "key-7", "key-8", "key-9"],
+            ),
+            (
+                "MSET {pairs:2} x y",
+                &[8],
+                &["MSET", "key-7", "value-7", "key-8", "value-8", "x", "y"],
+            ),
+            (
+                "EXPIRE {key} {ttl_s} t{ttl}",
+                &[],
+                &["EXPIRE", "key-7", "2", "t1500"],
+            ),
+            (
+                "A {value}{value}{value} {value}",
+                &[],
+                &["A", "value-7value-7value-7", "value-7"],
+            ),
+        ] {
+            let (found, expected) = (by_template(command, others), plain(words));
+            assert_eq!(
+                String::from_utf8(found).unwrap(),
+                String::from_utf8(expected).unwrap()
+            );
+        }
+    }
+
+    #[test]
+    fn numbers_are_drawn_from_their_range() {
+        let encoder = encoder("key-", Ttl::None, &operation("A {number:98..102}"));
+        let (mut stream, mut seen) = (Stream::new(1, 0, 0, 0), std::collections::BTreeSet::new());
+        for _ in 0..200 {
+            let mut out = Vec::new();
+            encoder.append_of(0, &mut stream, &mut out);
+            seen.insert(out);
+        }
+        let expected = ["98", "99", "100", "101"].map(|number| plain(&["A", number]));
+        assert_eq!(seen, expected.into());
+    }
+
+    #[test]
+    fn preencoded_requests_equal_plain_commands_for_any_key_length() {
+        for number in [0, 5, 99_999_999, 100_000_000, u64::MAX] {
+            let before = "k".repeat(1 + number as usize % 1000);
+            for operation in [Operation::get(), Operation::del(), Operation::exists()] {
+                let ready = request(&encoder(&before, Ttl::None, &operation), number, &[]);
+                let name = operation.name.to_uppercase();
+                assert_eq!(ready, plain(&[&name, &format!("{before}{number}")]));
+            }
+        }
+    }
+}

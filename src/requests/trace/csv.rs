@@ -1,0 +1,335 @@
+//! Reads traces in tables with one request per row. Columns are separated by commas, semicolons, bars, tabs or spaces.
+
+use csv::ByteRecord;
+
+use super::amounts::{Amounts, whole};
+use super::csv_layout::{Layout, is_empty, reader, without_gaps};
+use super::decompress::{Gap, Limited};
+use super::operation::{Dialect, named};
+use super::text::Text;
+use super::time::Times;
+use super::time_unit::{self, Found};
+use super::{
+    Access, Action, Columns, Fault, Key, Kind, Reader, Request, checked, quoted_start, shown,
+};
+use crate::model::plan::TimeNotation;
+
+/// Maximum length in bytes to which keys are extended, which is memcached's limit for keys. Some traces contain
+/// shortened keys together with their original lengths.
+const KEY_SIZE_MAX: usize = 250;
+/// The character that is appended to shortened keys until they have their recorded length. It is not a digit, so that
+/// different keys stay different.
+const PADDING: u8 = b'.';
+
+pub(super) struct Records {
+    rows: csv::Reader<Limited>,
+    row: ByteRecord,
+    /// Byte offset of the current row in the decompressed trace.
+    offset: u64,
+    layout: Layout,
+    /// The headings of the columns; empty if the table has none.
+    headings: Vec<String>,
+    /// The last row above the requests. Tables that were joined with `cat` repeat it.
+    header: ByteRecord,
+    sizes: Amounts,
+    ttls: Amounts,
+    /// Number of rows that were skipped as the workload says, or as repeated headings.
+    skipped: u64,
+    dialect: Dialect,
+    /// The operation for each name in the workload's `operations` setting; `None` if rows with this name are skipped.
+    meanings: Vec<(String, Option<Kind>)>,
+    times: Times,
+    /// Time of the current row in nanoseconds since the first row of the trace.
+    at_ns: u64,
+    /// How many more times the request in the current row must be returned, because the row stands for several equal
+    /// requests.
+    left: u32,
+    key: Vec<u8>,
+}
+
+impl Records {
+    pub(super) fn twitter(text: Text) -> Result<Self, Fault> {
+        let layout = Layout::twitter(text.sample());
+        let times = Times::new(Some(TimeNotation::S));
+        Self::new(text, layout, Dialect::Memcached, times)
+    }
+
+    pub(super) fn kvcache(text: Text) -> Result<Self, Fault> {
+        let layout = Layout::kvcache(text.sample());
+        Self::new(text, layout, Dialect::Memcached, Times::new(None))
+    }
+
+    /// Opens a table whose columns are given by their names in the first line, or by their positions. If the table may
+    /// be read differently than intended, also returns a note for the user.
+    pub(super) fn csv(text: Text, columns: &Columns) -> Result<(Self, Option<String>), Fault> {
+        let (columns, notation) = columns.without_time_notation();
+        let layout = Layout::found(text.sample(), &columns)?;
+        let (headings, requests) = layout.split(text.sample());
+        let column = |place: Option<usize>| {
+            let heading = place.and_then(|place| headings.get(place));
+            let cells = requests.iter().filter_map(|row| cell(row, place));
+            let cells = cells.filter_map(|cell| std::str::from_utf8(cell).ok());
+            (
+                heading.map_or("", String::as_str),
+                cells.collect::<Vec<_>>(),
+            )
+        };
+        let (heading, times) = column(layout.places.time);
+        let found = match notation {
+            Some(_) => Found::default(),
+            None => time_unit::find(heading, &times).map_err(|what| Fault::malformed(0, what))?,
+        };
+        let times = Times::new(notation.or(found.notation));
+        let mut records = Self::new(text, layout, Dialect::Redis, times)?;
+        let (heading, cells) = column(layout.places.size);
+        records.sizes = Amounts::sizes(heading, &cells);
+        let (heading, cells) = column(layout.places.ttl);
+        records.ttls = Amounts::ttls(heading, &cells);
+        records.meanings = columns.operations;
+        let remark = found.remark.or_else(|| layout.remark(&headings));
+        records.headings = headings;
+        Ok((records, remark))
+    }
+
+    /// Says which column is used for what, such as ``key `id`, time `ts` in seconds``.
+    pub(super) fn description(&self) -> String {
+        let used = self.used().map(|(what, place)| {
+            let name = match self.headings.get(place) {
+                Some(heading) => quoted_start(heading),
+                None => (place + 1).to_string(),
+            };
+            match Some(place) == self.layout.places.time {
+                true => format!("{what} from column {name} {}", self.times.description()),
+                false => format!("{what} from column {name}"),
+            }
+        });
+        used.collect::<Vec<_>>().join(", ")
+    }
+
+    /// Returns the headings of the columns that are not read.
+    pub(super) fn unused_columns(&self) -> Vec<String> {
+        let unused = self.headings.iter().zip(0..).filter(|(heading, place)| {
+            !heading.is_empty() && self.used().all(|(_, used)| used != *place)
+        });
+        unused
+            .map(|(heading, _)| heading.escape_debug().to_string())
+            .collect()
+    }
+
+    pub(super) fn skipped_lines(&self) -> u64 {
+        self.skipped
+    }
+
+    fn used(&self) -> impl Iterator<Item = (&'static str, usize)> {
+        let places = self.layout.places;
+        let all = [
+            ("keys", Some(places.key)),
+            ("times", places.time),
+            ("sizes", places.size),
+            ("operations", places.operation),
+            ("TTLs", places.ttl),
+            ("repetitions", places.count),
+        ];
+        all.into_iter()
+            .filter_map(|(what, place)| Some((what, place?)))
+    }
+
+    fn new(text: Text, layout: Layout, dialect: Dialect, times: Times) -> Result<Self, Fault> {
+        let mut records = Self {
+            rows: reader(Limited::new(text.bytes, layout.separator), layout.separator),
+            row: ByteRecord::new(),
+            offset: 0,
+            layout,
+            headings: Vec::new(),
+            header: ByteRecord::new(),
+            sizes: Amounts::sizes("", &[]),
+            ttls: Amounts::ttls("", &[]),
+            skipped: 0,
+            dialect,
+            meanings: Vec::new(),
+            times,
+            at_ns: 0,
+            left: 0,
+            key: Vec::new(),
+        };
+        for _ in 0..layout.headers {
+            records.read_row()?;
+        }
+        records.header = records.row.clone();
+        Ok(records)
+    }
+
+    /// Reads the next row that is not empty. Returns false at the end of the trace.
+    fn read_row(&mut self) -> Result<bool, Fault> {
+        let mut gap = Gap::default();
+        while self.read_any_row()? {
+            if !is_empty(&self.row) {
+                if self.row.len() == 1 || self.row.as_slice() != self.header.as_slice() {
+                    return Ok(true);
+                }
+                self.skipped += 1;
+            }
+            gap.widen(self.offset)?;
+        }
+        Ok(false)
+    }
+
+    fn read_any_row(&mut self) -> Result<bool, Fault> {
+        self.rows.get_mut().begin_line();
+        let is_one = self
+            .rows
+            .read_byte_record(&mut self.row)
+            .map_err(csv_fault)?;
+        self.offset = self.row.position().map_or(0, csv::Position::byte);
+        if self.row.as_slice().contains(&b'\n') {
+            let what =
+                "a quoted cell continues in the next line; check for a missing closing quote";
+            return Err(Fault::malformed(self.offset, what.to_owned()));
+        }
+        self.row = without_gaps(std::mem::take(&mut self.row), self.layout.separator);
+        Ok(is_one)
+    }
+
+    /// Reads the time of the current row. Returns how many equal requests the row stands for.
+    fn begin_row(&mut self) -> Result<u32, String> {
+        let places = self.layout.places;
+        let kind = self.kind()?;
+        let (found, wanted) = (self.row.len(), places.columns(kind == Some(Kind::Delete)));
+        if found < wanted {
+            return Err(format!(
+                "the row has only {found} of {wanted} columns; check the trace format and its columns, or remove the row if the file is \
+                 truncated"
+            ));
+        }
+        self.at_ns = match cell(&self.row, places.time) {
+            Some(time) => self.times.at(time)?,
+            None => self.times.latest_ns(),
+        };
+        if kind.is_none() {
+            self.skipped += 1;
+            return Ok(0);
+        }
+        let count = small(whole(cell(&self.row, places.count), "count")?, "count")?;
+        Ok(count.unwrap_or(1))
+    }
+
+    fn access(&mut self) -> Result<Access<'_>, String> {
+        let places = self.layout.places;
+        let kind = self.kind()?.unwrap_or(Kind::Get);
+        let size = self.sizes.of(cell(&self.row, places.size))?;
+        let size = size.map(checked).transpose()?;
+        let ttl_s = self.ttls.of(cell(&self.row, places.ttl))?;
+        let ttl_s = small(ttl_s, "time to live")?.filter(|ttl_s| *ttl_s > 0);
+        if kind == Kind::Expire && ttl_s.is_none() {
+            let name = cell(&self.row, places.operation).unwrap_or_default();
+            let word = String::from_utf8_lossy(name);
+            return Err(format!(
+                "the operation `{word}` needs a TTL, but the row has none; with format: csv, name the column of the TTLs, as in \
+                 columns: {{ ttl: ttl }}, or skip such rows with operations: {{ \"{word}\": skip }}"
+            ));
+        }
+        let key = self.row.get(places.key).unwrap_or_default();
+        // If cells may be quoted, the CSV reader has already removed the quotes around the key. Any other quotes belong
+        // to the key.
+        let key = if self.layout.is_quoted() {
+            key
+        } else {
+            bare(key)
+        };
+        if key.is_empty() {
+            return Err(
+                "the row has no key; check the column of the keys in `columns`, or remove the row"
+                    .to_owned(),
+            );
+        }
+        self.key.clear();
+        self.key.extend_from_slice(key);
+        let length = whole(cell(&self.row, places.key_size), "key size")?;
+        if let Some(length) = small(length, "key size")? {
+            let length = (length as usize).min(KEY_SIZE_MAX).max(self.key.len());
+            self.key.resize(length, PADDING);
+        }
+        Ok(Access {
+            key: Key::Name(&self.key),
+            kind,
+            size,
+            ttl_s,
+        })
+    }
+
+    /// Returns the operation of the current row, or `None` if the row must be skipped.
+    fn kind(&self) -> Result<Option<Kind>, String> {
+        let Some(name) = cell(&self.row, self.layout.places.operation) else {
+            return Ok(Some(Kind::Get));
+        };
+        let mut meanings = self.meanings.iter();
+        if let Some((_, meaning)) = meanings.find(|(word, _)| word.as_bytes() == name) {
+            return Ok(*meaning);
+        }
+        let kind = named(name, self.dialect);
+        kind.map(Some).ok_or_else(|| {
+            let word = crate::support::mask::ids_in(&String::from_utf8_lossy(name));
+            format!(
+                "the operation {} is unknown; with format: csv you can define it, for example with operations: \
+                 {{ \"{word}\": get }} (or set, delete, skip and others)",
+                shown(name)
+            )
+        })
+    }
+}
+
+impl Reader for Records {
+    fn next(&mut self) -> Result<Option<Request<'_>>, Fault> {
+        while self.left == 0 {
+            if !self.read_row()? {
+                return Ok(None);
+            }
+            let offset = self.offset;
+            self.left = self
+                .begin_row()
+                .map_err(|what| Fault::malformed(offset, what))?;
+        }
+        self.left -= 1;
+        let offset = self.offset;
+        let (at_ns, access) = (self.at_ns, self.access());
+        let access = access.map_err(|what| Fault::malformed(offset, what))?;
+        Ok(Some(Request::of(at_ns, Action::Access(access))))
+    }
+}
+
+fn csv_fault(error: csv::Error) -> Fault {
+    let offset = error.position().map_or(0, csv::Position::byte);
+    match error.into_kind() {
+        csv::ErrorKind::Io(error) => Fault::Io(error),
+        other => Fault::malformed(
+            offset,
+            format!("cannot read the row ({other:?}); check that the trace format is right"),
+        ),
+    }
+}
+
+/// Returns the cell of a row in the column with the index `place`, or `None` if the cell is empty.
+fn cell(row: &ByteRecord, place: Option<usize>) -> Option<&[u8]> {
+    let cell = bare(row.get(place?)?);
+    Some(cell).filter(|cell| !cell.is_empty())
+}
+
+/// Removes quotes around a cell, because the CSV reader does not remove them for every separator.
+fn bare(cell: &[u8]) -> &[u8] {
+    let inner = cell.strip_prefix(b"\"");
+    inner
+        .and_then(|cell| cell.strip_suffix(b"\""))
+        .unwrap_or(cell)
+}
+
+/// Refuses a number that a request, which has 32 bits for it, cannot hold.
+fn small(number: Option<u64>, what: &str) -> Result<Option<u32>, String> {
+    let small = number.map(u32::try_from).transpose();
+    small.map_err(|_| {
+        format!(
+            "the {what} is {}, which is above the maximum of {}; check the trace format and its columns",
+            number.unwrap_or(0),
+            u32::MAX
+        )
+    })
+}

@@ -1,0 +1,378 @@
+//! Detects the layout of a table from its first lines: the separator, a header line, and the meaning of the columns.
+
+use csv::ByteRecord;
+
+use super::operation::{Dialect, named};
+use super::time::{instant, is_time};
+use super::{Columns, Fault, shown};
+use crate::support::input::table::{
+    ROWS_TO_HEADINGS_MAX, append_units, are_units, is_blank, is_fence,
+};
+use crate::support::input::{decode, heading};
+
+/// Possible separators of columns. The first one is used if all of them fit the lines equally well.
+pub(super) const SEPARATORS: [u8; 5] = [b'\t', b';', b'|', b',', b' '];
+/// The name of the column in CacheLib's traces that says how often a row is repeated.
+const REPEATS: &str = "op_count";
+
+/// For each kind of data, such as keys or times, the position of its column, counted from 0.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) struct Places {
+    pub(super) key: usize,
+    pub(super) key_size: Option<usize>,
+    pub(super) time: Option<usize>,
+    pub(super) size: Option<usize>,
+    pub(super) operation: Option<usize>,
+    pub(super) ttl: Option<usize>,
+    pub(super) count: Option<usize>,
+}
+
+/// The columns of Twitter's traces (`twitter/cache-trace`): timestamp, key, key size, value size, client, operation,
+/// TTL.
+const TWITTER: Places = Places {
+    key: 1,
+    key_size: None,
+    time: Some(0),
+    size: Some(3),
+    operation: Some(5),
+    ttl: Some(6),
+    count: None,
+};
+
+/// The columns of CacheLib's `kvcache` traces without a header: key, operation, size, repetitions, key size, TTL.
+const KVCACHE: Places = Places {
+    key: 0,
+    key_size: Some(4),
+    time: None,
+    size: Some(2),
+    operation: Some(1),
+    ttl: None,
+    count: Some(3),
+};
+
+impl Places {
+    /// Returns the minimum number of columns in a row. The row of a deletion may omit the columns about the value.
+    pub(super) fn columns(&self, deletes: bool) -> usize {
+        let figures = if deletes {
+            [self.time; 5]
+        } else {
+            self.figures()
+        };
+        let others = figures.into_iter().chain([self.operation]);
+        others.flatten().fold(self.key, usize::max) + 1
+    }
+
+    /// Returns the positions of the columns that must contain numbers or times, such as the size of the value.
+    fn figures(&self) -> [Option<usize>; 5] {
+        [self.time, self.size, self.ttl, self.count, self.key_size]
+    }
+}
+
+/// The layout of a table with recorded requests: its separator, header lines and columns.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) struct Layout {
+    pub(super) separator: u8,
+    /// Number of comment and header lines before the first request.
+    pub(super) headers: usize,
+    pub(super) places: Places,
+}
+
+impl Layout {
+    /// Whether cells may be in quotes. If the separator is a tab or a space, a quote is more likely a part of a key.
+    pub(super) fn is_quoted(&self) -> bool {
+        is_quoted(self.separator)
+    }
+
+    /// Returns the layout of one of Twitter's traces.
+    pub(super) fn twitter(sample: &[u8]) -> Self {
+        Self::placed(sample, TWITTER)
+    }
+
+    /// Detects the layout of one of CacheLib's `kvcache` traces. Most have a header, and later versions have different
+    /// columns.
+    pub(super) fn kvcache(sample: &[u8]) -> Self {
+        let header = rows(sample, b',').into_iter().next().unwrap_or_default();
+        let place = |name| find(&header, name);
+        match (place("key"), place("op")) {
+            (Some(key), Some(operation)) => Self {
+                separator: b',',
+                headers: 1,
+                places: Places {
+                    key,
+                    key_size: place("key_size"),
+                    time: place("op_time"),
+                    size: place("size"),
+                    operation: Some(operation),
+                    ttl: place("ttl"),
+                    count: place("op_count"),
+                },
+            },
+            _ => Self::placed(sample, KVCACHE),
+        }
+    }
+
+    /// Detects the layout of a table whose columns are given in the workload by name or position.
+    pub(super) fn found(sample: &[u8], columns: &Columns) -> Result<Self, Fault> {
+        let given = [
+            Some(&columns.key),
+            columns.time.as_ref(),
+            columns.size.as_ref(),
+        ];
+        let more = [&columns.operation, &columns.ttl, &columns.count].map(Option::as_ref);
+        let mut given = given.into_iter().chain(more).flatten();
+        if given.all(|column| number(column).is_some()) {
+            let places = places(columns, number).ok_or_else(|| missing(sample, columns))?;
+            return Ok(Self::placed(sample, places));
+        }
+        let named = SEPARATORS.iter().filter_map(|separator| {
+            let rows = rows(sample, *separator);
+            let mut candidates = rows.iter().take(ROWS_TO_HEADINGS_MAX).zip(1..);
+            candidates.find_map(|(header, headers)| {
+                let place = |column: &str| place(header, column);
+                let places = places(columns, place)?;
+                let units = rows.get(headers).filter(|row| is_units(row, &places));
+                let layout = Self {
+                    separator: *separator,
+                    headers: headers + usize::from(units.is_some()),
+                    places,
+                };
+                Some((header.len(), layout))
+            })
+        });
+        // With a wrong separator, the whole line is one heading, which may begin with the name of a column.
+        let named = named.min_by_key(|(width, _)| *width == 1);
+        Ok(named.ok_or_else(|| missing(sample, columns))?.1)
+    }
+
+    /// Detects the separator of a table with known column positions. Keys may contain other separators. So only
+    /// separators that give several columns in nearly all rows, with numbers in the expected columns, are considered,
+    /// and the most plausible one is chosen.
+    fn placed(sample: &[u8], places: Places) -> Self {
+        let is_title = |row: &ByteRecord| row.len() == 1 && places.columns(true) > 1;
+        let fits = |separator: &&u8| {
+            let mut rows = rows(sample, **separator);
+            rows.retain(|row| !is_comment(row));
+            let titles = rows
+                .iter()
+                .take(ROWS_TO_HEADINGS_MAX)
+                .take_while(|row| is_title(row));
+            rows.drain(..titles.count().min(rows.len() / 2));
+            let separated = rows.iter().filter(|row| row.len() > 1).count();
+            // The middle row is checked, because the first one may be a header and the last one may be incomplete.
+            let row = rows.get(rows.len() / 2);
+            separated * 10 >= rows.len() * 9
+                && row.is_some_and(|row| {
+                    row.len() >= places.columns(false) && has_figures(row, &places)
+                })
+        };
+        let likeness = |separator: &&u8| likeness(&rows(sample, **separator), &places);
+        let fitting = SEPARATORS.iter().rev().filter(fits);
+        let separator = fitting.max_by_key(likeness).copied().unwrap_or(b',');
+        let rows = rows(sample, separator);
+        let is_table = rows.get(rows.len() / 2).is_some_and(|row| row.len() > 1);
+        let comments = rows
+            .iter()
+            .take_while(|row| is_comment(row) || is_table && is_title(row));
+        let comments = comments.count();
+        let rest = rows.get(comments..).unwrap_or_default();
+        Self {
+            separator,
+            headers: comments + usize::from(begins_with_names(rest, &places)),
+            places,
+        }
+    }
+
+    /// Returns the headings of the columns with their units, which are empty if the table has none, and the first requests.
+    pub(super) fn split(&self, sample: &[u8]) -> (Vec<String>, Vec<ByteRecord>) {
+        let mut rows = rows(sample, self.separator);
+        let requests = rows.split_off(self.headers.min(rows.len()));
+        let headings = match &rows[..] {
+            [.., header, units] if is_units(units, &self.places) => {
+                let mut headings = texts(header);
+                append_units(&mut headings, &texts(units));
+                headings
+            }
+            [.., header] if header.len() >= self.places.columns(false) => texts(header),
+            _ => Vec::new(),
+        };
+        (headings, requests)
+    }
+
+    /// Returns a note for the user if the table has a column that says how often a row is repeated, but the workload
+    /// does not use this column.
+    pub(super) fn remark(&self, headings: &[String]) -> Option<String> {
+        let is_left_out = self.places.count.is_none()
+            && headings
+                .iter()
+                .any(|name| name.eq_ignore_ascii_case(REPEATS));
+        is_left_out.then(|| {
+            "the column `op_count` (repetitions per row) is ignored and every row is sent once; to use it, write columns: { count: op_count } or format: kvcache".to_owned()
+        })
+    }
+}
+
+fn is_quoted(separator: u8) -> bool {
+    !matches!(separator, b'\t' | b' ')
+}
+
+/// Returns a CSV reader for tables with this separator.
+pub(super) fn reader<R: std::io::Read>(bytes: R, separator: u8) -> csv::Reader<R> {
+    csv::ReaderBuilder::new()
+        .delimiter(separator)
+        .quoting(is_quoted(separator))
+        .has_headers(false)
+        .flexible(true)
+        .trim(csv::Trim::All)
+        .from_reader(bytes)
+}
+
+/// Removes empty cells if the separator is a space, because there may be several spaces between two columns.
+pub(super) fn without_gaps(row: ByteRecord, separator: u8) -> ByteRecord {
+    if separator != b' ' || row.iter().all(|cell| !cell.is_empty()) {
+        return row;
+    }
+    row.iter().filter(|cell| !cell.is_empty()).collect()
+}
+
+pub(super) fn rows(sample: &[u8], separator: u8) -> Vec<ByteRecord> {
+    let rows = reader(sample, separator).into_byte_records();
+    rows.map_while(Result::ok)
+        .map(|row| without_gaps(row, separator))
+        .filter(|row| !is_empty(row))
+        .collect()
+}
+
+/// Whether a row has no content. Spreadsheets write rows of separators below and between tables.
+pub(super) fn is_empty(row: &ByteRecord) -> bool {
+    row.as_slice().is_empty() || is_fence(row.as_slice())
+}
+
+pub(super) fn texts(row: &ByteRecord) -> Vec<String> {
+    let text = |cell| {
+        decode(cell)
+            .unwrap_or_default()
+            .trim_matches('"')
+            .to_owned()
+    };
+    row.iter().map(text).collect()
+}
+
+/// Whether the row below the headings contains units, such as `ms,,bytes`.
+fn is_units(row: &ByteRecord, places: &Places) -> bool {
+    let is_word = |place| row.get(place).is_some_and(|cell| !is_blank(cell));
+    let has_key = is_word(places.key);
+    are_units(row.as_slice()) && !has_key && places.figures().iter().any(Option::is_some)
+}
+
+/// Parses the position of a column, which workloads count from 1. Returns `None` for a name.
+fn number(column: &str) -> Option<usize> {
+    column.parse::<usize>().ok()?.checked_sub(1)
+}
+
+/// Returns the positions of all columns that the workload specifies. `place` finds the position of a column by its
+/// name; if it does not find one of them, returns `None`.
+fn places(columns: &Columns, place: impl Fn(&str) -> Option<usize>) -> Option<Places> {
+    let optional = |column: &Option<String>| match column {
+        Some(column) => place(column).map(Some),
+        None => Some(None),
+    };
+    Some(Places {
+        key: place(&columns.key)?,
+        key_size: None,
+        time: optional(&columns.time)?,
+        size: optional(&columns.size)?,
+        operation: optional(&columns.operation)?,
+        ttl: optional(&columns.ttl)?,
+        count: optional(&columns.count)?,
+    })
+}
+
+/// Returns the position of the column called `name`. A unit after a name in the header is ignored, as in `time (ms)` and `size [KB]`.
+fn find(header: &ByteRecord, name: &str) -> Option<usize> {
+    let (headings, words) = (texts(header), heading::words(name));
+    let position = |is_it: &dyn Fn(&String) -> bool| headings.iter().position(is_it);
+    let is_named = |text: &str| !words.is_empty() && heading::words(text) == words;
+    position(&|text| text.eq_ignore_ascii_case(name))
+        .or_else(|| position(&|text| is_named(text)))
+        .or_else(|| position(&|text| text.split(['(', '[']).next().is_some_and(is_named)))
+}
+
+/// Returns the position of a column that the workload gives by its name or its number.
+fn place(header: &ByteRecord, column: &str) -> Option<usize> {
+    let place = number(column).or_else(|| find(header, column));
+    place.filter(|place| *place < header.len())
+}
+
+fn is_comment(row: &ByteRecord) -> bool {
+    row.get(0).is_some_and(|cell| cell.starts_with(b"#"))
+}
+
+pub(super) fn is_figure(cell: &[u8]) -> bool {
+    std::str::from_utf8(cell).is_ok_and(|cell| cell.parse::<f64>().is_ok() || is_time(cell))
+}
+
+/// Rates how plausible it is that the rows contain requests. The first result is the number of rows whose time is not
+/// earlier than that of the previous row. The second result is the number of cells that contain a number, a time or an
+/// operation.
+fn likeness(rows: &[ByteRecord], places: &Places) -> (usize, usize) {
+    let time = |row: &ByteRecord| instant(std::str::from_utf8(row.get(places.time?)?).ok()?);
+    let times: Vec<_> = rows.iter().map(time).collect();
+    let in_order = times.windows(2).filter(|pair| match pair {
+        [Some(one), Some(next)] => one <= next,
+        _ => false,
+    });
+    let cells = rows.iter().flat_map(ByteRecord::iter);
+    let told = cells.filter(|cell| is_figure(cell) || named(cell, Dialect::Redis).is_some());
+    (in_order.count(), told.count())
+}
+
+/// Whether each column of `row` that must contain a number or a time does so, or is empty.
+fn has_figures(row: &ByteRecord, places: &Places) -> bool {
+    let mut cells = places.figures().into_iter().flatten();
+    cells.all(|place| {
+        row.get(place)
+            .is_some_and(|cell| is_blank(cell) || is_figure(cell))
+    })
+}
+
+/// Whether the first row is a header: it contains names where numbers are expected.
+fn begins_with_names(rows: &[ByteRecord], places: &Places) -> bool {
+    let (Some(first), Some(second)) = (rows.first(), rows.get(1)) else {
+        return false;
+    };
+    let mut figures = places.figures().into_iter().flatten().peekable();
+    if figures.peek().is_some() {
+        return figures.all(|place| {
+            let cell = first.get(place).unwrap_or_default();
+            !is_blank(cell) && !is_figure(cell)
+        });
+    }
+    !first.iter().any(is_figure) && second.iter().any(is_figure)
+}
+
+/// Returns the error for a table without one of the columns that the workload specifies.
+fn missing(sample: &[u8], columns: &Columns) -> Fault {
+    let separated = SEPARATORS.iter().map(|separator| rows(sample, *separator));
+    let header = separated
+        .filter_map(|rows| rows.into_iter().next())
+        .max_by_key(ByteRecord::len)
+        .unwrap_or_default();
+    let given = [
+        Some(&columns.key),
+        columns.time.as_ref(),
+        columns.size.as_ref(),
+        columns.operation.as_ref(),
+        columns.ttl.as_ref(),
+        columns.count.as_ref(),
+    ];
+    let mut given = given.into_iter().flatten();
+    let absent = given.find(|column| place(&header, column).is_none());
+    let there: Vec<_> = header.iter().map(shown).collect();
+    let what = format!(
+        "the file has no column `{}`; write a name from its first line ({}) or, if the file has no column names, a position, as in \
+         columns: {{ key: 1 }}",
+        absent.map_or("", String::as_str),
+        there.join(", ")
+    );
+    Fault::malformed(0, what)
+}

@@ -1,0 +1,453 @@
+//! Reads traces recorded with MONITOR, such as `1339518083.107412 [0 127.0.0.1:60866] "set" "key" "value"`.
+
+use std::borrow::Cow;
+use std::ops::Range;
+
+use super::decompress::{Gap, Lines};
+use super::text::{Text, lines};
+use super::time::seconds_to_ns;
+use super::{Action, Exchange, Fault, Reader, Request, SinceFirst, shown};
+use crate::model::command_table::Command;
+use crate::support::input::BYTE_ORDER_MARK;
+use crate::support::input::table::is_fence;
+
+/// Maximum number of lines before the first command, such as a prompt, the reply to HELLO, or half a command.
+const INTRODUCTION_LINES_MAX: usize = 100;
+/// Where the time goes back by more than this, the log of another server begins. Less can be a correction of the clock.
+const STEP_BACK_MAX_NS: u128 = 100_000_000;
+/// Maximum number of logs that are merged. Each is an open file with a buffer.
+pub(crate) const LOGS_MAX: usize = 256;
+
+/// The buffer of a larger word is freed, and not reused.
+const REUSED_BYTES_MAX: usize = 16 << 10;
+
+/// Merges the logs of one or more servers by time.
+pub(super) struct Records {
+    logs: Vec<Log>,
+    times: SinceFirst,
+}
+
+/// The output of one `redis-cli MONITOR`.
+pub(super) struct Log {
+    lines: Lines,
+    /// Number of lines that still must be skipped before the first command.
+    introduction: usize,
+    /// Number of lines that were no commands, apart from the reply `OK`.
+    skipped: u64,
+    /// The connection of the last command that no script executed.
+    connection: u64,
+    state: State,
+    arguments: Arguments,
+}
+
+/// The words of a command. Their buffers are reused for the next command.
+#[derive(Default)]
+struct Arguments {
+    words: Vec<Vec<u8>>,
+    spare: Vec<Vec<u8>>,
+}
+
+#[derive(Clone, Copy)]
+enum State {
+    Unread,
+    /// The next command is in `arguments`, and began at this offset.
+    Ready(u64, Head),
+    Ended,
+}
+
+impl Records {
+    pub(super) fn new(logs: Vec<Log>) -> Self {
+        Self {
+            logs,
+            times: SinceFirst::default(),
+        }
+    }
+
+    pub(super) fn logs(&self) -> usize {
+        self.logs.len()
+    }
+
+    pub(super) fn skipped_lines(&self) -> u64 {
+        self.logs.iter().map(|log| log.skipped).sum()
+    }
+}
+
+impl Reader for Records {
+    fn next(&mut self) -> Result<Option<Request<'_>>, Fault> {
+        Ok(self.next_exchange()?.map(|(request, _)| request))
+    }
+}
+
+impl Records {
+    pub(super) fn next_exchange(&mut self) -> Result<Option<(Request<'_>, Exchange<'_>)>, Fault> {
+        let mut earliest: Option<(u64, Head, &mut Log)> = None;
+        for log in &mut self.logs {
+            if let Some((offset, head)) = log.peek()?
+                && (earliest.as_ref()).is_none_or(|(_, other, _)| head.time_ns < other.time_ns)
+            {
+                earliest = Some((offset, head, log));
+            }
+        }
+        let Some((offset, head, log)) = earliest else {
+            return Ok(None);
+        };
+        log.state = State::Unread;
+        let at_ns = self.times.at(head.time_ns);
+        log.connection = head.client.unwrap_or(log.connection);
+        let request = Request {
+            at_ns: at_ns.map_err(|what| Fault::malformed(offset, what))?,
+            database: head.database,
+            action: Action::Command(&log.arguments.words),
+        };
+        let exchange = Exchange {
+            connection: log.connection,
+            is_in_script: head.client.is_none(),
+            ..Exchange::default()
+        };
+        Ok(Some((request, exchange)))
+    }
+}
+
+impl Log {
+    /// Opens the log in `part` of `text`.
+    pub(super) fn new(text: Text, part: &Range<u64>) -> Result<Self, Fault> {
+        let introduction = introduction(&text.begin).filter(|_| part.start == 0);
+        Ok(Self {
+            lines: Lines::within(text.bytes, part)?,
+            introduction: introduction.unwrap_or(0),
+            skipped: 0,
+            connection: 0,
+            state: State::Unread,
+            arguments: Arguments::default(),
+        })
+    }
+
+    /// Returns the offset, time and database of the next command, or `None` at the end of the log.
+    fn peek(&mut self) -> Result<Option<(u64, Head)>, Fault> {
+        if let State::Unread = self.state {
+            self.state = match self.read() {
+                // A recording that was stopped, for example with Ctrl-C, often ends within a line.
+                Err(Fault::Malformed { .. }) if self.lines.is_unfinished() => {
+                    self.skipped += 1;
+                    State::Ended
+                }
+                state => state?,
+            };
+        }
+        Ok(match self.state {
+            State::Ready(offset, head) => Some((offset, head)),
+            State::Unread | State::Ended => None,
+        })
+    }
+
+    /// Reads the next command into `arguments`.
+    fn read(&mut self) -> Result<State, Fault> {
+        let mut gap = Gap::default();
+        while let Some((offset, line)) = self.lines.next()? {
+            let line = unwrapped(line);
+            if self.introduction > 0 {
+                self.introduction -= 1;
+            } else {
+                match command(&line, &mut self.arguments) {
+                    Ok(head) => return Ok(State::Ready(offset, head)),
+                    Err(_) if is_message(&line) => {}
+                    Err(what) => return Err(Fault::malformed(offset, what)),
+                }
+            }
+            self.skipped += u64::from(!matches!(&*line, b"OK" | b"+OK"));
+            gap.widen(offset)?;
+        }
+        Ok(State::Ended)
+    }
+}
+
+/// Parses a line with a command into `arguments`.
+fn command(line: &[u8], arguments: &mut Arguments) -> Result<Head, String> {
+    let (head, rest) = head(line).ok_or_else(|| {
+        format!(
+            "{} does not start with a time and [database client], like the output of redis-cli MONITOR; check that the trace format is right, or \
+             remove the line",
+            shown(line)
+        )
+    })?;
+    unquote(rest, arguments)?;
+    expire_after(&mut arguments.words, head.time_ns);
+    Ok(head)
+}
+
+/// Returns the parts of `text` that are logs of their own, because they were joined with `cat`. A text with too many such parts is
+/// not sorted, and counts as one. The last part includes all that cannot be read, so that its reader reports it.
+pub(super) fn logs_in(text: Text) -> Vec<Range<u64>> {
+    let (mut lines, mut starts) = (Lines::new(text.bytes), vec![0]);
+    let (mut latest_ns, mut gap, mut follows_message) = (0, Gap::default(), false);
+    while let Ok(Some((offset, line))) = lines.next() {
+        let Some(head) = head(&unwrapped(line)).map(|(head, _)| head) else {
+            follows_message = true;
+            match gap.widen(offset) {
+                Ok(()) => continue,
+                Err(_) => break,
+            }
+        };
+        let allowed_ns = if follows_message { 0 } else { STEP_BACK_MAX_NS };
+        if head.time_ns + allowed_ns < latest_ns {
+            starts.push(offset);
+            latest_ns = 0;
+        }
+        if starts.len() > LOGS_MAX {
+            starts.truncate(1);
+            break;
+        }
+        (latest_ns, gap, follows_message) = (latest_ns.max(head.time_ns), Gap::default(), false);
+    }
+    let ends = starts.iter().skip(1).chain([&u64::MAX]);
+    let parts = starts.iter().zip(ends);
+    parts.map(|(start, end)| *start..*end).collect()
+}
+
+/// Returns the number of lines before the first command, or `None` if the start of a file has no command.
+pub(super) fn introduction(begin: &[u8]) -> Option<usize> {
+    let time_s = |line| head(&unwrapped(line)).map(|(head, _)| head.time_ns / 1_000_000_000);
+    let times: Vec<_> = lines(begin)
+        .take(INTRODUCTION_LINES_MAX)
+        .map(time_s)
+        .collect();
+    let first = times.iter().position(Option::is_some)?;
+    // If the file begins within a line, the first time can lack its first digits.
+    let is_cut = matches!(times[..], [Some(cut), Some(next), ..] if cut < 1_000_000_000 && next > cut + 500_000_000);
+    Some(first + usize::from(is_cut))
+}
+
+/// Whether a line that is no command comes from redis-cli or a terminal. If a log ends within a line, the first line of the next log
+/// follows in the same line.
+fn is_message(line: &[u8]) -> bool {
+    let line = String::from_utf8_lossy(line);
+    let begins = [
+        "Error: ",
+        "(error) ",
+        "Reading messages",
+        "Could not connect",
+        "^C",
+    ];
+    // After Ctrl-C, redis-cli says how long the command took.
+    let is_duration = line.starts_with('(') && line.ends_with("s)");
+    let is_prompt = |word: &str| word.ends_with(['>', '$', '#', '%']);
+    line.trim_end_matches('"').ends_with("OK")
+        || line.contains("Warning: Using a password")
+        || begins.iter().any(|begin| line.starts_with(begin))
+        || line.split(' ').next().is_some_and(is_prompt)
+        || is_duration
+        || is_fence(line.as_bytes())
+}
+
+/// Removes the quotes in which `redis-cli --csv` and `--json` print each line, and those of a spreadsheet. Also removes the byte order
+/// mark of a file that was appended to another.
+fn unwrapped(line: &[u8]) -> Cow<'_, [u8]> {
+    let line = line.strip_prefix(BYTE_ORDER_MARK).unwrap_or(line);
+    let Some(inner) = line.strip_prefix(b"\"") else {
+        return line.into();
+    };
+    let before_quote = inner.split(|byte| *byte == b'"').next();
+    let escape = match before_quote.is_some_and(|before| before.ends_with(b"] ")) {
+        true => b'"',
+        false => b'\\',
+    };
+    let mut bytes = inner.strip_suffix(b"\"").unwrap_or(inner).iter();
+    let next = || match *bytes.next()? {
+        byte if byte == escape => bytes.next().copied(),
+        byte => Some(byte),
+    };
+    std::iter::from_fn(next).collect::<Vec<u8>>().into()
+}
+
+/// The time and the database number at the start of a line from MONITOR.
+#[derive(Clone, Copy)]
+struct Head {
+    time_ns: u128,
+    database: u32,
+    /// A hash of the client's address; `None` for a command of a script.
+    client: Option<u64>,
+}
+
+/// Splits a line from MONITOR into the time with the brackets, and the command. The address in the brackets may be the
+/// path of a Unix socket with any characters, so the brackets end before the first quote.
+#[inline]
+fn head(line: &[u8]) -> Option<(Head, &[u8])> {
+    let (head, rest) = line.split_at_checked(memchr::memchr(b'"', line)?)?;
+    Some((usual_head(head).or_else(|| any_head(head))?, rest))
+}
+
+/// Parses a start such as `1339518083.107412 [0 127.0.0.1:60866] `, several times faster than [`any_head`].
+#[inline]
+fn usual_head(head: &[u8]) -> Option<Head> {
+    let number = |digits: &[u8]| {
+        let add = |sum: u64, digit: &u8| {
+            let digit = char::from(*digit).to_digit(10)?;
+            Some(sum * 10 + u64::from(digit))
+        };
+        digits.iter().try_fold(0, add)
+    };
+    let (seconds, rest) = head.split_first_chunk::<10>()?;
+    let (micros, rest) = rest.strip_prefix(b".")?.split_first_chunk::<6>()?;
+    let [b' ', b'[', database, b' ', client @ .., b']', b' '] = rest else {
+        return None;
+    };
+    Some(Head {
+        time_ns: u128::from(number(seconds)? * 1_000_000 + number(micros)?) * 1000,
+        database: char::from(*database).to_digit(10)?,
+        client: client_number(client),
+    })
+}
+
+fn client_number(address: &[u8]) -> Option<u64> {
+    (address != b"lua").then(|| xxhash_rust::xxh3::xxh3_64(address))
+}
+
+fn any_head(head: &[u8]) -> Option<Head> {
+    let head = std::str::from_utf8(head).ok()?;
+    let (time, place) = head.trim_start_matches('+').split_once(" [")?;
+    let (database, client) = place.trim_end().strip_suffix(']')?.split_once(' ')?;
+    Some(Head {
+        time_ns: seconds_to_ns(time)?,
+        database: database.parse().ok()?,
+        client: client_number(client.as_bytes()),
+    })
+}
+
+/// Replaces an absolute expire time in a recorded command by a relative one, because the absolute time would have
+/// passed when the trace is replayed.
+pub(super) fn expire_after(words: &mut Vec<Vec<u8>>, time_ns: u128) {
+    let is = |word: &[u8], name: &str| word.eq_ignore_ascii_case(name.as_bytes());
+    let Some(name) = words.first() else { return };
+    // Every command with a date has it after its key.
+    let Some(command) = words.get(2).and_then(|_| Command::named(name)) else {
+        return;
+    };
+    let absolute = || words.iter().skip(4).position(|word| is(word, "absttl"));
+    let absolute = (command.name == "restore").then(absolute).flatten();
+    let (unit, unit_ms, after) = match (command.date, absolute) {
+        (_, Some(place)) => {
+            words.remove(4 + place);
+            (0, 1, "RESTORE")
+        }
+        (Some((unit_ms, after)), _) => (0, unit_ms, after),
+        (None, _) if command.ttl_option.is_none() => return,
+        (None, _) => {
+            let Some(place) = ttl_option(words, ["exat", "pxat"]) else {
+                return;
+            };
+            let in_seconds = words.get(place).is_some_and(|word| is(word, "exat"));
+            (place, if in_seconds { 1000 } else { 1 }, "PX")
+        }
+    };
+    let time = if unit == 0 { 2 } else { unit + 1 };
+    let date = words
+        .get(time)
+        .and_then(|date| std::str::from_utf8(date).ok());
+    let Some(date) = date.and_then(|date| date.parse::<i128>().ok()) else {
+        return;
+    };
+    if after == "RESTORE" && date == 0 {
+        return;
+    }
+    let left_ms = date.saturating_mul(unit_ms.into()) - (time_ns / 1_000_000) as i128;
+    // Only PEXPIRE accepts a negative TTL. SET rejects 0 too, but accepts a date that has passed for every server.
+    let (after, left_ms) = match after {
+        "PX" if left_ms <= 0 => ("PXAT", 1),
+        "RESTORE" => (after, left_ms.max(1)),
+        "HPEXPIRE" => (after, left_ms.max(0)),
+        _ => (after, left_ms),
+    };
+    if let Some(word) = words.get_mut(unit) {
+        *word = after.into();
+    }
+    if let Some(word) = words.get_mut(time) {
+        *word = left_ms.to_string().into_bytes();
+    }
+}
+
+/// Returns the position of a TTL option, such as EX or PX, in a command. `names` are the options to search for.
+pub fn ttl_option(words: &[Vec<u8>], names: [&str; 2]) -> Option<usize> {
+    let is = |word: &[u8], name: &str| word.eq_ignore_ascii_case(name.as_bytes());
+    let name = words.first()?;
+    // The search for TTL options starts after the value of SET, and ends before the names of fields, because values and
+    // names may look like options.
+    let first = Command::named(name)?.ttl_option?;
+    let options = words.iter().enumerate().skip(first);
+    let mut options = options.take_while(|(_, word)| !is(word, "fields"));
+    let (place, _) = options.find(|(_, word)| names.iter().any(|name| is(word, name)))?;
+    Some(place)
+}
+
+/// Parses the arguments of a recorded command, which are in quotes. Special characters in them are escaped as `\n`,
+/// `\r`, `\t`, `\a`, `\b`, `\\`, `\"` or `\xHH`.
+fn unquote(mut rest: &[u8], arguments: &mut Arguments) -> Result<(), String> {
+    let Arguments { words, spare } = arguments;
+    // Otherwise each of many buffers could keep the size of the largest value in the log.
+    let reused = words.drain(..).rev();
+    spare.extend(reused.filter(|word| word.capacity() <= REUSED_BYTES_MAX));
+    while let [b'"', body @ ..] = rest {
+        let mut word = spare.pop().unwrap_or_default();
+        word.clear();
+        rest = quoted(body, &mut word)?.trim_ascii_start();
+        words.push(word);
+    }
+    match rest {
+        [] => Ok(()),
+        _ => Err(format!(
+            "expected a quoted argument, found {}; the line may be damaged, so remove it",
+            shown(rest)
+        )),
+    }
+}
+
+/// Parses one argument of a recorded command up to its closing quote, and appends it to `argument`. Returns the rest of the line.
+fn quoted<'a>(mut body: &'a [u8], argument: &mut Vec<u8>) -> Result<&'a [u8], String> {
+    loop {
+        // Binary values have an escape every few bytes, where a search would take longer than it saves.
+        if body.first() != Some(&b'\\') {
+            let plain = memchr::memchr2(b'"', b'\\', body).unwrap_or(body.len());
+            let (plain, rest) = body.split_at(plain);
+            argument.extend_from_slice(plain);
+            body = rest;
+        }
+        body = match body {
+            [b'"', after @ ..] => return Ok(after),
+            [b'\\', b'x', high, low, after @ ..] => {
+                argument.push(hex(*high)? << 4 | hex(*low)?);
+                after
+            }
+            [b'\\', escaped, after @ ..] => {
+                argument.push(unescaped(*escaped));
+                after
+            }
+            _ => {
+                return Err(
+                    "a quoted argument has no closing quote; the line may be truncated, so remove it".to_owned(),
+                );
+            }
+        };
+    }
+}
+
+fn unescaped(byte: u8) -> u8 {
+    match byte {
+        b'n' => b'\n',
+        b'r' => b'\r',
+        b't' => b'\t',
+        b'a' => 0x07,
+        b'b' => 0x08,
+        other => other,
+    }
+}
+
+fn hex(digit: u8) -> Result<u8, String> {
+    let value = char::from(digit)
+        .to_digit(16)
+        .and_then(|value| u8::try_from(value).ok());
+    value.ok_or_else(|| {
+        format!(
+            "{} is not a hexadecimal digit, but follows \\x; the line may be damaged, so remove it",
+            shown(&[digit])
+        )
+    })
+}

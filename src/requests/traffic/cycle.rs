@@ -1,0 +1,193 @@
+//! The requests of a phase whose clients each repeat a fixed cycle of operations.
+//!
+//! A worker does not know in advance which connection will be free, so it lets its clients take turns: each one contributes a whole
+//! cycle, which goes to the connections that have room. The requests therefore depend only on the seed.
+
+use std::ops::Range;
+
+use super::rng::below;
+use super::{Keys, Stream};
+use crate::model::plan::{Cycle, KeyDistribution, Load};
+
+/// A client's turn ends after this number of requests, even if its cycle is longer.
+const LONGEST_TURN: u64 = 1000;
+
+/// Generates the operations and keys of one worker.
+#[derive(Debug, Clone)]
+pub(crate) struct CycleRequests {
+    /// An operation, how often it is sent in a row, and the index of its keys in `groups`.
+    steps: Vec<(u16, u64, usize)>,
+    groups: Vec<Group>,
+    /// For each client of the worker, and then for each group: the client's range of keys, and its next key in order.
+    cursors: Vec<(Range<u64>, u64)>,
+    clients: usize,
+    /// The client whose turn it is, and how many requests the turn has left.
+    client: usize,
+    left_in_turn: u64,
+    /// The length of the current turns, and of those that are not cut short by the end of the phase.
+    turn: u64,
+    whole_turn: u64,
+    /// The number of requests that each client sends after the current turns.
+    left_in_phase: u64,
+    /// The index of the step, and how many of its requests were generated: now, and when the current turns began.
+    place: (usize, u64),
+    place_before: (usize, u64),
+    /// The index of the group of the last request.
+    group: usize,
+    stream: Stream,
+    /// If all clients draw the same keys, the stream as it was when the current turns began.
+    stream_before: Option<Stream>,
+}
+
+/// How some operations choose their keys.
+#[derive(Debug, Clone)]
+enum Group {
+    Sequential,
+    Uniform,
+    Drawn(Keys),
+}
+
+impl CycleRequests {
+    /// Creates the generator of worker `worker` of `workers`. `stream_of` returns the random numbers of a worker.
+    pub(crate) fn new(
+        cycle: &Cycle,
+        load: &Load,
+        (worker, workers): (u64, u64),
+        stream_of: impl Fn(u64) -> Stream,
+    ) -> Self {
+        let separate = cycle.separate.iter().map(|one| (&one.keys, &one.order));
+        let keys: Vec<_> = [(&load.keys, &load.order)]
+            .into_iter()
+            .chain(separate)
+            .collect();
+        let group = |(range, order): &(&Range<u64>, &KeyDistribution)| match order {
+            KeyDistribution::Sequential => Group::Sequential,
+            KeyDistribution::Uniform => Group::Uniform,
+            _ => Group::Drawn(Keys::new(order, range, range.end, worker, workers)),
+        };
+        let step = |(operation, times): &(usize, u64)| {
+            let group = cycle
+                .separate
+                .iter()
+                .position(|one| one.operations.contains(operation));
+            (
+                *operation as u16,
+                *times,
+                group.map_or(0, |index| index + 1),
+            )
+        };
+        let all_clients = u64::from(load.clients).max(1);
+        let clients = (worker..all_clients.max(worker + 1)).step_by(workers.max(1) as usize);
+        let mut cursors = Vec::new();
+        for client in clients {
+            for (range, _) in &keys {
+                let own = if cycle.splits_keys {
+                    part(range, client, all_clients)
+                } else {
+                    (*range).clone()
+                };
+                cursors.push((own.clone(), own.start));
+            }
+        }
+        let clients = cursors.len() / keys.len();
+        let length = cycle
+            .steps
+            .iter()
+            .map(|step| step.1)
+            .fold(0, u64::saturating_add);
+        let stream = stream_of(if cycle.has_same_keys { 0 } else { worker });
+        Self {
+            steps: cycle.steps.iter().map(step).collect(),
+            groups: keys.iter().map(group).collect(),
+            cursors,
+            clients,
+            client: clients - 1,
+            left_in_turn: 0,
+            turn: 0,
+            whole_turn: length.clamp(1, LONGEST_TURN),
+            left_in_phase: load.until.count().map_or(0, |count| count / all_clients),
+            place: (0, 0),
+            place_before: (0, 0),
+            group: 0,
+            stream_before: cycle.has_same_keys.then(|| stream.clone()),
+            stream,
+        }
+    }
+
+    /// Begins the next request, and returns the index of its operation.
+    #[inline]
+    pub(crate) fn operation(&mut self) -> u16 {
+        if self.left_in_turn == 0 {
+            self.next_turn();
+        }
+        self.left_in_turn -= 1;
+        let (step, done) = self.place;
+        let (operation, times, group) = self.steps.get(step).copied().unwrap_or_default();
+        self.place = match done + 1 < times {
+            true => (step, done + 1),
+            false if step + 1 < self.steps.len() => (step + 1, 0),
+            false => (0, 0),
+        };
+        self.group = group;
+        operation
+    }
+
+    /// Returns the next key of the request that has begun last.
+    #[inline]
+    pub(crate) fn key(&mut self) -> u64 {
+        let cursor = self
+            .cursors
+            .get_mut(self.client * self.groups.len() + self.group);
+        match (self.groups.get_mut(self.group), cursor) {
+            (Some(Group::Drawn(keys)), _) => keys.draw(&mut self.stream),
+            (Some(Group::Uniform), Some((range, _))) => {
+                range.start
+                    + below(
+                        self.stream.word(),
+                        range.end.saturating_sub(range.start).max(1),
+                    )
+                    .0
+            }
+            (Some(Group::Sequential), Some((range, next))) => {
+                let after = if *next + 1 < range.end {
+                    *next + 1
+                } else {
+                    range.start
+                };
+                std::mem::replace(next, after)
+            }
+            _ => 0,
+        }
+    }
+
+    fn next_turn(&mut self) {
+        self.client += 1;
+        if self.client < self.clients {
+            self.place = self.place_before;
+            if let Some(before) = &self.stream_before {
+                self.stream = before.clone();
+            }
+        } else {
+            self.client = 0;
+            self.place_before = self.place;
+            if let Some(before) = &mut self.stream_before {
+                *before = self.stream.clone();
+            }
+            self.turn = match self.left_in_phase {
+                0 => self.whole_turn,
+                left => left.min(self.whole_turn),
+            };
+            self.left_in_phase = self.left_in_phase.saturating_sub(self.turn);
+        }
+        self.left_in_turn = self.turn;
+    }
+}
+
+/// The keys of client `client` of `clients`. The parts have the same length, apart from the last one. Clients for which no keys are
+/// left begin again with the first part.
+fn part(range: &Range<u64>, client: u64, clients: u64) -> Range<u64> {
+    let keys = range.end.saturating_sub(range.start).max(1);
+    let length = keys.div_ceil(clients);
+    let start = range.start + client % keys.div_ceil(length) * length;
+    start..range.end.min(start + length)
+}

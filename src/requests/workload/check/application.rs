@@ -1,0 +1,364 @@
+//! The application between the users and a database: its settings, its database and its events.
+
+use std::time::Duration;
+
+use crate::model::limits;
+use crate::model::plan::{
+    self, ApplicationAction, ApplicationEvent, CachePlace, Database, Directive, Effect, LocalCache,
+    LocalCapacity, Origin, Phase, Plan,
+};
+use crate::requests::workload::context::Context;
+use crate::requests::workload::from_yaml::{FromYaml, Node, ProblemList, Spanned};
+use crate::requests::workload::problem::Span;
+use crate::requests::workload::quantity::{Count, PositiveDuration};
+use crate::requests::workload::syntax::{
+    self, Event, OriginMap, OriginName, OriginPermission, PostgresOrigin, Workload,
+};
+use crate::requests::workload::target_url::Program;
+use crate::support::url::libpq;
+use crate::support::words;
+
+/// The number of pages for which a local cache has room by default.
+const LOCAL_PAGES: u64 = 1000;
+/// The settings of an application that `compare` accepts.
+pub(super) const COMPARED: [&str; 5] = ["cache", "servers", "balance", "on_write", "single_flight"];
+
+/// The application of the workload, or none if the requests go to the cache itself.
+pub(super) fn application(
+    workload: &Workload,
+    phases: &[Phase],
+    cx: &Context<'_>,
+) -> Option<Box<plan::Application>> {
+    if !workload.has_application() {
+        return None;
+    }
+    let written = workload.application.value_or(syntax::Application::default);
+    check_phases(phases, workload, cx);
+    Some(Box::new(plan::Application {
+        cache: written.cache.value_or(|| CachePlace::Global),
+        servers: written.servers.value().0 as u32,
+        balance: written.balance.value_or(|| plan::Balance::RoundRobin),
+        ttl: written.ttl.value().0,
+        cache_timeout: written.cache_timeout.value().0,
+        local: local(&written, cx),
+        on_write: written.on_write.value_or(|| plan::OnWrite::Invalidate),
+        single_flight: written.single_flight.value(),
+        objective: written.objective.value().0,
+        origin: origin(&workload.origin, cx),
+        events: events(workload, phases, written.servers.value().0, cx),
+    }))
+}
+
+fn local(written: &syntax::Application, cx: &Context<'_>) -> LocalCache {
+    let local = written.local.value_or(syntax::LocalCache::default);
+    let pages = local.pages.get().map(|(Count(pages), _)| *pages);
+    let capacity = match (pages, local.bytes.get()) {
+        (Some(_), Some((_, span))) => {
+            let message = "`pages` and `bytes` both limit the local cache; remove one of them";
+            cx.report(span, message);
+            LocalCapacity::Pages(LOCAL_PAGES)
+        }
+        (None, Some((bytes, _))) => LocalCapacity::Bytes(bytes.0),
+        (pages, None) => LocalCapacity::Pages(pages.unwrap_or(LOCAL_PAGES)),
+    };
+    let ttl = local.ttl.get().map(|(ttl, _)| ttl.0);
+    LocalCache {
+        capacity,
+        ttl: ttl.unwrap_or(written.ttl.value().0),
+    }
+}
+
+/// Reports requests that an application cannot answer: it only has pages that users view, and rows that they change.
+fn check_phases(phases: &[Phase], workload: &Workload, cx: &Context<'_>) {
+    let span = workload.phases.span().unwrap_or_default();
+    for phase in phases {
+        let Some(load) = phase.load() else { continue };
+        let name = &phase.name;
+        let message = if load.recorded.is_some() || load.fan_out.is_some() {
+            format!(
+                "`{name}` cannot go to an `application`; write a phase with operations such as get and set, or remove `application`"
+            )
+        } else if let Some(other) = load.operations.iter().find(|one| !is_page_request(one)) {
+            format!(
+                "`{}` in `{name}` cannot go to an `application`, which knows only `get` (the view of a page) and `set` (a change of \
+                 its row); use these, or remove `application`",
+                other.name
+            )
+        } else if phase.beside {
+            "phases of an `application` cannot run in `parallel`; write them one after another"
+                .to_owned()
+        } else {
+            continue;
+        };
+        cx.report(span, message);
+    }
+}
+
+fn is_page_request(operation: &plan::Operation) -> bool {
+    let is_known = match operation.effect {
+        Effect::Read => operation.command() == "GET",
+        Effect::Write => operation.command() == "SET",
+        _ => false,
+    };
+    is_known && operation.keys() == 1 && operation.follow.is_none()
+}
+
+fn origin(written: &Spanned<syntax::Origin>, cx: &Context<'_>) -> Origin {
+    let embedded = |settings: &syntax::EmbeddedOrigin| Origin {
+        database: Database::Embedded {
+            page_time: page_time(&settings.page_time, cx),
+        },
+        connections: settings.connections.value().0 as u32,
+    };
+    let spawned = |settings: &syntax::SpawnedOrigin, program: Option<&Program>| {
+        let program = program.or(settings.program.get().map(|(program, _)| program));
+        Origin {
+            database: Database::Spawn {
+                program: program.map_or_else(
+                    || DEFAULT_PROGRAM.into(),
+                    |program| program.path().to_owned(),
+                ),
+                page_time: page_time(&settings.page_time, cx),
+            },
+            connections: settings.connections.value().0 as u32,
+        }
+    };
+    match written.get().map(|(origin, _)| origin) {
+        None | Some(syntax::Origin::Name(OriginName::Embedded)) => {
+            embedded(&syntax::EmbeddedOrigin::default())
+        }
+        Some(syntax::Origin::Name(OriginName::Spawn(program))) => {
+            spawned(&syntax::SpawnedOrigin::default(), Some(program))
+        }
+        Some(syntax::Origin::Map(OriginMap::Embedded(settings))) => embedded(settings),
+        Some(syntax::Origin::Map(OriginMap::Spawn(settings))) => spawned(settings, None),
+        Some(syntax::Origin::Map(OriginMap::Postgres(settings))) => postgres(settings, cx),
+    }
+}
+
+const DEFAULT_PROGRAM: &str = "postgres";
+
+fn page_time(written: &Spanned<PositiveDuration>, cx: &Context<'_>) -> Duration {
+    let time = written.value().0;
+    if let Some(span) = written
+        .span()
+        .filter(|_| !limits::PAGE_TIME.contains(&time))
+    {
+        let (least, most) = (limits::PAGE_TIME.start(), limits::PAGE_TIME.end());
+        cx.report(
+            span,
+            format!("`page_time` must be from {least:?} to {most:?}"),
+        );
+    }
+    time
+}
+
+/// A database that was already running. Rows are changed only if the workload permits it.
+fn postgres(written: &PostgresOrigin, cx: &Context<'_>) -> Origin {
+    let allowed = written.allow.value();
+    let may_update = allowed
+        .iter()
+        .filter_map(Spanned::get)
+        .any(|(permission, _)| *permission == OriginPermission::Update);
+    if let Some(span) = written.update.span().filter(|_| !may_update) {
+        let message = "`update` changes rows of a database that other users may need; to permit it, write allow: [update]";
+        cx.report(span, message);
+    }
+    // The password is kept apart, so that it is not recorded.
+    let (url, password) = libpq::without_password(&written.url.value()).unwrap_or_else(|message| {
+        cx.report(written.url.span().unwrap_or_default(), message);
+        Default::default()
+    });
+    if let (Some(span), false) = (written.password_env.span(), password.is_empty()) {
+        let message = "`url` contains a password although `password_env` names another one; remove one of them";
+        cx.report(span, message);
+    }
+    Origin {
+        database: Database::Postgres {
+            url,
+            password,
+            password_env: written.password_env.value(),
+            query: written.query.value(),
+            update: written.update.value(),
+        },
+        connections: written.connections.value().0 as u32,
+    }
+}
+
+/// The events of the workload, which happen to the application servers and to the shared cache.
+fn events(
+    workload: &Workload,
+    phases: &[Phase],
+    servers: u64,
+    cx: &Context<'_>,
+) -> Vec<ApplicationEvent> {
+    let written = workload.events.value();
+    let written = written.iter().filter_map(Spanned::get);
+    let events = written.filter_map(|(event, span)| {
+        let phase = super::events::phase(event, phases, cx);
+        let action = action(event, span, servers, cx);
+        Some(ApplicationEvent {
+            phase: phase?,
+            at: event.at.value(),
+            action: action?,
+        })
+    });
+    let mut events: Vec<ApplicationEvent> = events.collect();
+    events.sort_by_key(|event| (event.phase, event.at));
+    events
+}
+
+fn action(event: &Event, span: Span, servers: u64, cx: &Context<'_>) -> Option<ApplicationAction> {
+    let text = |written: &Spanned<String>| written.get().map(|(text, _)| text.clone());
+    let others = [
+        event.pause.span(),
+        event.partition.span(),
+        event.failover.span(),
+        event.migrate_slots.span(),
+        event.add.span(),
+        event.remove.span(),
+        event.for_.span(),
+    ];
+    let is_alone = others.iter().all(Option::is_none);
+    let action = match (text(&event.kill), text(&event.restart), text(&event.flush)) {
+        (Some(name), None, None) if name == "cache" => Some(ApplicationAction::KillCache),
+        (None, Some(name), None) if name == "cache" => Some(ApplicationAction::RestartCache),
+        (None, None, Some(name)) if name == "cache" => Some(ApplicationAction::FlushCache),
+        (None, Some(name), None) => {
+            let number = name
+                .strip_prefix("server ")
+                .and_then(|number| number.parse().ok());
+            let number = number.filter(|number| (1..=servers).contains(&u64::from(*number)));
+            number.map(ApplicationAction::RestartServer)
+        }
+        _ => None,
+    };
+    if action.is_none() || !is_alone {
+        let servers = words::counted(servers, "server");
+        cx.report(span, format!("an event of an `application` is one of kill: cache, restart: cache, flush: cache and restart: server 1 (there \
+            are {servers})"));
+    }
+    action
+}
+
+/// The application with another value for one of its settings, such as `cache`. The error is a message for the user.
+pub(super) fn with_setting(
+    application: &plan::Application,
+    Directive { name, value }: &Directive,
+) -> Result<plan::Application, String> {
+    let mut application = application.clone();
+    let (node, problems) = (Node::scalar(Span::default(), value), ProblemList::default());
+    let is_valid = match name.as_str() {
+        "cache" => set(&mut application.cache, &node, &problems),
+        "balance" => set(&mut application.balance, &node, &problems),
+        "on_write" => set(&mut application.on_write, &node, &problems),
+        "single_flight" => set(&mut application.single_flight, &node, &problems),
+        _ => {
+            let servers = value
+                .parse()
+                .ok()
+                .filter(|count| (1..=limits::APPLICATION_SERVERS).contains(count));
+            application.servers = servers.unwrap_or_default() as u32;
+            servers.is_some()
+        }
+    };
+    if is_valid {
+        return Ok(application);
+    }
+    let message = problems
+        .into_problems()
+        .into_iter()
+        .next()
+        .map(|problem| problem.message);
+    Err(message.unwrap_or_else(|| {
+        format!(
+            "`{value}` is not a number of application servers; write one from 1 to {}",
+            limits::APPLICATION_SERVERS
+        )
+    }))
+}
+
+fn set<T: FromYaml>(setting: &mut T, node: &Node, problems: &ProblemList) -> bool {
+    let value = T::from_yaml(node, problems);
+    let is_valid = value.is_some();
+    if let Some(value) = value {
+        *setting = value;
+    }
+    is_valid
+}
+
+/// Reports settings that have no effect with an application, or that its target cannot have.
+pub(super) fn check(plan: &mut Plan, workload: &Workload, cx: &Context<'_>) {
+    if plan.application.is_some() {
+        check_settings(plan, workload, cx);
+        check_target(plan, workload, cx);
+    }
+}
+
+fn check_settings(plan: &Plan, workload: &Workload, cx: &Context<'_>) {
+    for (setting, span) in [
+        ("survival", workload.survival.span()),
+        ("read_back", workload.read_back.span()),
+        ("values", workload.values.span()),
+    ] {
+        if let Some(span) = span {
+            let message = format!(
+                "`{setting}` has no effect with an `application`, whose cache contains pages from the database; remove `{setting}`"
+            );
+            cx.report(span, message);
+        }
+    }
+    let origin = plan.application.as_ref().map(|one| &one.origin.database);
+    let is_read_only =
+        matches!(origin, Some(Database::Postgres { update, .. }) if update.is_empty());
+    if is_read_only && plan.loads().any(plan::Load::writes) {
+        let message = "`set` changes a row of your database, but `origin` has no statement for that; write it, as in update: \"UPDATE products \
+            SET price = price + 1 WHERE id = $1\" with allow: [update], or remove `set`";
+        cx.report(workload.phases.span().unwrap_or_default(), message);
+    }
+    if plan.nominal_rate.is_some() {
+        let message = "an `application` needs the real clock, because its database does; remove clock: virtual";
+        cx.report(cx.target_span(workload), message);
+    }
+    if matches!(plan.capacity, plan::Capacity::Keys(_)) {
+        let message = "with an `application`, the memory limit must be a size, as in capacity: { bytes: 2mb }";
+        cx.report(workload.capacity.span().unwrap_or_default(), message);
+    }
+}
+
+/// Adapts the plan to a target that is not embedded, and reports what it cannot do.
+fn check_target(plan: &mut Plan, workload: &Workload, cx: &Context<'_>) {
+    let is_embedded = plan.target.is_embedded();
+    let is_endpoint = plan.target.is_external();
+    let places = plan.variants.iter();
+    let places = places.filter_map(|variant| Some(plan.application_of(Some(variant))?.cache));
+    let places: Vec<CachePlace> = places.collect();
+    if plan.target.is_cluster() && is_endpoint {
+        if places.iter().any(|place| *place != CachePlace::Distributed) {
+            let message = "the target is a cluster, which allows only cache: distributed; write the address of a single server to compare \
+                others";
+            cx.report(cx.target_span(workload), message);
+        }
+    } else if is_endpoint && places.contains(&CachePlace::Distributed) {
+        let note = "the `distributed` cache is a cluster of embedded servers, because the target is a single server";
+        plan.notes.push(note.to_owned());
+    }
+    let variants = plan.variants.iter_mut();
+    let variants = variants.filter_map(|variant| variant.application.as_mut());
+    let mut applications: Vec<_> = variants.chain(&mut plan.application).collect();
+    if is_embedded || !applications.iter().any(|one| one.stops_cache()) {
+        return;
+    }
+    if cx.target.is_none() {
+        let message = "events can stop only an embedded cache; write target: embedded, or remove kill: cache and restart: cache";
+        cx.report(cx.target_span(workload), message);
+        return;
+    }
+    for application in &mut applications {
+        application
+            .events
+            .retain(|event| !event.action.stops_cache());
+    }
+    let note = "the run ignores the events that stop the cache or start it again, because that is only possible with the embedded server";
+    plan.notes.push(note.to_owned());
+}

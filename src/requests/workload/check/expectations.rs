@@ -1,0 +1,142 @@
+//! Expectations: their expressions, and the variants to which they apply.
+
+use super::compare::parts_of_label;
+use crate::model::plan::{Expectation, Measure, Metric, Operand, Plan, Variant};
+use crate::requests::workload::context::Context;
+use crate::requests::workload::directives::as_servers_read;
+use crate::requests::workload::expression;
+use crate::requests::workload::from_yaml::Spanned;
+use crate::requests::workload::syntax::Expect;
+use crate::support::words;
+
+/// Parses the expectations in the workload file. They refer to the phases and variants of `plan`, which is complete
+/// except for its expectations.
+pub(super) fn expectations(
+    written: &Spanned<Vec<Spanned<Expect>>>,
+    plan: &Plan,
+    cx: &Context<'_>,
+) -> Vec<Expectation> {
+    let mut expectations = Vec::new();
+    for expect in written.value() {
+        match expect.get() {
+            Some((Expect::Everywhere(text), span)) => {
+                // In quotes, a variant with its expectation is a text and not a map.
+                let (variants, text) = match text.split_once(": ") {
+                    Some((variant, text)) => {
+                        let variant = Spanned::new(span, variant.to_owned());
+                        (variants(&variant, &plan.variants, cx), text.trim_start())
+                    }
+                    None => ((0..plan.variants.len()).collect(), text.as_str()),
+                };
+                let text = Spanned::new(span, text.to_owned());
+                expectations.extend(expectation(&text, variants, plan, cx));
+            }
+            Some((Expect::In(entries), _)) => {
+                for (variant, text) in &entries.0 {
+                    let variants = variants(variant, &plan.variants, cx);
+                    expectations.extend(expectation(text, variants, plan, cx));
+                }
+            }
+            None => {}
+        }
+    }
+    expectations
+}
+
+/// The indices of the variants to which an expectation applies. `name` is the label of a variant, or one of the
+/// compared values, such as `allkeys-lru`.
+fn variants(name: &Spanned<String>, all: &[Variant], cx: &Context<'_>) -> Vec<usize> {
+    let Some((name, span)) = name.get() else {
+        return Vec::new();
+    };
+    let has_name = |variant: &Variant| {
+        let mut directives = variant.directives.iter();
+        variant.label == *name
+            || parts_of_label(variant).any(|part| part == name)
+            || directives.any(|one| {
+                let value = name.strip_prefix(one.name.as_str()).unwrap_or(name);
+                one.value == as_servers_read(&one.name, value.trim_start())
+            })
+    };
+    let found: Vec<usize> = (0..all.len())
+        .filter(|index| has_name(&all[*index]))
+        .collect();
+    if found.is_empty() {
+        let mut known: Vec<&str> = all.iter().flat_map(parts_of_label).collect();
+        known.sort();
+        known.dedup();
+        let message = match known.as_slice() {
+            [] => format!(
+                "unknown variant `{name}`, because the workload has no `compare`; write the expectation without `{name}:`"
+            ),
+            known => words::unknown("variant", name, known),
+        };
+        cx.report(span, message);
+    }
+    found
+}
+
+fn expectation(
+    text: &Spanned<String>,
+    variants: Vec<usize>,
+    plan: &Plan,
+    cx: &Context<'_>,
+) -> Option<Expectation> {
+    let (text, span) = text.get()?;
+    match expression::parse(text, plan, None) {
+        Ok(expression) => Some(expression.in_variants(text.clone(), variants)),
+        Err(problem) => {
+            cx.problems.add(problem.at(span, text));
+            None
+        }
+    }
+}
+
+/// Whether the expectation uses `read_back.lost` or `duplicates`, for which the run must read all acknowledged writes again.
+pub(crate) fn needs_read_back(expectation: &Expectation) -> bool {
+    let sides = [expectation.left, expectation.right];
+    let mut metrics = sides.iter();
+    metrics.any(|side| {
+        matches!(
+            side,
+            Operand::Metric(Metric::LostWrites | Metric::Phase(_, Measure::Duplicates))
+        )
+    })
+}
+
+/// Whether the expectation uses a metric of `survival`, for which the run must check which keys are still present.
+pub(crate) fn needs_survival(expectation: &Expectation) -> bool {
+    let is_survival = |operand: &Operand| {
+        matches!(
+            operand,
+            Operand::Metric(Metric::GroupSurvival(_) | Metric::Fidelity)
+        )
+    };
+    [expectation.left, expectation.right]
+        .iter()
+        .any(is_survival)
+}
+
+#[cfg(test)]
+mod tests {
+    use crate::requests::workload::{Overrides, load};
+
+    #[test]
+    fn an_expectation_can_name_a_compared_number_of_masters() {
+        let text = "
+target: embedded-cluster
+keys: { count: 10 }
+phases: [ save ]
+compare: { masters: [3, 6], maxmemory-policy: [allkeys-lru, allkeys-lfu] }
+expect:
+  - masters 3: save.errors == 0
+  - allkeys-lfu: save.errors == 0
+  - \"masters 6: save.errors == 0\"
+";
+        let plan = load("w.yaml", text, &Overrides::default())
+            .unwrap_or_else(|problems| panic!("{problems}"));
+        let variants: Vec<_> = plan.expect.iter().map(|one| &one.variants).collect();
+        assert_eq!(variants, [&vec![0, 1], &vec![1, 3], &vec![2, 3]]);
+        assert_eq!(plan.expect[2].text, "save.errors == 0");
+    }
+}

@@ -1,0 +1,90 @@
+//! Settings that phases of several kinds have in common: clients, pipeline, and the end of the phase.
+
+use crate::model::limits;
+use crate::model::plan::{Argument, ArgumentPart, Load, Operation, PhaseEnd, Rate};
+use crate::requests::workload::context::Context;
+use crate::requests::workload::from_yaml::Spanned;
+use crate::requests::workload::problem::Span;
+use crate::requests::workload::quantity::{Count, PositiveDuration};
+use crate::support::words;
+
+/// The name of a phase, and its position in the file.
+pub(super) type Named<'a> = (&'a str, Span);
+
+/// The number of clients of a phase: the one from the command line, or else the one in the file.
+pub(super) fn clients(written: &Spanned<Count>, cx: &Context<'_>) -> u32 {
+    cx.clients.unwrap_or(written.value().0 as u32)
+}
+
+/// When a phase ends: after the number of requests and the time in the file, whichever comes first. If the file gives
+/// neither, the phase ends with the last step of its changing rate, or else after `default_count` requests.
+pub(super) fn until(
+    (count, for_): (&Spanned<Count>, &Spanned<PositiveDuration>),
+    default_count: Option<u64>,
+    pace: &Rate,
+    (name, span): Named<'_>,
+    cx: &Context<'_>,
+) -> PhaseEnd {
+    let given = (
+        count.get().map(|(Count(count), _)| *count),
+        for_.get().map(|(PositiveDuration(time), _)| *time),
+    );
+    match (given, pace) {
+        ((Some(count), Some(elapsed)), _) => PhaseEnd::Either { count, elapsed },
+        ((Some(count), None), _) => PhaseEnd::Count(count),
+        ((None, Some(elapsed)), _) => PhaseEnd::Elapsed(elapsed),
+        ((None, None), Rate::Profile(stretches)) => {
+            PhaseEnd::Elapsed(stretches.iter().map(|stretch| stretch.length).sum())
+        }
+        ((None, None), _) => {
+            if default_count.is_none() && !count.is_written() && !for_.is_written() {
+                let message = format!(
+                    "`{name}` has no end; write a time or a number of requests, as in for: 30s or count: 100k"
+                );
+                cx.report(span, message);
+            }
+            PhaseEnd::Count(default_count.unwrap_or(1))
+        }
+    }
+}
+
+/// Reports a phase whose values in flight need too much memory. `largest_value` is in bytes.
+pub(super) fn check_bytes_in_flight(load: &Load, largest_value: u64, span: Span, cx: &Context<'_>) {
+    let requests = u64::from(load.clients) * u64::from(load.pipeline);
+    let operations = load.operations.iter();
+    let carried = operations.map(|sent| sent.values().max(sent.keys())).max();
+    let values = u64::from(carried.unwrap_or(1).max(1));
+    let bytes = requests.saturating_mul(values.saturating_mul(largest_value));
+    let longest = load.operations.iter().map(text_bytes).max().unwrap_or(0);
+    if requests.saturating_mul(longest) > limits::BYTES_IN_FLIGHT {
+        let [longest, most] = [longest, limits::BYTES_IN_FLIGHT].map(words::bytes);
+        let message = format!(
+            "{requests} commands of {longest} each can be in flight, which need more than {most} of memory; lower `pipeline` or `clients`"
+        );
+        cx.report(span, message);
+    }
+    if bytes > limits::BYTES_IN_FLIGHT {
+        let [largest, bytes, most] =
+            [largest_value, bytes, limits::BYTES_IN_FLIGHT].map(words::bytes);
+        let clients = words::counted(load.clients.into(), "client");
+        let pipeline = words::counted(load.pipeline.into(), "request");
+        let values = words::counted(values, "value");
+        let message = format!(
+            "the values in flight need {bytes} of memory ({clients} with {pipeline} each, and {values} of {largest} per request); the maximum is {most}: lower `pipeline` or `clients`"
+        );
+        cx.report(span, message);
+    }
+}
+
+/// The length of the constant texts in a command.
+fn text_bytes(operation: &Operation) -> u64 {
+    let parts = operation.words.iter().flat_map(|word| match word {
+        Argument::One(parts) => parts.as_slice(),
+        _ => &[],
+    });
+    let length = |part: &ArgumentPart| match part {
+        ArgumentPart::Text(text) => crate::model::plan::text_bytes::bytes(text).len() as u64,
+        _ => 0,
+    };
+    parts.map(length).sum()
+}

@@ -1,0 +1,246 @@
+//! Reports what a workload cannot do on memcached, and checks the options of a memcached that cachebench starts.
+
+use std::collections::BTreeSet;
+use std::time::Duration;
+
+use crate::model::command_table::command_keys::{KnownArgument, known_arguments};
+use crate::model::plan::memcached_options::{self as options, PAGE_BYTES, PROTOCOL};
+use crate::model::plan::{
+    Capacity, Directive, MEMCACHED_OPERATIONS, MemcachedRequest, Operation, Plan, Protocol,
+    Servers, Target, Ttl,
+};
+use crate::requests::workload::context::Context;
+use crate::requests::workload::directives::{NO_EVICTION, POLICY};
+use crate::requests::workload::from_yaml::FromText as _;
+use crate::requests::workload::quantity::Size;
+use crate::requests::workload::syntax::Workload;
+use crate::support::words;
+
+/// The long options that a workload can set. The others decide how the server is reached, which is up to cachebench.
+const OPTIONS: [&str; 17] = [
+    "memory-limit",
+    "threads",
+    DISABLE_EVICTIONS,
+    "conn-limit",
+    "max-item-size",
+    "slab-growth-factor",
+    "slab-min-size",
+    "max-reqs-per-event",
+    "listen-backlog",
+    "disable-cas",
+    "disable-dumping",
+    "disable-flush-all",
+    "disable-watch",
+    "enable-largepages",
+    "lock-memory",
+    "extended",
+    PROTOCOL,
+];
+const DISABLE_EVICTIONS: &str = "disable-evictions";
+
+/// With a shorter TTL, the resolution of memcached's clock changes the lifetime of a key by a tenth or more.
+const COARSE_TTL: Duration = Duration::from_secs(10);
+
+pub(super) fn check(plan: &mut Plan, workload: &Workload, cx: &Context<'_>) {
+    if !plan.is_on_memcached() {
+        return;
+    }
+    if cx.is_simulated {
+        return cx.warn(
+            "a simulation has neither the queues nor the slabs of memcached, so its results are not those of this target; to \
+             measure memcached, use `cachebench run`",
+        );
+    }
+    if let Target::Endpoint(endpoint) = &mut plan.target {
+        // Its HELLO would hide the login.
+        endpoint.protocol = Protocol::Resp2;
+    }
+    let mut problems = lacking(plan);
+    if plan.target.is_external() {
+        problems.extend(of_running_server(plan));
+    } else {
+        problems.extend(convert_directives(plan, cx));
+        warn_about_pages(plan, cx);
+    }
+    for problem in problems {
+        cx.report(cx.target_span(workload), problem);
+    }
+    let is_coarse =
+        |ttl| matches!(ttl, Ttl::After(max) | Ttl::Uniform { max, .. } if max < COARSE_TTL);
+    if plan.loads().any(|load| is_coarse(load.ttl)) {
+        cx.warn(
+            "memcached takes TTLs in whole seconds, and its clock ticks once a second, so keys expire up to a second earlier or \
+             later than `ttl` says; for exact lifetimes, write a `ttl` of 10s or more",
+        );
+    }
+}
+
+/// A message for each thing in `plan` that memcached does not have.
+fn lacking(plan: &Plan) -> BTreeSet<String> {
+    let generated = plan.loads().filter(|load| load.recorded.is_none());
+    let operations = generated.flat_map(|load| &load.operations);
+    let mut problems: BTreeSet<String> = operations
+        .filter(|operation| plan.application.is_none() && !is_possible(operation))
+        .map(|operation| {
+            format!(
+                "memcached has no counterpart of the operation `{}` ({}); use {MEMCACHED_OPERATIONS}, or a Redis server as the target",
+                operation.name,
+                constant_words(operation)
+            )
+        })
+        .collect();
+    let settings = [
+        (
+            plan.application.is_some(),
+            "`application` needs a Redis server, because its servers use a Redis client",
+        ),
+        (
+            plan.has_hash_slots()
+                || matches!(plan.deployment().servers, Servers::Replicated { .. }),
+            "memcached has neither a cluster mode nor replicas; for several servers, write memcached://a,b or target: { spawn: { program: \
+             memcached, servers: 3 } }",
+        ),
+        (
+            plan.reads_from_replicas(),
+            "memcached has no replicas; remove `read_from`",
+        ),
+    ];
+    let settings = settings.into_iter().filter(|(is_set, _)| *is_set);
+    problems.extend(settings.map(|(_, problem)| problem.to_owned()));
+    problems
+}
+
+fn is_possible(operation: &Operation) -> bool {
+    let arguments = known_arguments(&operation.words);
+    // A number can stand wherever a key, a value or a TTL can.
+    let words = arguments.iter().map(|argument| match argument {
+        KnownArgument::Text(text) => text.as_bytes(),
+        _ => b"1",
+    });
+    MemcachedRequest::of(words).is_some_and(|request| request.is_exact())
+}
+
+/// The command of `operation` with `…` for the arguments that change, as in `SET … KEEPTTL`.
+fn constant_words(operation: &Operation) -> String {
+    let arguments = known_arguments(&operation.words);
+    let mut words: Vec<&str> = (arguments.iter())
+        .map(|argument| match argument {
+            KnownArgument::Text(text) if text.len() <= 20 => text,
+            _ => "…",
+        })
+        .collect();
+    words.dedup();
+    words.join(" ")
+}
+
+/// The configuration of a running memcached cannot be changed, so that no permission would help.
+fn of_running_server(plan: &mut Plan) -> Option<String> {
+    let what = match (
+        plan.capacity != Capacity::AsConfigured,
+        plan.sets_directives(),
+    ) {
+        (true, _) => "`capacity`",
+        (false, true) => "the directives",
+        (false, false) => return None,
+    };
+    plan.capacity = Capacity::AsConfigured;
+    plan.directives.clear();
+    (plan.variants.iter_mut()).for_each(|variant| variant.directives.clear());
+    Some(format!(
+        "the options of a running memcached cannot be changed; remove {what}, or let cachebench start the server with --target \
+         spawn:memcached"
+    ))
+}
+
+/// Gives the values of all directives the form that memcached reads, and returns the problems among them.
+fn convert_directives(plan: &mut Plan, cx: &Context<'_>) -> BTreeSet<String> {
+    let mut problems = BTreeSet::new();
+    plan.directives
+        .retain_mut(|directive| match convert(directive) {
+            Ok(()) => true,
+            // They were written for the server in the file, which the command line has replaced.
+            Err(_) if cx.target.is_some() && !OPTIONS.contains(&directive.name.as_str()) => {
+                let name = &directive.name;
+                cx.warn(format!(
+                    "the run ignores the directive `{name}`, because memcached has no such option"
+                ));
+                false
+            }
+            Err(problem) => {
+                problems.insert(problem);
+                false
+            }
+        });
+    let compared = plan
+        .variants
+        .iter_mut()
+        .flat_map(|variant| &mut variant.directives);
+    problems.extend(compared.filter_map(|directive| convert(directive).err()));
+    let of_variants = plan.variants.iter().flat_map(|variant| &variant.directives);
+    let mut all = plan.directives.iter().chain(of_variants);
+    if plan.capacity != Capacity::AsConfigured && all.any(|one| one.name == "memory-limit") {
+        problems.insert(
+            "`capacity` and `memory-limit` both set the memory of memcached; remove one of them"
+                .to_owned(),
+        );
+    }
+    problems
+}
+
+fn convert(Directive { name, value }: &mut Directive) -> Result<(), String> {
+    let bytes = || Size::from_text(value).map(|Size(bytes)| bytes);
+    *value = match name.as_str() {
+        POLICY if value == NO_EVICTION => {
+            DISABLE_EVICTIONS.clone_into(name);
+            "yes".to_owned()
+        }
+        POLICY => {
+            return Err(format!(
+                "memcached has no `{POLICY}`, because it has one way to evict keys; compare its own options instead, as in compare: \
+                 {{ lru_maintainer: [true, false] }}"
+            ));
+        }
+        PROTOCOL if options::wire_named(value).is_none() => {
+            return Err(words::unknown(
+                "protocol",
+                value,
+                &["meta", "text", "binary", "auto"],
+            ));
+        }
+        // As on the command line of memcached, a number without a unit means megabytes.
+        "memory-limit" if value.bytes().all(|byte| byte.is_ascii_digit()) => return Ok(()),
+        "memory-limit" => options::closest_pages(bytes()?).to_string(),
+        "maxmemory" if value == "0" => return Ok(()),
+        "maxmemory" => bytes()?.to_string(),
+        "max-item-size" => bytes().map_or_else(|_| value.clone(), |bytes| bytes.to_string()),
+        name if OPTIONS.contains(&name) || options::is_extended(name) => {
+            match bool::from_text(value) {
+                Ok(true) => "yes".to_owned(),
+                Ok(false) => "no".to_owned(),
+                Err(_) => return Ok(()),
+            }
+        }
+        name => {
+            return Err(format!(
+                "{} (extended options such as `hot_lru_pct` work too)",
+                words::unknown("option of memcached", name, &OPTIONS)
+            ));
+        }
+    };
+    Ok(())
+}
+
+fn warn_about_pages(plan: &Plan, cx: &Context<'_>) {
+    let Capacity::Bytes(bytes) = plan.capacity else {
+        return;
+    };
+    let closest = options::closest_pages(bytes) * PAGE_BYTES;
+    if closest != bytes {
+        cx.warn(format!(
+            "memcached takes its memory in pages of 1 MiB, and at least two of them, so it gets {} instead of the `capacity` of {}; \
+             write that size to avoid this warning",
+            words::bytes(closest),
+            words::bytes(bytes)
+        ));
+    }
+}

@@ -1,0 +1,156 @@
+//! Turns a workload file into a plan, and checks the rules that concern several settings.
+//!
+//! A function that finds a problem reports it and continues with a harmless value, so that the user sees all problems
+//! at once. The plan is only used if no problem was reported.
+
+mod answer;
+mod application;
+mod client;
+mod compare;
+mod cycle;
+mod deployment;
+mod endpoint;
+mod events;
+mod existing_keys;
+mod expectations;
+mod fan_out;
+mod key_classes;
+mod keys;
+mod load;
+mod memcached;
+mod operations;
+mod order;
+mod phases;
+mod read_back;
+mod replay;
+mod resize;
+mod scaling;
+mod search;
+mod shares;
+mod survival;
+mod target;
+mod traffic;
+mod transactions;
+mod value_options;
+mod values;
+
+pub(super) use compare::label_of_directive;
+pub(super) use expectations::{needs_read_back, needs_survival};
+pub(super) use read_back::enable as enable_read_back;
+pub(crate) use target::cluster_conflicts;
+
+use super::context::Context;
+use super::quantity::Title;
+use super::syntax::{Timeouts, Workload};
+use crate::model::plan::metric::Topic;
+use crate::model::plan::{self, Plan};
+
+/// Checks `workload` and returns its plan.
+pub(super) fn check(workload: &Workload, cx: &Context<'_>) -> Plan {
+    let name = workload.name.get();
+    let name = name.map_or(cx.name.clone(), |(Title(name), _)| name.clone());
+    let values = values::values(&workload.values, cx);
+    let mut traffic = traffic::Described::of(workload, cx);
+    let keys = keys::keys(workload, &values, &traffic, cx);
+    let (phases, options) = phases::phases(workload, &keys, &values, &traffic, cx);
+    let application = application::application(workload, &phases, cx);
+    let driven = target::target(&workload.target, &phases, application.is_some(), cx);
+    let (target, servers) = (driven.target, driven.servers);
+    let variants = compare::variants(&workload.compare, &target, application.as_deref(), cx);
+    let events = match &application {
+        None => events::events(workload, (&target, &servers), &variants, &phases, cx),
+        Some(_) => Vec::new(),
+    };
+    let prefix = existing_keys::prefix(target::key_prefix(&target, &name, workload, cx), workload);
+    let (capacity, capacity_tolerance) = target::capacity(&workload.capacity, cx);
+    let survival = survival::survival(&workload.survival, &keys, cx);
+    let mut plan = Plan {
+        question: workload.question.value(),
+        seed: workload.seed.value().0,
+        keys: keys.with_prefix(&prefix),
+        target,
+        nominal_rate: None,
+        timeouts: timeouts(&workload.timeouts.value()),
+        threads: workload.threads.value(),
+        name,
+        client: client::client(&workload.client, cx),
+        application,
+        directives: driven.directives,
+        capacity,
+        capacity_tolerance,
+        values,
+        settle: workload.settle.value(),
+        events,
+        phases: replay::with_prefix(&prefix, phases),
+        read_back: false,
+        survival,
+        variants,
+        repeat: workload.repeat.value().0 as u32,
+        expect: Vec::new(),
+        notes: Vec::new(),
+    };
+    deployment::keep(&mut plan, &servers, workload, cx);
+    target::set_nominal_rate(&mut plan, workload);
+    traffic.keep(&mut plan);
+    keep_options(&mut plan, &options, workload, cx);
+    target::set_allow_evict(&mut plan, workload, cx);
+    search::keep(&mut plan, workload, cx);
+    target::keep_key_prefix(&mut plan, workload);
+    scaling::decide(&mut plan, workload, cx);
+    scaling::keep_floods(&mut plan, workload);
+    plan.expect = expectations::expectations(&workload.expect, &plan, cx);
+    answer::keep(&mut plan, workload, cx);
+    plan.survival.probe |=
+        plan.expect.iter().any(needs_survival) || plan.answers_with(Topic::Survival);
+    if !workload.key_statistics.value() {
+        plan.choose(crate::model::plan::Choice::NoKeyStatistics);
+    }
+    survival::choose_csv(&mut plan, workload);
+    survival::check_key_count(&plan, workload, cx);
+    read_back::decide(&mut plan, workload, cx);
+    application::check(&mut plan, workload, cx);
+    traffic.check(&plan, cx);
+    check_against_target(&mut plan, workload, cx);
+    plan.notes.splice(..0, cx.warnings.take());
+    plan
+}
+
+/// Reports the settings of a complete plan that do not fit its target or each other.
+fn check_against_target(plan: &mut Plan, workload: &Workload, cx: &Context<'_>) {
+    client::check(plan, workload, cx);
+    existing_keys::check(plan, workload, cx);
+    compare::check_conflicts(plan, workload, cx);
+    memcached::check(plan, workload, cx);
+    target::check_directives(plan, workload, cx);
+    if !cx.is_simulated {
+        target::check_permissions(plan, workload, cx);
+    }
+    target::check_cluster(plan, workload, cx);
+}
+
+/// Keeps the settings of phases, values and keys for which the types of the plan have no fields.
+fn keep_options(
+    plan: &mut Plan,
+    of_phases: &[(String, plan::PhaseOptions)],
+    workload: &Workload,
+    cx: &Context<'_>,
+) {
+    for (phase, options) in of_phases {
+        plan.keep_phase_options(phase, options);
+    }
+    cycle::keep(plan, workload, cx);
+    if plan.target.is_external() {
+        plan.set_clean_up(workload.clean_up.value());
+    }
+    value_options::keep(plan, workload, cx);
+    existing_keys::keep(plan, workload, cx);
+    transactions::check_clients(plan, workload, cx);
+}
+
+fn timeouts(timeouts: &Timeouts) -> plan::Timeouts {
+    plan::Timeouts {
+        connect: timeouts.connect.value().0,
+        request: timeouts.request.value().0,
+        unreachable: timeouts.unreachable.value().0,
+    }
+}

@@ -1,0 +1,70 @@
+//! `capacity` with `scale: true`, with which an external server keeps its own memory limit.
+
+use crate::model::plan::{self, Plan, Scaling};
+use crate::requests::workload::context::Context;
+use crate::requests::workload::syntax::{Capacity, Phase, Target, TargetMap, Workload};
+
+/// Replaces the memory limit of `plan` by a scaling of its keys, if the workload asks for that and the server is external.
+pub(super) fn decide(plan: &mut Plan, workload: &Workload, cx: &Context<'_>) {
+    let Some((Capacity::Limit(limit), _)) = workload.capacity.get() else {
+        return;
+    };
+    let Some((true, span)) = limit.scale.get().map(|(scale, span)| (*scale, span)) else {
+        if let Some(span) = limit.up_to.span() {
+            cx.report(
+                span,
+                "`up_to` has no effect without `scale: true`; add that, or remove `up_to`",
+            );
+        }
+        return;
+    };
+    let plan::Capacity::Keys(keys) = plan.capacity else {
+        return cx.report(
+            span,
+            "`scale` needs the number of keys that stands for a full server; write capacity: { keys: 6000, scale: true }",
+        );
+    };
+    let is_generated = |load: &plan::Load| load.recorded.is_none() && load.fan_out.is_none();
+    if !plan.keys.spaces.is_empty() || plan.application.is_some() || !plan.loads().all(is_generated)
+    {
+        cx.report(
+            span,
+            "`scale` works with one kind of keys and the phases save, read, flood and mix; remove `scale`, or remove key spaces, \
+             `application`, `replay` and `fan_out`",
+        );
+    }
+    // Filling the server would overwrite and delete keys that do not have the prefix of the workload.
+    if plan.reads_existing_keys()
+        || plan.target.is_external() && !plan.keys.name.before.starts_with(&plan.key_prefix())
+    {
+        return cx.report(
+            span,
+            "`scale` fills the server with keys of its own; remove `scale`, or remove `existing`",
+        );
+    }
+    if !plan.target.is_external() || cx.is_simulated {
+        return;
+    }
+    // The directives of a server that cachebench would start go with the limit that it would set.
+    if !matches!(
+        workload.target.get(),
+        Some((Target::Map(TargetMap::Endpoint(_)), _))
+    ) {
+        plan.directives.clear();
+    }
+    plan.capacity = plan::Capacity::AsConfigured;
+    let up_to_bytes = limit.up_to.value().0;
+    plan.set_scaling(Scaling { keys, up_to_bytes });
+}
+
+/// Notes the `flood` phases that have a name of their own, from which the plan could not tell their kind.
+pub(super) fn keep_floods(plan: &mut Plan, workload: &Workload) {
+    let phases = workload.phases.value_or(Vec::new);
+    for (phase, _) in phases.iter().filter_map(|phase| phase.get()) {
+        if let Phase::Flood(flood) = phase
+            && let Some((name, _)) = flood.name.get()
+        {
+            plan.keep("flood", &name.0);
+        }
+    }
+}

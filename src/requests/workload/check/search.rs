@@ -1,0 +1,194 @@
+//! Phases that search for the highest rate within an objective.
+
+use std::time::Duration;
+
+use crate::model::limits;
+use crate::model::plan::metric::{AnyMetric, PhaseMeasure, Topic};
+use crate::model::plan::{Action, Expectation, PhaseEnd, Plan, search::Search};
+use crate::requests::workload::context::Context;
+use crate::requests::workload::expression::{self, Side};
+use crate::requests::workload::from_yaml::Spanned;
+use crate::requests::workload::problem::Span;
+use crate::requests::workload::quantity::{Count, PositiveDuration};
+use crate::requests::workload::rate::{PhaseRate, SearchSettings};
+use crate::requests::workload::syntax::{self, Workload};
+
+/// A confirming trial is this many times as long as the others, unless the phase has a `for`.
+const CONFIRMING: u32 = 3;
+
+/// The connections of a search that has neither `clients` nor `pipeline`. With those of other phases, it would only measure a round trip.
+const CLIENTS: u32 = 50;
+const PIPELINE: u32 = 16;
+
+impl Plan {
+    /// The conditions of `search`, as expectations for its phase.
+    pub(crate) fn conditions_of(&self, search: &Search) -> Vec<Expectation> {
+        let phase = self.phases.iter().position(|one| one.name == search.phase);
+        let condition = |text: &String| {
+            let expression = expression::parse(text, self, phase).ok()?;
+            Some(expression.in_variants(format!("{}: {text}", search.phase), vec![0]))
+        };
+        search.objective.iter().filter_map(condition).collect()
+    }
+}
+
+/// The end of a phase that searches, which is that of a confirming trial; `None` for other phases.
+pub(super) fn until(
+    rate: &Spanned<PhaseRate>,
+    (count, for_): (&Spanned<Count>, &Spanned<PositiveDuration>),
+    cx: &Context<'_>,
+) -> Option<PhaseEnd> {
+    let trial = rate.get()?.0.search.as_ref()?.trial.value().0;
+    if let Some(span) = count.span() {
+        cx.report(span, "a search ends when it has found the highest rate; remove `count`, or write `for` for the length of the trial that confirms it");
+    }
+    let written = for_.get().map(|(PositiveDuration(length), _)| *length);
+    let length = written.unwrap_or(trial.saturating_mul(CONFIRMING));
+    if let Some(span) = for_.span().filter(|_| length < trial) {
+        cx.report(span, "`for` is the length of the trial that confirms the highest rate, and cannot be shorter than the others; raise it, or lower `trial`");
+    }
+    Some(PhaseEnd::Elapsed(length))
+}
+
+/// Adds the searches of the workload to `plan`, whose phases and events are complete.
+pub(super) fn keep(plan: &mut Plan, workload: &Workload, cx: &Context<'_>) {
+    let list = workload.phases.value_or(Vec::new);
+    let steps = list.iter().flat_map(|phase| match phase.get() {
+        Some((syntax::Phase::Parallel(phases), _)) => phases.as_slice(),
+        _ => std::slice::from_ref(phase),
+    });
+    for (index, phase) in steps.enumerate() {
+        let (rate, connections) = match phase.get().map(|(phase, _)| phase) {
+            Some(
+                syntax::Phase::Save(load)
+                | syntax::Phase::Read(load)
+                | syntax::Phase::Flood(load)
+                | syntax::Phase::Mix(load),
+            ) => (&load.rate, [&load.clients, &load.pipeline]),
+            Some(syntax::Phase::FanOut(fan_out)) => {
+                (&fan_out.rate, [&fan_out.clients, &fan_out.pipeline])
+            }
+            _ => continue,
+        };
+        let (
+            Some((
+                PhaseRate {
+                    search: Some(settings),
+                    ..
+                },
+                span,
+            )),
+            Some(phase),
+        ) = (rate.get(), plan.phases.get(index))
+        else {
+            continue;
+        };
+        let search = search(settings, phase.name.clone(), span, cx);
+        plan.add_search(&search);
+        check_objective(settings, index, plan, cx);
+        check_surroundings(index, plan, span, cx);
+        if !connections.iter().any(|one| one.is_written()) && plan.application.is_none() {
+            give_connections(plan, index, cx);
+        }
+    }
+}
+
+fn search(settings: &SearchSettings, phase: String, span: Span, cx: &Context<'_>) -> Search {
+    let objective = settings
+        .highest
+        .get()
+        .map_or(&[][..], |(conditions, _)| &conditions.0);
+    let objective = objective.iter().filter_map(Spanned::get);
+    let search = Search {
+        phase,
+        objective: objective.map(|(text, _)| text.trim().to_owned()).collect(),
+        from: settings.first_rate(),
+        to: settings.to.get().map_or(limits::RATE, |(rate, _)| rate.0),
+        trial: settings.trial.value().0,
+        precision: settings.precision.value().0,
+    };
+    if search.from > search.to {
+        cx.report(
+            settings.from.span().unwrap_or(span),
+            "`from` is above `to`; write a lower rate for the first trial",
+        );
+    }
+    if !(0.01..=0.5).contains(&search.precision) {
+        cx.report(
+            settings.precision.span().unwrap_or(span),
+            "`precision` must be from 1% to 50%",
+        );
+    }
+    if search.trial < Duration::from_millis(100) {
+        cx.report(settings.trial.span().unwrap_or(span), "a shorter trial than 100ms cannot show whether the server keeps up; write a longer one");
+    }
+    search
+}
+
+fn check_objective(settings: &SearchSettings, phase: usize, plan: &Plan, cx: &Context<'_>) {
+    let Some((conditions, span)) = settings.highest.get() else {
+        return;
+    };
+    if conditions.0.is_empty() {
+        cx.report(
+            span,
+            "`highest` is empty; write an objective, as in highest: p99 < 2ms",
+        );
+    }
+    cx.is_too_long(span, conditions.0.len(), limits::EXPECTATIONS, "conditions");
+    let is_of_trial = |metric: AnyMetric| {
+        let AnyMetric::Phase(index, _, measure) = metric else {
+            return false;
+        };
+        use PhaseMeasure::{HighestRate, IdealHitRatio, Operations, Throughput};
+        index == phase
+            && ![HighestRate, IdealHitRatio, Operations, Throughput].contains(&measure)
+            && !matches!(measure.topic(), Topic::KeyFrequency | Topic::Duplicates)
+    };
+    for (text, span) in conditions.0.iter().filter_map(Spanned::get) {
+        match expression::parse(text, plan, Some(phase)) {
+            Err(problem) => cx.problems.add(problem.at(span, text)),
+            Ok(parsed) if [parsed.left, parsed.right].into_iter().filter_map(Side::metric).all(is_of_trial) => {}
+            Ok(_) => cx.report(span, format!(
+                "`{text}` cannot decide a trial; write a limit for the latency, the errors or the hit ratio of this phase, as in p99 < 2ms. \
+                To demand a rate, write it under `expect`, as in mix.highest_rate > 50k/s"
+            )),
+        }
+    }
+}
+
+fn check_surroundings(index: usize, plan: &Plan, span: Span, cx: &Context<'_>) {
+    if plan
+        .phases
+        .iter()
+        .skip(index)
+        .take(2)
+        .any(|phase| phase.beside)
+    {
+        cx.report(span, "a search cannot be in `parallel`, because the other phases would end before its trials do; move it out");
+    }
+    let mut of_application = plan.application.iter().flat_map(|one| &one.events);
+    if plan.events.iter().any(|event| event.phase == index)
+        || of_application.any(|event| event.phase == index)
+    {
+        cx.report(span, "a search cannot have `events`, because all its trials must find the same server; move them to an earlier phase");
+    }
+}
+
+/// Requests that follow each other keep the pipeline of 1, because they may need their connection for themselves.
+fn give_connections(plan: &mut Plan, index: usize, cx: &Context<'_>) {
+    let of_spaces = plan.keys.spaces.iter().map(|space| &space.values);
+    let largest = of_spaces
+        .chain([&plan.values])
+        .map(super::values::largest)
+        .max()
+        .unwrap_or(0);
+    let Some(Action::Load(load)) = plan.phases.get_mut(index).map(|phase| &mut phase.action) else {
+        return;
+    };
+    load.clients = cx.clients.unwrap_or(CLIENTS);
+    if load.operations.iter().all(|one| one.follow.is_none()) {
+        load.pipeline = PIPELINE;
+    }
+    super::load::check_bytes_in_flight(load, largest, cx.document, cx);
+}

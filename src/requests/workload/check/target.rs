@@ -1,0 +1,465 @@
+//! The server that receives the load, with its clock, its directives and its memory limit.
+
+use std::path::PathBuf;
+
+use super::deployment;
+use super::endpoint::{endpoint, inherit};
+use crate::model::limits;
+use crate::model::plan::{
+    self, Action, Choice, ClockKind, Deployment, Directive, Operation, Phase, PhaseEnd, Plan,
+    Servers, Template,
+};
+use crate::requests::workload::context::Context;
+use crate::requests::workload::directives;
+use crate::requests::workload::from_yaml::{Entries, Spanned};
+use crate::requests::workload::quantity::{Count, DirectiveValue};
+use crate::requests::workload::syntax::{
+    Capacity, EmbeddedSettings, MemoryLimit, Permission, Spawn, SpawnSettings, Target, TargetMap,
+    Workload,
+};
+use crate::requests::workload::target_url::{MASTERS, REPLICAS};
+use crate::requests::workload::{commands, nominal_rate, permission};
+
+/// The target of a plan, with the settings that the plan stores beside it.
+pub(super) struct Driven {
+    pub(super) target: plan::Target,
+    pub(super) servers: Servers,
+    /// The server directives in the workload file. They also apply to a target from the command line.
+    pub(super) directives: Vec<Directive>,
+}
+
+/// The server that receives the load: the one from the command line, or else the one in the file.
+///
+/// An application needs the real clock, because its database does.
+pub(super) fn target(
+    written: &Spanned<Target>,
+    phases: &[Phase],
+    has_application: bool,
+    cx: &Context<'_>,
+) -> Driven {
+    let map = match written.get() {
+        Some((Target::Map(map), _)) => Some(map),
+        _ => None,
+    };
+    let mut target = match written.get() {
+        Some((Target::Map(map), _)) => target_of(map, cx),
+        Some((Target::Url(target), _)) => target.clone(),
+        None => plan::Target::Embedded {
+            clock: ClockKind::Real,
+        },
+    };
+    let servers = map.map_or(Servers::Plain, |map| {
+        deployment::local(map, &mut target, cx)
+    });
+    if let Some((option, _)) = &cx.target {
+        target = replaced((&target, &servers), option.clone());
+    }
+    if let plan::Target::Endpoint(endpoint) = &mut target
+        && endpoint.cluster
+        && let Some(first) = endpoint.each_server().into_iter().next()
+    {
+        // Any node of a cluster tells the others.
+        *endpoint = first;
+    }
+    if let (plan::Target::Endpoint(endpoint), Some(protocol)) = (&mut target, cx.protocol) {
+        endpoint.protocol = protocol;
+    }
+    let settings = match map {
+        Some(TargetMap::Embedded(settings)) => &**settings,
+        _ => &EmbeddedSettings::default(),
+    };
+    if let plan::Target::Embedded { clock } = &mut target {
+        let given = settings.clock.get().map(|(clock, _)| *clock);
+        *clock = match given {
+            Some(clock) => clock,
+            None if has_application || cx.needs_real_clock => ClockKind::Real,
+            None => default_clock(phases),
+        };
+        if let (ClockKind::Real, Some(span)) = (*clock, settings.nominal_rate.span()) {
+            cx.report(
+                span,
+                "`nominal_rate` has no effect, because this workload uses the real \
+                clock; remove `nominal_rate`, or write clock: virtual",
+            );
+        }
+    }
+    let directives = map.and_then(written_directives);
+    Driven {
+        servers: deployment::of_target(&target, servers, cx),
+        directives: directives.map_or_else(Vec::new, |all| checked_directives(all, &target, cx)),
+        target,
+    }
+}
+
+/// Sets the rate of a virtual clock: that of the workload, or else the assumed one.
+pub(super) fn set_nominal_rate(plan: &mut Plan, workload: &Workload) {
+    if !plan.target.has_virtual_clock() {
+        return;
+    }
+    let given = match workload.target.get() {
+        Some((Target::Map(TargetMap::Embedded(settings)), _)) => settings.nominal_rate.get(),
+        _ => None,
+    };
+    if given.is_some() {
+        plan.choose(Choice::NominalRate);
+    }
+    plan.nominal_rate = Some(given.map_or_else(|| nominal_rate::assumed(plan), |(rate, _)| rate.0));
+}
+
+/// Notes in the plan whether its server was given with the permission `evict`.
+pub(super) fn set_allow_evict(plan: &mut Plan, workload: &Workload, cx: &Context<'_>) {
+    let is_allowed = |wanted| match (&cx.target, workload.target.get()) {
+        (Some(_), _) => cx.permissions.contains(&wanted),
+        (None, Some((Target::Map(TargetMap::Endpoint(endpoint)), _))) => {
+            let allowed = endpoint.allow.value();
+            let mut allowed = allowed.iter().filter_map(Spanned::get);
+            allowed.any(|(permission, _)| *permission == wanted)
+        }
+        (None, _) => false,
+    };
+    if is_allowed(Permission::Evict) {
+        plan.choose(Choice::AllowEvict);
+    }
+    if is_allowed(Permission::Overwrite) {
+        plan.choose(Choice::AllowOverwrite);
+    }
+}
+
+/// The target `option` from the command line, with what still applies of the target in the file.
+fn replaced(
+    (written, servers): (&plan::Target, &Servers),
+    mut option: plan::Target,
+) -> plan::Target {
+    match (written, &mut option) {
+        (plan::Target::Endpoint(written), plan::Target::Endpoint(option)) => {
+            inherit(option, written);
+        }
+        // Events are checked before a server can be asked whether it is a cluster.
+        (_, plan::Target::Endpoint(option))
+            if written.is_cluster() && *servers == Servers::Plain =>
+        {
+            option.cluster = option.allow_cluster && option.deployment() == Deployment::default();
+        }
+        _ => {}
+    }
+    with_size_of(written, option)
+}
+
+/// The target from the command line. If the workload file starts a cluster, a server program from the command line is
+/// started as a cluster of the same size.
+fn with_size_of(written: &plan::Target, option: plan::Target) -> plan::Target {
+    match (written.cluster_size(), &option) {
+        (_, plan::Target::Embedded { .. }) | (None, _) => option,
+        (Some((masters, replicas)), _) => option.into_cluster(masters, replicas),
+    }
+}
+
+fn target_of(map: &TargetMap, cx: &Context<'_>) -> plan::Target {
+    let program = match map {
+        TargetMap::Embedded(_) => {
+            return plan::Target::Embedded {
+                clock: ClockKind::Real,
+            };
+        }
+        TargetMap::EmbeddedCluster(settings) => {
+            return plan::Target::EmbeddedCluster {
+                masters: settings.masters.value().0 as u32,
+                replicas: settings.replicas.value().0 as u32,
+            };
+        }
+        TargetMap::Endpoint(settings) => {
+            return endpoint(settings, cx).map_or_else(unknown_server, plan::Target::Endpoint);
+        }
+        TargetMap::Spawn(Spawn::Program(program)) => Some(program),
+        TargetMap::Spawn(Spawn::Settings(settings)) => return spawned(settings),
+    };
+    program.map_or_else(unknown_server, |program| program.clone().target())
+}
+
+/// A server program with settings. It becomes a cluster if the settings contain the number of nodes.
+fn spawned(settings: &SpawnSettings) -> plan::Target {
+    let program = settings.program.get();
+    let target = program.map_or_else(unknown_server, |(program, _)| program.clone().target());
+    if !settings.masters.is_written() && !settings.replicas.is_written() {
+        return target;
+    }
+    let count = |written: &Spanned<Count>, default| {
+        let written = written.get();
+        written.map_or(default, |(Count(count), _)| *count as u32)
+    };
+    target.into_cluster(
+        count(&settings.masters, MASTERS),
+        count(&settings.replicas, REPLICAS),
+    )
+}
+
+/// A placeholder for a target whose problem was reported. With it, the other settings can still be checked.
+fn unknown_server() -> plan::Target {
+    plan::Target::Spawn {
+        program: PathBuf::new(),
+    }
+}
+
+/// The default clock of the embedded server. It is virtual if all phases run one after another and end after a number
+/// of requests. Fixed times, rates and parallel phases need the real clock.
+fn default_clock(phases: &[Phase]) -> ClockKind {
+    let is_counted = |phase: &Phase| match &phase.action {
+        Action::Pause(_) => true,
+        Action::Load(load) => matches!(load.until, PhaseEnd::Count(_)) && !load.is_open_loop(),
+    };
+    let mut phases = phases.iter();
+    if phases.all(|phase| is_counted(phase) && !phase.beside) {
+        ClockKind::Virtual
+    } else {
+        ClockKind::Real
+    }
+}
+
+/// The server directives among the settings of a target.
+fn written_directives(map: &TargetMap) -> Option<&Entries<DirectiveValue>> {
+    match map {
+        TargetMap::Embedded(settings) => Some(&settings.directives),
+        TargetMap::EmbeddedCluster(settings) => Some(&settings.directives),
+        TargetMap::Spawn(Spawn::Program(_)) => None,
+        TargetMap::Spawn(Spawn::Settings(settings)) => Some(&settings.directives),
+        TargetMap::Endpoint(endpoint) => endpoint.directives.get().map(|(all, _)| all),
+    }
+}
+
+fn checked_directives(
+    Entries(entries): &Entries<DirectiveValue>,
+    target: &plan::Target,
+    cx: &Context<'_>,
+) -> Vec<Directive> {
+    let first = entries.first().and_then(|(name, _)| name.span());
+    let span = first.unwrap_or(cx.document);
+    if cx.is_too_long(span, entries.len(), limits::DIRECTIVES, "directives") {
+        return Vec::new();
+    }
+    let directives = entries.iter();
+    directives
+        .filter_map(|(name, value)| directives::directive(name, value, target, cx))
+        .collect()
+}
+
+/// The memory limit of the server. For a limit in keys, the second result is its tolerance, as a share from 0 to 1.
+pub(super) fn capacity(written: &Spanned<Capacity>, cx: &Context<'_>) -> (plan::Capacity, f64) {
+    let (limit, span) = match written.get() {
+        Some((Capacity::Limit(limit), span)) => (limit, span),
+        _ => {
+            let tolerance = MemoryLimit::default().tolerance.value().0;
+            return (plan::Capacity::AsConfigured, tolerance);
+        }
+    };
+    let tolerance = limit.tolerance.value().0;
+    let capacity = match (limit.keys.is_written(), limit.bytes.is_written()) {
+        (true, false) => plan::Capacity::Keys(limit.keys.value().0),
+        (false, true) => {
+            if let Some(span) = limit.tolerance.span() {
+                cx.report(
+                    span,
+                    "`tolerance` has no effect beside `bytes`; remove `tolerance`",
+                );
+            }
+            plan::Capacity::Bytes(limit.bytes.value().0)
+        }
+        (true, true) => {
+            cx.report(
+                span,
+                "`keys` and `bytes` both set the memory limit; remove one of them",
+            );
+            plan::Capacity::AsConfigured
+        }
+        (false, false) => {
+            cx.report(
+                span,
+                "the memory limit is missing; write it, as in capacity: { keys: 6000 } or capacity: { bytes: 2mb }",
+            );
+            plan::Capacity::AsConfigured
+        }
+    };
+    (capacity, tolerance)
+}
+
+/// The prefix of all key names on the target. On a server that was already running, the prefix separates the keys of
+/// the workload from other keys. On other targets it is empty.
+pub(super) fn key_prefix(
+    target: &plan::Target,
+    name: &str,
+    workload: &Workload,
+    cx: &Context<'_>,
+) -> String {
+    if let Some((text, span)) = workload.key_prefix.get()
+        && (text.len() > limits::NAME_CHARACTERS
+            || text.contains(|letter: char| letter.is_control() || letter == '*'))
+    {
+        let most = limits::NAME_CHARACTERS;
+        cx.report(span, format!("write a prefix of at most {most} bytes without `*` and control characters, such as `team:` for the ACL rule ~team:*"));
+    }
+    match target {
+        plan::Target::Endpoint(_) => workload.key_prefix.value() + &permission::key_prefix(name),
+        _ => String::new(),
+    }
+}
+
+/// Notes in the plan the prefix that the user has chosen.
+pub(super) fn keep_key_prefix(plan: &mut Plan, workload: &Workload) {
+    let text = workload.key_prefix.value();
+    if !text.is_empty() {
+        plan.keep("key_prefix", &text);
+    }
+}
+
+/// Reports directives that the embedded server does not accept, and warns about those that have no effect there. In `compare`,
+/// these are a problem too: the variants would have the same results, apart from noise. If the embedded server comes from the
+/// command line, the directives of the target were written for another server, and the user gets only warnings.
+pub(super) fn check_directives(plan: &Plan, workload: &Workload, cx: &Context<'_>) {
+    if !plan.target.is_embedded() {
+        return;
+    }
+    let support = |directive: &Directive| (cx.try_directive)(&plan.target, directive);
+    let compared = || plan.variants.iter().flat_map(|variant| &variant.directives);
+    let written = workload.compare.get().map(|(entries, _)| &entries.0);
+    let written = written.into_iter().flatten();
+    for (name, span) in written.filter_map(|(name, _)| name.get()) {
+        let mut values = compared().filter(|one| one.name.eq_ignore_ascii_case(name));
+        if let Some(message) = values.find_map(|one| support(one).unwrap_or_else(Some)) {
+            cx.report(span, message);
+        }
+    }
+    let written = match workload.target.get() {
+        Some((Target::Map(map @ (TargetMap::Embedded(_) | TargetMap::EmbeddedCluster(_))), _)) => {
+            written_directives(map)
+        }
+        _ => None,
+    };
+    for directive in &plan.directives {
+        let names = written.iter().flat_map(|Entries(entries)| entries);
+        let mut names = names.filter_map(|(name, _)| name.get());
+        let place = names.find(|(name, _)| name.eq_ignore_ascii_case(&directive.name));
+        match (support(directive), place) {
+            (Ok(None), _) => {}
+            (Err(message), Some((_, span))) => cx.report(span, message),
+            (Ok(Some(message)) | Err(message), _) => cx.warn(message),
+        }
+    }
+    let all = || plan.directives.iter().chain(compared());
+    let appends = all().any(|one| one.name == "appendonly" && one.value == "yes");
+    if appends && !all().any(|one| one.name == "dir") {
+        cx.warn(
+            "the append-only file is written to a temporary folder, whose disk decides the speed; to measure another disk, write \
+             target: { embedded: { appendonly: yes, dir: data } }. The next run then loads what this one has written",
+        );
+    }
+}
+
+/// Reports what the plan needs to do on a server that was already running but `allow` does not permit.
+pub(super) fn check_permissions(plan: &Plan, workload: &Workload, cx: &Context<'_>) {
+    let (plan::Target::Endpoint(endpoint), Some(refusal)) =
+        (&plan.target, permission::refusal(plan))
+    else {
+        return;
+    };
+    let why = refusal.why;
+    let missing = refusal.missing.as_slice();
+    let cure = match &cx.target {
+        _ if missing.is_empty() => return cx.report(cx.target_span(workload), why),
+        Some(_) => format!("; to permit it, add --allow {}", missing.join(",")),
+        None => {
+            let missing = missing.join(", ");
+            format!(
+                "; to permit it, write target: {{ endpoint: {{ url: …, allow: [{missing}] }} }}"
+            )
+        }
+    };
+    let mut message = format!("{why}, but {endpoint} may contain the data of other users{cure}");
+    if missing.contains(&"config") && plan.capacity != plan::Capacity::AsConfigured {
+        message = format!("{message}. {}", permission::WITHOUT_CONFIG);
+    }
+    cx.report(cx.target_span(workload), message);
+}
+
+/// Reports settings that are possible only on a cluster, or only on a single server.
+pub(super) fn check_cluster(plan: &Plan, workload: &Workload, cx: &Context<'_>) {
+    let report = |message: &str| cx.report(cx.target_span(workload), message);
+    if plan.reads_from_replicas() && !has_replicas(plan) {
+        report(
+            "`read_from` needs replicas in every variant; write target: { embedded: { replicas: 1 } } or { embedded-cluster: { \
+            replicas: 1 } }, or remove `read_from`",
+        );
+    }
+    if plan.has_hash_slots() {
+        cluster_conflicts(plan).iter().for_each(|one| report(one));
+    }
+    if let Servers::Sharded(_) = plan.deployment().servers {
+        super::transactions::slot_conflict(plan)
+            .iter()
+            .for_each(|one| report(one));
+    }
+    if let (Servers::Sharded(_), Some(operation)) =
+        (plan.deployment().servers, needs_one_slot(plan))
+    {
+        report(&format!(
+            "`{}` uses several keys, which must be on the same server; give the keys a common hash tag, as in keys: {{ name: \
+             \"{{{{shop}}}}:{{i}}\" }}, or remove the command",
+            operation.command()
+        ));
+    }
+}
+
+/// A message for each setting of `plan` that is not possible on a cluster.
+pub(crate) fn cluster_conflicts(plan: &Plan) -> Vec<String> {
+    let mut conflicts = Vec::new();
+    if plan.capacity != plan::Capacity::AsConfigured && plan.target.is_external() {
+        conflicts.push(format!(
+            "`capacity` works only on a single server. {}",
+            permission::WITHOUT_CONFIG
+        ));
+    } else if plan.capacity != plan::Capacity::AsConfigured {
+        conflicts.push(
+            "`capacity` works only on a single server; remove `capacity`, or limit the memory of each node, as in target: { \
+            embedded-cluster: { maxmemory: 2mb } }".to_owned(),
+        );
+    }
+    if let Some(operation) = needs_one_slot(plan) {
+        let command = operation.command();
+        conflicts.push(format!(
+            "`{command}` uses several keys, which a cluster accepts only if all of them are in the same hash slot; give the keys a common hash tag, \
+             as in keys: {{ name: \"{{{{shop}}}}:{{i}}\" }}, or remove the command"
+        ));
+    }
+    conflicts.extend(super::transactions::slot_conflict(plan));
+    if plan.target.is_external() && plan.sets_directives() {
+        conflicts.push(
+            "cachebench cannot change the configuration of a cluster that is already running; remove `compare` and `directives`, \
+            or write target: embedded-cluster".to_owned(),
+        );
+    }
+    conflicts
+}
+
+/// An operation whose keys are in different hash slots although its command cannot be split.
+fn needs_one_slot(plan: &Plan) -> Option<&Operation> {
+    if plan.keys.templates().all(Template::has_common_hash_tag) {
+        return None;
+    }
+    let mut operations = plan.operations();
+    operations.find(|operation| operation.keys() > 1 && !commands::can_split(operation.command()))
+}
+
+/// Whether the target has replicas in every variant. A master that is already running may have some.
+fn has_replicas(plan: &Plan) -> bool {
+    let mut targets = plan
+        .variants
+        .iter()
+        .map(|variant| plan.target_of(Some(variant)));
+    targets.all(|target| match target {
+        plan::Target::Endpoint(endpoint) => {
+            let Deployment { wire, servers } = endpoint.deployment();
+            !wire.is_memcached() && !matches!(servers, Servers::Sharded(_))
+        }
+        target => target
+            .cluster_size()
+            .is_some_and(|(_, replicas)| replicas > 0),
+    })
+}

@@ -1,0 +1,233 @@
+//! The entries of `compare` that change the load or the target, such as `clients: [1, 4]`.
+//!
+//! For each combination of their values, they are written into a copy of the YAML tree, which is then checked as a workload of its
+//! own. So every rule for a setting also holds for its compared values. The check sees only the labels of these entries.
+
+mod entry;
+
+use super::check::label_of_directive;
+use super::from_yaml::ProblemList;
+use super::overrides::{self, Overrides};
+use super::quantity;
+use super::yaml::{Content, Node};
+use crate::model::limits;
+use crate::model::plan::{
+    Action, Directive, Operation, Plan, Ttl, compared::Dimension, compared::Matrix,
+    compared::Position,
+};
+pub(super) use entry::Combination;
+use entry::Entry;
+
+const COMPARE: &str = "compare";
+
+/// The entries of `compare` that need plans of their own.
+#[derive(Default)]
+pub(super) struct Compared {
+    entries: Vec<Entry>,
+    /// All entries of `compare`, including directives.
+    dimensions: Vec<Dimension>,
+    /// Says which entries the command line has replaced.
+    pub(super) warnings: Vec<String>,
+}
+
+impl Compared {
+    /// Takes the entries out of `tree`, and leaves their labels there.
+    pub(super) fn take(tree: &mut Node, overrides: &Overrides, problems: &ProblemList) -> Self {
+        let mut compared = Self::default();
+        let Some(Content::Map(written)) =
+            overrides::child(tree, COMPARE).map(|node| &mut node.content)
+        else {
+            return compared;
+        };
+        written.retain_mut(|(key, values)| {
+            let text = key.text().unwrap_or_default();
+            let Some(name) = entry::setting_named(text) else {
+                compared.dimensions.push(of_directive(text, values));
+                return true;
+            };
+            if let Some(option) = replacing_option(name, overrides) {
+                let warning = format!("{option} replaces the values of `{name}` in `compare`; to compare them, leave {option} out");
+                compared.warnings.push(warning);
+                return false;
+            }
+            if compared.entries.iter().any(|one| one.name == name) {
+                problems.report(key.span, format!("`compare` has `{name}` twice; remove one of the two"));
+                return false;
+            }
+            let Some(entry) = Entry::read(name, values, problems) else {
+                return false;
+            };
+            *key = Node::scalar(key.span, name);
+            let labels = entry.items.iter().map(|one| Node::scalar(one.node.span, &one.label));
+            values.content = Content::List(labels.collect());
+            compared.dimensions.push(entry.dimension());
+            compared.entries.push(entry);
+            true
+        });
+        compared
+    }
+
+    pub(super) fn has(&self, name: &str) -> bool {
+        self.entries.iter().any(|one| one.name == name)
+    }
+
+    /// The number of combinations, which is 1 without entries. The check refuses a workload with too many.
+    pub(super) fn count(&self) -> usize {
+        let lengths = self.entries.iter().map(|one| one.items.len());
+        lengths.fold(1, usize::saturating_mul).min(limits::VARIANTS)
+    }
+
+    pub(super) fn combination(
+        &self,
+        index: usize,
+        tree: &Node,
+        problems: &ProblemList,
+    ) -> Combination {
+        let mut combination = Combination {
+            tree: tree.clone(),
+            target: None,
+        };
+        let mut chosen: Vec<_> = self.entries.iter().zip(self.values_of(index)).collect();
+        // A target can bring a capacity, which a compared one replaces.
+        chosen.sort_by_key(|(entry, _)| entry.name != Dimension::TARGET);
+        for (entry, value) in chosen {
+            entry.write(value, &mut combination, problems);
+        }
+        combination
+    }
+
+    fn values_of(&self, combination: usize) -> Vec<usize> {
+        digits(combination, self.entries.iter().map(|one| one.items.len()))
+    }
+
+    /// Returns the plan of the whole workload, given those of all combinations.
+    pub(super) fn join(&self, mut plans: Vec<Plan>, problems: &ProblemList) -> Option<Plan> {
+        if self.entries.is_empty() || plans.len() < self.count() {
+            return plans.drain(..).next();
+        }
+        self.check_effects(&plans, problems);
+        let position = |variant| {
+            let values = digits(variant, self.dimensions.iter().map(|one| one.labels.len()));
+            let own = self.dimensions.iter().zip(&values);
+            let own =
+                own.filter(|(one, _)| self.entries.iter().any(|entry| entry.name == one.name));
+            let plan = own.fold(0, |plan, (one, value)| plan * one.labels.len() + value);
+            Position { values, plan }
+        };
+        let matrix = Matrix {
+            dimensions: self.dimensions.clone(),
+            positions: (0..plans.first()?.variants.len()).map(position).collect(),
+        };
+        Plan::of_matrix(&matrix, &plans)
+    }
+
+    /// Reports two values of an entry that give the same workload, such as `1k` and `1000`.
+    fn check_effects(&self, plans: &[Plan], problems: &ProblemList) {
+        let mut stride = plans.len();
+        for entry in &self.entries {
+            stride /= entry.items.len().max(1);
+            let own: Vec<Plan> = plans
+                .iter()
+                .step_by(stride.max(1))
+                .take(entry.items.len())
+                .map(effective)
+                .collect();
+            for (index, (item, plan)) in entry.items.iter().zip(&own).enumerate() {
+                let mut earlier = entry.items.iter().zip(&own).take(index);
+                // Equal targets with different labels show how much the results vary by chance.
+                let is_meant = entry.name == Dimension::TARGET && item.is_named;
+                if let Some((same, _)) = earlier.find(|(_, one)| *one == plan && !is_meant) {
+                    let message = format!(
+                        "`{}` and `{}` give the same workload; remove one of the two (to run every variant twice, write repeat: 2)",
+                        same.label, item.label
+                    );
+                    problems.report(item.node.span, message);
+                }
+            }
+        }
+    }
+}
+
+/// The plan without the `values` of the workload if each key space has its own, and without the `ttl` of phases that only read.
+fn effective(plan: &Plan) -> Plan {
+    let mut plan = plan.clone();
+    for phase in &mut plan.phases {
+        if let Action::Load(load) = &mut phase.action
+            && load.recorded.is_none()
+            && !load.operations.iter().any(Operation::expires)
+        {
+            load.ttl = Ttl::None;
+        }
+    }
+    if let Some(space) = plan.keys.spaces.first() {
+        plan.values = space.values.clone();
+    }
+    plan
+}
+
+/// Splits `number` into one index for each of the `lengths`. The last one changes fastest.
+fn digits(mut number: usize, lengths: impl DoubleEndedIterator<Item = usize>) -> Vec<usize> {
+    let mut digits: Vec<usize> = Vec::new();
+    for length in lengths.rev() {
+        digits.insert(0, number % length.max(1));
+        number /= length.max(1);
+    }
+    digits
+}
+
+/// The option of the command line that gives the setting `name` one value.
+fn replacing_option(name: &str, overrides: &Overrides) -> Option<String> {
+    let is_set = |setting: &String| {
+        let path = overrides::split(setting).ok().map(|(path, _)| path);
+        path.and_then(|path| path.strip_prefix(overrides::EVERY_PHASE)) == Some(name)
+    };
+    match name {
+        Dimension::TARGET if overrides.target.is_some() => Some("--target".to_owned()),
+        Dimension::CLIENTS if overrides.clients.is_some() => Some("--clients".to_owned()),
+        _ if !overrides.set.iter().any(is_set) => None,
+        Dimension::PIPELINE => Some("--pipeline".to_owned()),
+        _ => Some(format!("--set {}{name}", overrides::EVERY_PHASE)),
+    }
+}
+
+fn of_directive(name: &str, values: &Node) -> Dimension {
+    let name = name.to_ascii_lowercase();
+    let texts: Vec<&str> = match &values.content {
+        Content::List(items) => items
+            .iter()
+            .map(|item| item.text().unwrap_or_default())
+            .collect(),
+        _ => vec![values.text().unwrap_or_default()],
+    };
+    let label = |(index, text): (usize, &&str)| {
+        let value = super::directives::as_servers_read(&name, text);
+        label_of_directive(
+            &Directive {
+                name: name.clone(),
+                value,
+            },
+            index,
+        )
+    };
+    let number = |text: &&str| {
+        let number = quantity::count(text).or_else(|_| quantity::bytes(text));
+        // A password can be a number.
+        let is_public = crate::support::mask::directive(&name, text) == **text;
+        number
+            .ok()
+            .filter(|_| is_public)
+            .map(|number| number as f64)
+    };
+    Dimension {
+        labels: texts.iter().enumerate().map(label).collect(),
+        numbers: texts
+            .iter()
+            .map(number)
+            .collect::<Option<_>>()
+            .unwrap_or_default(),
+        name,
+    }
+}
+
+#[cfg(test)]
+mod tests;

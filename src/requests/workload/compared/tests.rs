@@ -1,0 +1,165 @@
+//! Tests that each variant gets the plan that its values describe.
+
+use crate::model::plan::{Capacity, Plan, Rate, Variant};
+use crate::requests::workload::{Overrides, load, parse};
+
+const PHASES: &str = "keys: { count: 100 }\nphases: [ save, mix: { operations: { get: 50%, set: 50% }, count: 200 } ]\n";
+
+fn labels(plan: &Plan) -> Vec<&str> {
+    plan.variants.iter().map(|one| one.label.as_str()).collect()
+}
+
+fn compared(entries: &str) -> Plan {
+    parse(&format!("{PHASES}compare: {{ {entries} }}")).unwrap()
+}
+
+fn refusal(entries: &str) -> String {
+    parse(&format!("{PHASES}compare: {{ {entries} }}"))
+        .unwrap_err()
+        .to_string()
+}
+
+#[test]
+fn a_variant_has_the_plan_of_the_workload_with_its_values_written_out() {
+    let plan = compared(
+        "target: [spawn:redis-server, 'redis://cache:7000'], clients: [1, 4], pipeline: [2, 8], rate: [closed, 1k/s], \
+         values: [10b, 1kb], ttl: [none, 30s]",
+    );
+    assert_eq!(plan.variants.len(), 64);
+    let last = "cache:7000 / clients 4 / pipeline 8 / rate 1k/s / values 1kb / ttl 30s";
+    assert_eq!(labels(&plan).last(), Some(&last));
+    let written = "target: redis://cache:7000\nkeys: { count: 100 }\nvalues: { fixed: 1kb }\nphases:\n  \
+        - save: { clients: 4, pipeline: 8, ttl: 30s }\n  \
+        - mix: { operations: { get: 50%, set: 50% }, count: 200, clients: 4, pipeline: 8, ttl: 30s, rate: 1k/s }";
+    let own = Plan {
+        variants: vec![Variant {
+            label: "run".to_owned(),
+            ..Variant::default()
+        }],
+        ..plan.of_variant(63).into_owned()
+    };
+    assert_eq!(own, parse(written).unwrap());
+}
+
+#[test]
+fn directives_and_settings_combine_in_the_order_of_the_file() {
+    let plan = compared(
+        "capacity: [50, 2mb], maxmemory-policy: [allkeys-lru, allkeys-lfu], clients: [1, 2]",
+    );
+    assert_eq!(
+        labels(&plan)[3],
+        "capacity 50 keys / allkeys-lfu / clients 2"
+    );
+    let of = |index| {
+        let own = plan.of_variant(index);
+        let clients = own.loads().map(|load| load.clients).max().unwrap();
+        (
+            own.capacity,
+            own.variants[index].directives[0].value.clone(),
+            clients,
+        )
+    };
+    assert_eq!(of(3), (Capacity::Keys(50), "allkeys-lfu".to_owned(), 2));
+    assert_eq!(
+        of(4),
+        (Capacity::Bytes(2 << 20), "allkeys-lru".to_owned(), 1)
+    );
+    assert!(
+        plan.matrix().dimensions[0].numbers.is_empty(),
+        "keys and bytes share no axis"
+    );
+    assert_eq!(plan.matrix().dimensions[2].numbers, [1.0, 2.0]);
+}
+
+#[test]
+fn a_rate_leaves_out_the_phase_that_fills_the_cache() {
+    let plan = compared("rate: { poisson: [1k/s, 2k/s] }");
+    let rates: Vec<Rate> = plan
+        .of_variant(1)
+        .loads()
+        .map(|load| load.pace.clone())
+        .collect();
+    assert_eq!(rates, [Rate::Closed, Rate::Poisson(2000.0)]);
+}
+
+#[test]
+fn a_target_can_have_a_label_and_a_capacity() {
+    let plan = compared(
+        "target: { small: { target: spawn:redis-server, capacity: 60 }, ours: { embedded: { maxmemory: 1mb } } }",
+    );
+    assert_eq!(labels(&plan), ["small", "ours"]);
+    assert_eq!(plan.of_variant(0).capacity, Capacity::Keys(60));
+    let ours = plan.of_variant(1);
+    assert_eq!(
+        (ours.capacity, ours.directives.len()),
+        (Capacity::AsConfigured, 1)
+    );
+    assert!(
+        !ours.target.has_virtual_clock(),
+        "all targets get the same clock"
+    );
+}
+
+#[test]
+fn passwords_reach_their_targets_and_nothing_that_is_shown() {
+    let plan = compared(
+        "target: ['redis://:first-secret@a', 'redis://:second-secret@b', { spawn: { program: redis-server, masterauth: third-secret } }]",
+    );
+    let password = |index| {
+        plan.of_variant(index)
+            .target
+            .endpoint()
+            .unwrap()
+            .password
+            .clone()
+    };
+    assert_eq!(
+        [password(0), password(1)],
+        ["first-secret", "second-secret"]
+    );
+    let shown = serde_json::to_string(&plan.clone().masked()).unwrap()
+        + &crate::requests::workload::describe(&plan);
+    assert!(!shown.contains("secret"), "{shown}");
+}
+
+#[test]
+fn the_rules_of_a_setting_hold_for_each_of_its_values() {
+    for (entries, words) in [
+        ("clients: [1, 0]", "`clients` is 0"),
+        ("clients: []", "lists 0 values for `clients`"),
+        (
+            "clients: [1k, 1000]",
+            "`clients 1k` and `clients 1000` give the same workload",
+        ),
+        ("rate: [fast]", "`fast`"),
+        (
+            "target: [embedded, 'redis://a'], capacity: [50, 60]",
+            "--allow config",
+        ),
+        (
+            "target: [embedded, embedded-cluster], capacity: [50]",
+            "only on a single server",
+        ),
+        ("values: [1b, 2b], value_size: [3b]", "has `values` twice"),
+    ] {
+        let refusal = refusal(entries);
+        assert!(refusal.contains(words), "{entries}: {refusal}");
+    }
+}
+
+#[test]
+fn the_command_line_replaces_compared_values() {
+    let overrides = Overrides {
+        clients: Some(3),
+        set: vec!["phases.*.pipeline=7".to_owned()],
+        ..Overrides::default()
+    };
+    let text = format!("{PHASES}compare: {{ clients: [1, 2], pipeline: [1, 2] }}");
+    let plan = load("w.yaml", &text, &overrides).unwrap();
+    assert_eq!(labels(&plan), ["run"]);
+    assert!(
+        plan.loads()
+            .all(|load| (load.clients, load.pipeline) == (3, 7))
+    );
+    assert_eq!(plan.warning_notes().count(), 2);
+}

@@ -1,0 +1,71 @@
+//! What all checks of a workload file share: the list of problems, and the settings from the command line.
+
+use std::cell::RefCell;
+use std::path::PathBuf;
+
+use super::csv_files::CsvFiles;
+use super::directives::DirectiveSupport;
+use super::problem::{ProblemList, Span};
+use super::syntax::{Permission, Workload};
+use crate::model::plan;
+
+/// What the checks need besides the workload file.
+pub(super) struct Context<'a> {
+    pub(super) problems: &'a ProblemList,
+    /// Warnings about settings that the run ignores or completes.
+    pub(super) warnings: RefCell<Vec<String>>,
+    /// The CSV files that the workload names.
+    pub(super) files: &'a CsvFiles<'a>,
+    /// The start of the workload file, where missing settings are reported.
+    pub(super) document: Span,
+    /// The folder of the workload file, at which relative paths start.
+    pub(super) folder: PathBuf,
+    /// The default name of the workload, which is derived from its file name.
+    pub(super) name: String,
+    /// Whether the workload is only simulated, and no server is contacted.
+    pub(super) is_simulated: bool,
+    /// The number of clients from the command line. It overrides the `clients` of every phase.
+    pub(super) clients: Option<u32>,
+    /// Whether the `ttl` of the phases comes from `compare`.
+    pub(super) compares_ttl: bool,
+    /// Whether the embedded server gets the real clock by default, because other variants have it.
+    pub(super) needs_real_clock: bool,
+    /// The target from the command line, with the position of the option. It overrides the `target` of the workload
+    /// file.
+    pub(super) target: Option<(plan::Target, Span)>,
+    /// The protocol that the address of `target` names.
+    pub(super) protocol: Option<plan::Protocol>,
+    /// The permissions from the command line, which apply to `target`.
+    pub(super) permissions: Vec<Permission>,
+    /// Asks the embedded server whether it accepts a directive.
+    pub(super) try_directive: &'a DirectiveSupport<'a>,
+}
+
+impl Context<'_> {
+    /// Reports a problem in the workload file.
+    pub(super) fn report(&self, span: Span, message: impl Into<String>) {
+        self.problems.report(span, message);
+    }
+
+    /// Adds a warning to the plan.
+    pub(super) fn warn(&self, message: impl Into<String>) {
+        self.warnings.borrow_mut().push(message.into());
+    }
+
+    /// Reports a list if `found`, its number of items, is above `most`. The result says whether the list is too long.
+    pub(super) fn is_too_long(&self, span: Span, found: usize, most: usize, items: &str) -> bool {
+        if found > most {
+            self.report(
+                span,
+                format!("{found} {items} are too many; write at most {most}"),
+            );
+        }
+        found > most
+    }
+
+    /// The position of the target in the command line or in the workload file, for error messages.
+    pub(super) fn target_span(&self, workload: &Workload) -> Span {
+        let option = self.target.as_ref().map(|(_, span)| *span);
+        option.or(workload.target.span()).unwrap_or(self.document)
+    }
+}

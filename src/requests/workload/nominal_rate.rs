@@ -1,0 +1,102 @@
+//! The requests per second of virtual time that cachebench assumes if a workload gives no `nominal_rate`.
+//!
+//! A small cache needs a slow rate, so that its keys live through several ticks of the LRU clock. At that rate a large cache
+//! would take many minutes to fill, in which LFU counters decay and keys expire, while a real server needs seconds. So the rate
+//! grows with the cache, and a workload takes the same virtual time when all of its numbers are multiplied.
+
+use super::quantity;
+use super::warnings::directive;
+use crate::model::plan::{Capacity, Operation, Plan, SizeDistribution, Values, Variant};
+
+/// The rate for caches of up to [`SMALL_KEYS`] keys, which it fills in well under the minute after which LFU counters decay.
+const SLOW: f64 = 1000.0;
+const SMALL_KEYS: u64 = 20_000;
+/// The virtual seconds in which requests can fill a larger cache. This is the time of the example `lru_flood`.
+const FILL_S: u64 = 6;
+/// Estimated memory for the name of a key and its place in the server's tables.
+const KEY_BYTES: f64 = 64.0;
+
+/// The rate for `plan`. All variants get that of the smallest cache, so that they differ only in their directives.
+pub(crate) fn assumed(plan: &Plan) -> f64 {
+    let limit = |variant: &Variant| {
+        let bytes = directive(plan, variant, "maxmemory").map(quantity::bytes);
+        match bytes {
+            Some(Ok(bytes)) if bytes > 0 => Capacity::Bytes(bytes),
+            _ => plan.capacity,
+        }
+    };
+    for_caches(plan, plan.variants.iter().map(limit))
+}
+
+/// The rate for the requests of `plan` and caches with these limits.
+pub(crate) fn for_caches(plan: &Plan, limits: impl Iterator<Item = Capacity>) -> f64 {
+    // The number and the sizes of the keys in a trace are unknown here.
+    if plan.loads().any(|load| load.recorded.is_some()) {
+        return SLOW;
+    }
+    let keys = limits.filter_map(|limit| match limit {
+        Capacity::AsConfigured => None,
+        Capacity::Keys(keys) => Some(keys),
+        Capacity::Bytes(bytes) => Some((bytes as f64 / key_bytes(plan)) as u64),
+    });
+    match keys.min().map(|keys| keys.min(plan.keys.count)) {
+        Some(keys) if keys > SMALL_KEYS => (keys / FILL_S) as f64,
+        _ => SLOW,
+    }
+}
+
+/// A rough estimate of the memory per key. It errs on the high side, because too high a rate would make LRU random.
+fn key_bytes(plan: &Plan) -> f64 {
+    let of_spaces = plan.keys.spaces.iter().map(|one| mean_bytes(&one.values));
+    let value = of_spaces.reduce(f64::max);
+    let value = value.unwrap_or_else(|| mean_bytes(&plan.values));
+    let per_key = |operation: &Operation| operation.values() / operation.keys().max(1);
+    let values = plan.operations().map(per_key).fold(1, u32::max);
+    KEY_BYTES + value * f64::from(values)
+}
+
+fn mean_bytes(values: &Values) -> f64 {
+    let sizes = match values {
+        Values::Template(text) => return (text.before.len() + text.after.len()) as f64,
+        Values::Sized(values) => &values.sizes,
+    };
+    match sizes {
+        SizeDistribution::Fixed(size) => *size as f64,
+        SizeDistribution::Uniform { min, max } => f64::midpoint(*min as f64, *max as f64),
+        SizeDistribution::Lognormal { median, sigma, max } => {
+            (*median as f64 * (sigma * sigma / 2.0).exp()).min(*max as f64)
+        }
+        SizeDistribution::Histogram(buckets) => {
+            let weights: f64 = buckets.iter().map(|bucket| bucket.weight).sum();
+            let sizes = buckets.iter().map(|one| one.size as f64 * one.weight);
+            sizes.sum::<f64>() / weights
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use crate::requests::workload::parse;
+
+    #[test]
+    fn the_rate_grows_with_the_smallest_cache_unless_it_is_given() {
+        for (settings, rate) in [
+            ("seed: 1", 1000.0),
+            ("capacity: { keys: 20k }", 1000.0),
+            ("capacity: { keys: 240k }", 40_000.0),
+            ("capacity: { keys: 2400k }", 400_000.0),
+            ("capacity: { keys: 60M }", 1_000_000.0),
+            ("capacity: { bytes: 240m }", 40_000.0),
+            ("compare: { maxmemory: [1g, 120m] }", 20_000.0),
+            (
+                "capacity: { keys: 240k }, target: { embedded: { nominal_rate: 1000/s } }",
+                1000.0,
+            ),
+        ] {
+            let yaml = format!(
+                "{{ keys: {{ count: 6M }}, values: {{ fixed: 936b }}, phases: [save], {settings} }}"
+            );
+            assert_eq!(parse(&yaml).unwrap().nominal_rate, Some(rate), "{settings}");
+        }
+    }
+}

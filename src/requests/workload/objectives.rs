@@ -1,0 +1,317 @@
+//! Objectives (`p99 < 2ms`) and tolerances (`hit_ratio=0.5%`) from the command line.
+
+use std::time::Duration;
+
+use super::check::{enable_read_back, needs_read_back, needs_survival};
+use super::expression;
+use super::from_yaml::FromText;
+use super::problem::{Problem, Problems, Source, Span, TextProblem};
+use super::quantity::PositiveDuration;
+use super::tolerance::{Allowance, Amount};
+use crate::model::plan::metric::{AnyMetric, RunMeasure};
+use crate::model::plan::{Better, Expectation, Measure, Metric, Phase, Plan, Unit};
+
+/// A measured value for which the user can set a tolerance.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum ToleranceKind {
+    /// The hit ratio of a phase.
+    HitRatio,
+    /// The number of surviving keys in a survival group.
+    Survivors,
+    /// The number of keys that the server evicted.
+    EvictedKeys,
+    /// The memory use per key in bytes.
+    BytesPerKey,
+}
+
+impl ToleranceKind {
+    /// Whether a higher or a lower measured value is better.
+    #[must_use]
+    pub fn better(self) -> Better {
+        match self {
+            Self::HitRatio => Measure::HitRatio.better(),
+            Self::Survivors => RunMeasure::Survivors.definition().better,
+            Self::EvictedKeys => Metric::EvictedKeys.better(),
+            Self::BytesPerKey => RunMeasure::BytesPerKey.definition().better,
+        }
+    }
+}
+
+/// How much worse than in the baseline a measured value may be.
+#[derive(Debug, Clone, Copy, PartialEq)]
+pub struct Tolerance {
+    /// The measured value to which the tolerance applies.
+    pub of: ToleranceKind,
+    /// The largest allowed change for the worse, in the unit of the measured value.
+    pub most: f64,
+}
+
+const TOLERATED: [(&str, ToleranceKind, Unit); 4] = [
+    ("hit_ratio", ToleranceKind::HitRatio, Unit::Share),
+    ("survivors", ToleranceKind::Survivors, Unit::Count),
+    ("evicted_keys", ToleranceKind::EvictedKeys, Unit::Count),
+    ("bytes_per_key", ToleranceKind::BytesPerKey, Unit::Bytes),
+];
+
+/// Converts the objective in `text`, such as `p99 < 2ms`, to expectations. They apply to all variants of `plan`. If the
+/// objective names no phase, there is one expectation for each phase that has the metric. Error messages contain
+/// `option`, the name of the command line option.
+///
+/// # Errors
+///
+/// The error marks the wrong part of `text` and says what is allowed there.
+pub fn objective(option: &str, text: &str, plan: &Plan) -> Result<Vec<Expectation>, Problems> {
+    let variants: Vec<usize> = (0..plan.variants.len()).collect();
+    let problem = match expression::parse(text, plan, None) {
+        Ok(expression) => return Ok(vec![expression.in_variants(text.to_owned(), variants)]),
+        Err(problem) => problem,
+    };
+    let (mut found, mut first_problem) = (Vec::new(), None);
+    let is_load = |(_, phase): &(usize, &Phase)| phase.load().is_some();
+    for (index, phase) in plan.phases.iter().enumerate().filter(is_load) {
+        match expression::parse(text, plan, Some(index)) {
+            Ok(expression) => {
+                let text = format!("{}: {text}", phase.name);
+                found.push(expression.in_variants(text, variants.clone()));
+            }
+            Err(problem) => first_problem = first_problem.or(Some(problem)),
+        }
+    }
+    if found.is_empty() {
+        return Err(in_option(option, text, first_problem.unwrap_or(problem)));
+    }
+    Ok(found)
+}
+
+/// Parses the metric in `text`, such as `mix.p99`. Error messages contain `option`, the name of the command line
+/// option.
+///
+/// # Errors
+///
+/// The error marks the wrong part of `text` and says what is allowed there. It is also an error if [`Metric`] has no variant for
+/// the metric, as for `mix.cpu_per_request`; [`objective`] accepts all metrics.
+pub fn metric(option: &str, text: &str, plan: &Plan) -> Result<Metric, Problems> {
+    any_metric(option, text, plan)?.public().ok_or_else(|| {
+        let problem = TextProblem {
+            start: 0,
+            length: text.len(),
+            message: format!(
+                "the type `Metric` has no variant for `{text}`; use it in an objective"
+            ),
+        };
+        in_option(option, text, problem)
+    })
+}
+
+/// Like [`metric`], for all metrics of the catalogue.
+pub(crate) fn any_metric(option: &str, text: &str, plan: &Plan) -> Result<AnyMetric, Problems> {
+    let metric = expression::single_metric(text, plan);
+    metric.map_err(|problem| in_option(option, text, problem))
+}
+
+/// Adds `objectives` to the expectations of `plan`. If an objective needs it, the run also checks which keys survived, or whether
+/// acknowledged writes were lost or duplicated.
+///
+/// # Errors
+///
+/// The error is a message for the user. It says why the run cannot find lost writes, although an objective needs them.
+pub fn add_objectives(plan: &mut Plan, objectives: Vec<Expectation>) -> Result<(), String> {
+    plan.try_change_all(|own| prepare_for(own, &objectives))?;
+    plan.expect.extend(objectives);
+    Ok(())
+}
+
+fn prepare_for(plan: &mut Plan, objectives: &[Expectation]) -> Result<(), String> {
+    plan.survival.probe |= objectives.iter().any(needs_survival);
+    let of_writes = objectives.iter().find(|one| needs_read_back(one));
+    if let Some(objective) = of_writes.filter(|_| !plan.read_back) {
+        enable_read_back(plan)
+            .map_err(|why| format!("`{}` cannot be checked: {why}", objective.text))?;
+    }
+    Ok(())
+}
+
+/// Parses a time such as `5ms`, which must be above zero.
+///
+/// # Errors
+///
+/// The error is a message for the user.
+pub fn length(text: &str) -> Result<Duration, String> {
+    PositiveDuration::from_text(text).map(|PositiveDuration(time)| time)
+}
+
+/// Parses the tolerance in `text`, such as `bytes_per_key=2b`. Error messages contain `option`, the name of the command
+/// line option.
+///
+/// # Errors
+///
+/// The error marks the wrong part of `text` and says what is allowed there.
+pub fn tolerance(option: &str, text: &str) -> Result<Tolerance, Problems> {
+    let known = TOLERATED.map(|(name, _, unit)| (name, unit));
+    let Allowance { name, amount } = super::tolerance::parse(option, text, &known)?;
+    let kind = TOLERATED.iter().find(|(known, ..)| *known == name);
+    if let (Some(&(_, of, _)), Amount::Absolute(most)) = (kind, amount) {
+        return Ok(Tolerance { of, most });
+    }
+    let problem = TextProblem {
+        start: 0,
+        length: text.len(),
+        message: "the type `Tolerance` cannot hold a relative tolerance; give an amount".to_owned(),
+    };
+    Err(in_option(option, text, problem))
+}
+
+impl From<&Tolerance> for Allowance {
+    fn from(tolerance: &Tolerance) -> Self {
+        let kind = TOLERATED.iter().find(|(_, of, _)| *of == tolerance.of);
+        Self {
+            name: kind.map_or("", |(name, ..)| name).to_owned(),
+            amount: Amount::Absolute(tolerance.most),
+        }
+    }
+}
+
+/// Converts a problem in `text` to one in a command line option.
+pub(super) fn in_option(option: &str, text: &str, problem: TextProblem) -> Problems {
+    let source = Source {
+        name: option.to_owned(),
+        text: text.to_owned(),
+        is_file: false,
+    };
+    let span = Span {
+        source: 0,
+        start: problem.start,
+        length: problem.length,
+    };
+    Problems::new(vec![source], vec![Problem::new(span, problem.message)])
+}
+
+#[cfg(test)]
+mod tests {
+    use proptest::prelude::*;
+
+    use super::*;
+    use crate::model::plan::{Comparison, Measure, Operand};
+
+    fn plan() -> Plan {
+        crate::requests::workload::parse(
+            "keys: { count: 100 }
+phases:
+  - save: {}
+  - pause: 1s
+  - read: { keys: 0..10 }
+survival: { groups: { low: 0..10 } }
+",
+        )
+        .unwrap()
+    }
+
+    fn parsed(text: &str) -> Vec<(String, Operand)> {
+        let found = objective("--objective", text, &plan()).unwrap();
+        found.into_iter().map(|one| (one.text, one.left)).collect()
+    }
+
+    fn refused(text: &str) -> String {
+        objective("--objective", text, &plan())
+            .unwrap_err()
+            .to_string()
+    }
+
+    #[test]
+    fn a_measure_without_a_phase_is_of_every_phase_that_has_it() {
+        let p99 = |phase| Operand::Metric(Metric::Phase(phase, Measure::LatencyPercentile(99.0)));
+        let expected = [
+            ("save: p99 < 2ms".to_owned(), p99(0)),
+            ("read: p99 < 2ms".to_owned(), p99(2)),
+        ];
+        assert_eq!(parsed("p99 < 2ms"), expected);
+        assert_eq!(parsed("latency.p99 < 2ms").len(), 2);
+        assert_eq!(parsed("p99.9 < 2ms").len(), 2);
+        assert_eq!(parsed("hit_ratio >= 92%").len(), 1, "`save` reads nothing");
+        assert_eq!(parsed("error_rate == 0").len(), 2);
+    }
+
+    #[test]
+    fn a_measure_with_a_subject_is_of_that_alone() {
+        assert_eq!(parsed("read.p99 < 2ms").len(), 1);
+        assert_eq!(
+            parsed("survival.low > 50%")[0].1,
+            Operand::Metric(Metric::GroupSurvival(0))
+        );
+        assert_eq!(parsed("server.evicted_keys == 0").len(), 1);
+    }
+
+    #[test]
+    fn an_error_marks_the_wrong_part_and_suggests_a_name() {
+        let error = refused("hitratio >= 92%");
+        assert!(
+            error.starts_with("--objective: unknown metric `hitratio`; known: ")
+                && error.contains("did you mean `hit_ratio`?")
+                && error.ends_with("1 | hitratio >= 92%\n  | ^^^^^^^^"),
+            "{error}"
+        );
+        assert!(refused("raed.p99 < 2ms").contains("did you mean `read`?"));
+        assert!(refused("p99 < 2").ends_with("1 | p99 < 2\n  |       ^"));
+        assert!(refused("p99 = 2ms").contains("unknown comparison `=`"));
+    }
+
+    #[test]
+    fn an_objective_for_lost_writes_lets_the_run_read_them_back() {
+        let add = |objective_text: &str, plan: &mut Plan| {
+            let objectives = objective("--objective", objective_text, plan).unwrap();
+            add_objectives(plan, objectives)
+        };
+        let counters = "keys: { count: 9 }\nphases: [ mix: { operations: incr, count: 9 } ]\n";
+        for text in [
+            "duplicates == 0",
+            "mix.duplicates == 0",
+            "read_back.lost == 0",
+        ] {
+            let mut plan = crate::requests::workload::parse(counters).unwrap();
+            assert!(!plan.read_back);
+            add(text, &mut plan).unwrap();
+            assert!(plan.read_back, "{text}");
+        }
+        let evicting = format!("{counters}capacity: {{ keys: 5 }}\n");
+        let mut plan = crate::requests::workload::parse(&evicting).unwrap();
+        add("error_rate == 0", &mut plan).unwrap();
+        let error = add("read_back.lost == 0", &mut plan).unwrap_err();
+        assert!(error.contains("remove `capacity`"), "{error}");
+    }
+
+    #[test]
+    fn tolerances() {
+        let read = |text| tolerance("--tolerance", text).map_err(|error| error.to_string());
+        let most = |text| read(text).map(|one| (one.of, one.most));
+        assert_eq!(most("hit_ratio=0.5%"), Ok((ToleranceKind::HitRatio, 0.005)));
+        assert_eq!(most("survivors=10"), Ok((ToleranceKind::Survivors, 10.0)));
+        assert_eq!(
+            most("bytes_per_key=1.5"),
+            Ok((ToleranceKind::BytesPerKey, 1.5))
+        );
+        assert!(
+            read("survivor=1")
+                .unwrap_err()
+                .contains("did you mean `survivors`?")
+        );
+        assert!(
+            read("survivors=lots")
+                .unwrap_err()
+                .ends_with("  |           ^^^^")
+        );
+    }
+
+    #[test]
+    fn the_comparison_is_kept() {
+        let found = objective("--objective", "p99 <= 2ms", &plan()).unwrap();
+        assert_eq!(found[0].comparison, Comparison::AtMost);
+    }
+
+    proptest! {
+        #[test]
+        fn nothing_panics(text in "(read|p99|hit_ratio|ü|1)?[.<>=! a-z0-9%/ü]{0,30}") {
+            let _ = objective("--objective", &text, &plan());
+            let _ = tolerance("--tolerance", &text);
+        }
+    }
+}

@@ -1,0 +1,237 @@
+//! Warnings about workloads that are valid but give misleading results. Each warning says what to change.
+
+use std::collections::BTreeSet;
+use std::time::Duration;
+
+use super::directives::NO_EVICTION;
+use super::{commands, ttl};
+use crate::model::command_table::Command;
+use crate::model::plan::{
+    Action, Capacity, Choice, ClockKind, Directive, Load, Metric, Operand, Operation, Phase, Plan,
+    SizeDistribution, Target, TraceFormat, Values, Variant,
+};
+use crate::support::words;
+
+/// Slightly more than one tick of the LRU clock of Redis. A server cannot distinguish accesses within one tick.
+const TICK: Duration = Duration::from_millis(1100);
+
+/// The size of a value if a workload does not set `values`.
+const DEFAULT_BYTES: u64 = 100;
+
+/// The warnings for `plan`, one sentence each.
+pub fn warnings(plan: &Plan) -> Vec<String> {
+    let mut seen = BTreeSet::new();
+    let all = plan.own_plans().into_iter().flat_map(|plan| of_one(&plan));
+    all.filter(|text| seen.insert(text.clone())).collect()
+}
+
+fn of_one(plan: &Plan) -> Vec<String> {
+    let advice = [
+        lru_without_ticks(plan),
+        nothing_is_evicted(plan),
+        latency_of_a_closed_loop(plan),
+        sizes_are_unknown(plan),
+    ];
+    let advice = advice.into_iter().flatten();
+    let advice = advice.chain(plan.phases.iter().filter_map(keys_without_ttl));
+    let advice = advice.chain(unknown_commands(plan));
+    plan.warning_notes().cloned().chain(advice).collect()
+}
+
+fn keys_without_ttl(phase: &Phase) -> Option<String> {
+    let write = *ttl::writes_without(phase.load()?).first()?;
+    Some(format!(
+        "the `ttl` of `{}` does not apply to the keys that `{}` writes, because its command has no time to live; if they should \
+         expire, {}",
+        phase.name,
+        write.name,
+        ttl::advice(write)
+    ))
+}
+
+/// Unknown commands are sent as they are, because other servers have other commands. Those of modules have a dot, as `JSON.GET` has.
+fn unknown_commands(plan: &Plan) -> BTreeSet<String> {
+    let names = plan.operations().map(Operation::command);
+    let unknown = names.filter(|name| !name.contains('.') && Command::named(name).is_none());
+    let warning = |name: &str| {
+        let meant = words::nearest(name, &commands::names());
+        let meant = meant.map_or(String::new(), |meant| format!("; did you mean `{meant}`?"));
+        format!(
+            "`{name}` is no command of Redis or Valkey, so most servers answer it with an error{meant}"
+        )
+    };
+    unknown.map(warning).collect()
+}
+
+/// The value of the server directive `name` in a variant.
+pub(crate) fn directive<'a>(plan: &'a Plan, variant: &'a Variant, name: &str) -> Option<&'a str> {
+    let named = |directive: &&Directive| directive.name == name;
+    variant
+        .directives
+        .iter()
+        .chain(&plan.directives)
+        .find(named)
+        .map(|directive| directive.value.as_str())
+}
+
+fn lru_without_ticks(plan: &Plan) -> Option<String> {
+    let is_sampled_lru = |variant: &Variant| {
+        directive(plan, variant, "maxmemory-policy").is_some_and(|policy| policy.ends_with("-lru"))
+    };
+    let loads = plan
+        .phases
+        .iter()
+        .filter(|phase| matches!(phase.action, Action::Load(_)))
+        .count();
+    let pauses = plan
+        .phases
+        .iter()
+        .any(|phase| matches!(phase.action, Action::Pause(pause) if pause >= TICK));
+    let counted = plan.phases.iter().all(|phase| match &phase.action {
+        Action::Load(load) => {
+            let requests = load.until.count();
+            // With a virtual clock, a phase takes one second for every `nominal_rate` requests.
+            requests.is_some_and(|count| plan.nominal_rate.is_none_or(|rate| (count as f64) < rate))
+        }
+        Action::Pause(_) => true,
+    });
+    if plan.survival.probe
+        && plan.variants.iter().any(is_sampled_lru)
+        && loads > 1
+        && counted
+        && plan.settle < TICK
+        && !pauses
+    {
+        return Some(
+            "the LRU clock of Redis ticks once a second, so LRU may evict random keys if the phases of this workload are shorter \
+            than that; write settle: 1200ms in the workload file to wait between the phases"
+                .to_owned(),
+        );
+    }
+    None
+}
+
+pub(super) fn is_limited(plan: &Plan, variant: &Variant) -> bool {
+    plan.capacity != Capacity::AsConfigured || directive(plan, variant, "maxmemory").is_some()
+}
+
+fn nothing_is_evicted(plan: &Plan) -> Option<String> {
+    // On a cluster, the survival check finds keys that were lost in a failover, so it needs no evictions.
+    // memcached always has a limit, and evicts by default.
+    let is_ours =
+        !plan.target.is_external() && !plan.target.is_cluster() && !plan.is_on_memcached();
+    if is_ours
+        && plan.survival.probe
+        && !plan
+            .variants
+            .iter()
+            .any(|variant| is_limited(plan, variant))
+    {
+        return Some("the server has no memory limit, so it evicts no keys; write capacity: { keys: 6000 } or capacity: { bytes: \
+            2mb }".to_owned());
+    }
+    let evicts = |variant: &Variant| {
+        directive(plan, variant, "maxmemory-policy").is_some_and(|policy| policy != NO_EVICTION)
+    };
+    if is_ours && plan.survival.probe && !plan.variants.iter().any(evicts) {
+        return Some("no variant has an eviction policy, so the server evicts no keys; write one, as in compare: { \
+            maxmemory-policy: [allkeys-lru] }".to_owned());
+    }
+    None
+}
+
+/// How many keys fit depends on the sizes of their values, which some traces do not contain for values that are only read.
+fn sizes_are_unknown(plan: &Plan) -> Option<String> {
+    let is_default = matches!(&plan.values, Values::Sized(values) if values.sizes == SizeDistribution::Fixed(DEFAULT_BYTES));
+    let lacks_sizes = |load: &Load| {
+        let format = load.recorded.as_ref().map(|recorded| &recorded.format);
+        let writes_misses = load.operations.iter().any(|one| one.follow.is_some());
+        matches!(format, Some(TraceFormat::Monitor | TraceFormat::Ids)) && writes_misses
+    };
+    let in_bytes = !matches!(plan.capacity, Capacity::Keys(_));
+    let is_limited = plan
+        .variants
+        .iter()
+        .any(|variant| is_limited(plan, variant));
+    let is_default = is_default && !plan.has(Choice::TracesWithReplies);
+    (is_default && in_bytes && is_limited && plan.loads().any(lacks_sizes)).then(|| {
+        format!(
+            "the trace does not contain the sizes of values that are only read, so they get {DEFAULT_BYTES} bytes each, and the hit \
+             ratio may be wrong; write their usual size, as in values: {{ fixed: 10kb }}, or without a workload --values 10kb"
+        )
+    })
+}
+
+fn latency_of_a_closed_loop(plan: &Plan) -> Option<String> {
+    let phases = plan
+        .expect
+        .iter()
+        .flat_map(|expectation| [expectation.left, expectation.right])
+        .filter_map(|operand| match operand {
+            Operand::Metric(
+                Metric::Phase(index, measure) | Metric::Operation(index, _, measure),
+            ) if measure.is_latency() => plan.phases.get(index),
+            _ => None,
+        });
+    let mut closed =
+        phases.filter(|phase| matches!(&phase.action, Action::Load(load) if !load.is_open_loop()));
+    closed.next().map(|phase| {
+        format!(
+            "an expectation checks the latency of `{}`, which is a closed loop: when the server is slow, fewer requests are sent, \
+            and the latency looks too good; add rate: 10k/s to this phase or, if it replays a trace, speed: as_recorded",
+            phase.name
+        )
+    })
+}
+
+/// Whether the requests of a phase have scheduled times, from a rate or from a trace.
+pub(crate) fn has_times(phase: &Phase) -> bool {
+    match &phase.action {
+        Action::Pause(_) => true,
+        Action::Load(load) => match &load.recorded {
+            Some(recorded) => recorded.format.has_times(),
+            None => load.is_open_loop(),
+        },
+    }
+}
+
+/// A description of the server's clock. It is none for servers that always use the real clock.
+pub(super) fn clock(plan: &Plan) -> Option<String> {
+    match plan.target {
+        Target::Embedded {
+            clock: ClockKind::Virtual,
+        } => Some(match plan.nominal_rate {
+            Some(rate) if !plan.phases.iter().all(has_times) => format!(
+                "virtual clock: one second per {rate} requests; settle and pause take no time"
+            ),
+            _ => "virtual clock: settle and pause take no time".to_owned(),
+        }),
+        Target::Embedded {
+            clock: ClockKind::Real,
+        } => Some("real clock".to_owned()),
+        _ => None,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn unknown_sizes_matter_if_memory_is_limited() {
+        let warns = |format, rest| {
+            let replay = format!("replay: {{ file: t, format: {format}, on_miss: set }}");
+            let yaml = format!("{{ phases: [ {replay} ], {rest} }}");
+            let plan = crate::requests::workload::parse(&yaml).expect("a valid workload");
+            let all = warnings(&plan);
+            all.iter().any(|warning| warning.contains("100 bytes each"))
+        };
+        assert!(warns("monitor", "capacity: { bytes: 64mb }"));
+        assert!(!warns("monitor", "capacity: { keys: 1000 }"));
+        assert!(!warns(
+            "monitor",
+            "capacity: { bytes: 64mb }, values: { fixed: 10kb }"
+        ));
+        assert!(!warns("twitter", "capacity: { bytes: 64mb }"));
+    }
+}

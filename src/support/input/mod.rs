@@ -1,0 +1,18 @@
+//! Reads text as people and their programs save it, for all commands: encodings, tables, headings, numbers and dates.
+
+pub(crate) mod cell;
+pub(crate) mod date;
+mod encoding;
+mod file;
+pub(crate) mod heading;
+pub(crate) mod number;
+pub(crate) mod table;
+
+pub(crate) use encoding::{BYTE_ORDER_MARK, decode, decoded, is_utf16};
+pub(crate) use file::{is_stdin, open, read_text};
+
+/// An error in the arguments or in a file of the user. The text says where the error is and what to write instead. The
+/// exit code is [`Exit::BadInput`].
+#[derive(Debug, thiserror::Error)]
+#[error("{0}")]
+pub(crate) struct BadInput(pub(crate) String);

@@ -1,0 +1,141 @@
+//! Wording of messages: lists, quantities, and the known name that is closest to a misspelt one.
+
+use std::time::Duration;
+
+/// Joins names for a message: `a`, `a or b`, `a, b or c`.
+pub(crate) fn or_list<T: AsRef<str>>(names: &[T]) -> String {
+    match names {
+        [] => String::new(),
+        [only] => only.as_ref().to_owned(),
+        [first @ .., last] => {
+            let first: Vec<&str> = first.iter().map(AsRef::as_ref).collect();
+            format!("{} or {}", first.join(", "), last.as_ref())
+        }
+    }
+}
+
+/// The error message for an unknown name: "unknown KIND FOUND; known: a, b, c; did you mean b?"
+#[must_use]
+pub fn unknown<T: AsRef<str>>(kind: &str, found: &str, known: &[T]) -> String {
+    let names: Vec<&str> = known.iter().map(AsRef::as_ref).collect();
+    let known = if names.is_empty() {
+        "none exist".to_owned()
+    } else {
+        format!("known: {}", names.join(", "))
+    };
+    // Without the colon, two names in backticks would follow each other, as in "value of `verify` `nome`".
+    let colon = if kind.ends_with('`') { ":" } else { "" };
+    match nearest(found, &names) {
+        Some(name) => format!("unknown {kind}{colon} `{found}`; {known}; did you mean `{name}`?"),
+        None => format!("unknown {kind}{colon} `{found}`; {known}"),
+    }
+}
+
+/// The known name that the user probably meant by `found`. The two may differ in every third letter, in `-` and `_`,
+/// and in upper and lower case, and `found` may be the beginning of the name.
+pub(crate) fn nearest<'a>(found: &str, names: &[&'a str]) -> Option<&'a str> {
+    nearest_within((found.chars().count() / 3).max(1), found, names)
+}
+
+/// The known name that differs from `found` in at most two letters. This function is for lists that are not complete,
+/// in which an unknown name can be correct.
+pub(crate) fn closest_typo<'a>(found: &str, names: &[&'a str]) -> Option<&'a str> {
+    nearest_within(2.min(found.chars().count() / 3), found, names)
+}
+
+fn nearest_within<'a>(slips: usize, found: &str, names: &[&'a str]) -> Option<&'a str> {
+    let found = normalized(found);
+    let letters = found.chars().count();
+    let distance = |name: &str| {
+        let name = normalized(name);
+        let is_cut_short = letters >= 3 && name.starts_with(&found);
+        if is_cut_short {
+            0
+        } else {
+            strsim::damerau_levenshtein(&found, &name)
+        }
+    };
+    names
+        .iter()
+        .map(|name| (distance(name), *name))
+        // A name that differs in every letter has nothing in common with the misspelt one.
+        .filter(|(distance, _)| *distance <= slips && *distance < letters)
+        .min_by_key(|(distance, _)| *distance)
+        .map(|(_, name)| name)
+}
+
+/// Converts a name to lower case with `_` for `-`, to compare it with others. Only the first 64 characters are kept,
+/// because the comparison of long texts is slow.
+fn normalized(name: &str) -> String {
+    name.chars()
+        .take(64)
+        .map(|letter| {
+            if letter == '-' {
+                '_'
+            } else {
+                letter.to_ascii_lowercase()
+            }
+        })
+        .collect()
+}
+
+/// A number with its noun, such as `1 key` or `2 keys`.
+pub(crate) fn counted(count: u64, noun: &str) -> String {
+    format!("{count} {noun}{}", if count == 1 { "" } else { "s" })
+}
+
+/// The error message for a range whose `max` is below its `min`.
+pub(crate) fn max_below_min(max: &str, min: &str) -> String {
+    format!("`max` is {max}, which is below `min` ({min}); swap them")
+}
+
+/// A duration as in a workload file, such as `30s`.
+pub(crate) fn time(time: Duration) -> String {
+    let units = [(86_400, "d"), (3600, "h"), (60, "m")];
+    let (seconds, is_whole) = (time.as_secs(), time.subsec_nanos() == 0);
+    let fits = |unit: u64| is_whole && seconds >= unit && seconds.is_multiple_of(unit);
+    match units.iter().find(|(unit, _)| fits(*unit)) {
+        Some((unit, name)) => format!("{}{name}", seconds / unit),
+        None => format!("{time:?}"),
+    }
+}
+
+/// A size as in a workload file, such as `2mb`.
+pub fn bytes(size: u64) -> String {
+    let units = [
+        (1 << 40, "tb"),
+        (1 << 30, "gb"),
+        (1 << 20, "mb"),
+        (1 << 10, "kb"),
+    ];
+    match units
+        .iter()
+        .find(|(unit, _)| size >= *unit && size.is_multiple_of(*unit))
+    {
+        Some((unit, name)) => format!("{}{name}", size / unit),
+        None => format!("{size}b"),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn lists_read_well() {
+        assert_eq!(or_list(&["a"]), "a");
+        assert_eq!(or_list(&["a", "b"]), "a or b");
+        assert_eq!(or_list(&["a", "b", "c"]), "a, b or c");
+    }
+
+    #[test]
+    fn finds_what_was_meant_and_guesses_no_further() {
+        let names = ["save", "read", "flood", "on_miss"];
+        assert_eq!(nearest("sav", &names), Some("save"));
+        assert_eq!(nearest("flodo", &names), Some("flood"));
+        assert_eq!(nearest("ON-MISS", &names), Some("on_miss"));
+        assert_eq!(nearest("delete", &names), None);
+        assert_eq!(nearest("flo", &names), Some("flood"));
+        assert_eq!(nearest("1", &names), None);
+    }
+}

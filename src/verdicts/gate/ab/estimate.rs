@@ -1,0 +1,121 @@
+//! Estimates a metric of two servers over all pairs of measurements, with a confidence interval for their ratio.
+
+use super::metric::AbMetric;
+use super::sample::{Latencies, Sample};
+use crate::model::plan::metric::PhaseMeasure;
+use crate::model::stats::student_t;
+use crate::verdicts::gate::ab_decision::PAIRS_A_LAUNCH;
+
+/// Fewer pairs say too little about their own spread.
+pub(super) const PAIRS_MIN: usize = 10;
+
+/// The values of a metric, and the bounds of the other server's value divided by the baseline's.
+#[derive(Debug, Clone, Copy)]
+pub(super) struct Estimate {
+    pub(super) baseline: f64,
+    pub(super) other: f64,
+    pub(super) low: f64,
+    pub(super) high: f64,
+}
+
+/// Each of `pairs` has the baseline first. Those in which a server lacks the metric are left out. Returns `None` if too few remain.
+pub(super) fn estimate(metric: AbMetric, pairs: &[[&Sample; 2]], level: f64) -> Option<Estimate> {
+    let has_latencies = pairs.iter().flatten().all(|one| one.latencies.count() > 0);
+    let found = match metric.measure() {
+        Some(PhaseMeasure::LatencyPercentile(at)) if has_latencies => {
+            of_percentile(pairs, at / 100.0, level)
+        }
+        _ => of_sums(metric, pairs, level),
+    }?;
+    let values = [found.baseline, found.other, found.low, found.high];
+    let is_usable = |value: &f64| value.is_finite() && *value > 0.0;
+    values.iter().all(is_usable).then_some(found)
+}
+
+/// The interval is that of the logarithm of the ratio, by the delta method (W. G. Cochran, Sampling Techniques, chapter 6).
+fn of_sums(metric: AbMetric, pairs: &[[&Sample; 2]], level: f64) -> Option<Estimate> {
+    let both = |[one, other]: &[&Sample; 2]| Some((one.fraction(metric)?, other.fraction(metric)?));
+    let (baseline, other): (Vec<_>, Vec<_>) = pairs.iter().filter_map(both).unzip();
+    let pooled = |fractions: &[(f64, f64)]| {
+        let sum: f64 = fractions.iter().map(|(sum, _)| sum).sum();
+        let count: f64 = fractions.iter().map(|(_, count)| count).sum();
+        let influences = fractions.iter().map(|one| one.0 / sum - one.1 / count);
+        (sum / count, influences.collect::<Vec<f64>>())
+    };
+    let ((baseline, of_baseline), (other, of_other)) = (pooled(&baseline), pooled(&other));
+    let factor = half_width(&of_baseline, &of_other, level)?.exp();
+    Some(Estimate {
+        baseline,
+        other,
+        low: other / baseline / factor,
+        high: other / baseline * factor,
+    })
+}
+
+/// The share of the requests below a percentile is a ratio of sums. Its interval gives the ranks between which the percentile lies
+/// (R. S. Woodruff, Confidence intervals for medians and other position measures, JASA 47:260, 1952).
+fn of_percentile(pairs: &[[&Sample; 2]], share: f64, level: f64) -> Option<Estimate> {
+    let side = |index: usize| -> Vec<&Latencies> {
+        let samples = pairs.iter().filter_map(|pair| pair.get(index));
+        samples.map(|one| &one.latencies).collect()
+    };
+    let (baseline, other) = (side(0), side(1));
+    let influences = |all: &[&Latencies]| -> Vec<f64> {
+        let at_ns = quantile_ns(all, share);
+        let count: u64 = all.iter().map(|one| one.count()).sum();
+        let below: u64 = all.iter().map(|one| one.count_up_to(at_ns)).sum();
+        let expected = |one: &Latencies| one.count() as f64 * below as f64 / count as f64;
+        let influence =
+            |one: &&Latencies| (one.count_up_to(at_ns) as f64 - expected(one)) / count as f64;
+        all.iter().map(influence).collect()
+    };
+    let (of_baseline, of_other) = (influences(&baseline), influences(&other));
+    let width = half_width(&of_baseline, &of_other, level)?;
+    // The servers share the uncertainty of the difference in proportion to their own.
+    let spreads = [&of_baseline, &of_other].map(|one| standard_error(one).max(f64::EPSILON));
+    let [by_baseline, by_other] = spreads.map(|one| width * one / spreads.iter().sum::<f64>());
+    let seconds = |all: &[&Latencies], shift: f64| quantile_ns(all, share + shift) as f64 * 1e-9;
+    Some(Estimate {
+        baseline: seconds(&baseline, 0.0),
+        other: seconds(&other, 0.0),
+        low: seconds(&other, -by_other) / seconds(&baseline, by_baseline),
+        high: seconds(&other, by_other) / seconds(&baseline, -by_baseline),
+    })
+}
+
+/// The lowest latency that at least `share` of the requests in `all` do not exceed.
+fn quantile_ns(all: &[&Latencies], share: f64) -> u64 {
+    let count: u64 = all.iter().map(|one| one.count()).sum();
+    let rank = ((share * count as f64).ceil() as u64).max(1);
+    let (mut low, mut high) = (1, all.iter().map(|one| one.max_ns()).max().unwrap_or(1));
+    while low < high {
+        let middle = low.midpoint(high);
+        match all.iter().map(|one| one.count_up_to(middle)).sum::<u64>() >= rank {
+            true => high = middle,
+            false => low = middle + 1,
+        }
+    }
+    low
+}
+
+/// Half the width of the confidence interval for the difference of two estimates, given the influence of each pair on each of them.
+fn half_width(of_baseline: &[f64], of_other: &[f64], level: f64) -> Option<f64> {
+    let pairs = of_baseline.iter().zip(of_other);
+    let differences: Vec<f64> = pairs.map(|(baseline, other)| other - baseline).collect();
+    if differences.len() < PAIRS_MIN {
+        return None;
+    }
+    // Pairs on the same processes resemble each other, which the spread of single pairs does not show.
+    let launches = differences.chunks(PAIRS_A_LAUNCH);
+    let launches: Vec<f64> = launches.map(|pairs| pairs.iter().sum()).collect();
+    let error = standard_error(&differences).max(standard_error(&launches));
+    let freedom = (differences.len() - 1) as f64;
+    Some(student_t::quantile(f64::midpoint(1.0, level), freedom)? * error)
+}
+
+/// The standard error of an estimate on which independent parts have these influences, whose sum is 0.
+fn standard_error(influences: &[f64]) -> f64 {
+    let count = influences.len() as f64;
+    let squares: f64 = influences.iter().map(|one| one * one).sum();
+    (squares * count / (count - 1.0).max(1.0)).sqrt()
+}

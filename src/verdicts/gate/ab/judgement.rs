@@ -1,0 +1,294 @@
+//! Turns the estimates of an A/B test into verdicts.
+
+use schemars::JsonSchema;
+use serde::Serialize;
+
+use super::estimate::{PAIRS_MIN, estimate};
+use super::metric::{AbMetric, Amount, Rules};
+use super::sample::{Sample, Samples};
+use super::stalls;
+use crate::model::plan::Better;
+use crate::verdicts::gate::ab_decision::{ALPHA, Compared, Decision, Fitness, Verdict};
+
+/// The change of a metric from the baseline to another server. Changes are relative: 0.05 means 5 % more.
+#[derive(Debug, Clone, PartialEq, Serialize, JsonSchema)]
+#[non_exhaustive]
+pub struct Finding {
+    /// The compared metric.
+    pub metric: AbMetric,
+    /// The values of the baseline and of the other server over all pairs, in seconds, bytes, per second or from 0 to 1.
+    pub values: Option<[f64; 2]>,
+    /// The relative change of the metric.
+    pub change: f64,
+    /// The ends of the confidence interval of the change; absent for the longest stall.
+    pub interval: Option<[f64; 2]>,
+    /// The confidence level of the verdict.
+    pub level: f64,
+    /// The accepted change for the worse.
+    pub tolerance: Amount,
+    /// The verdict on the change, whether or not the machine is too noisy for it.
+    pub verdict: Verdict,
+    /// The smallest relative regression that could have been detected.
+    pub smallest_shown: f64,
+}
+
+/// The result of an A/B test after a number of pairs of measurements.
+#[derive(Debug, Clone, PartialEq, Serialize, JsonSchema)]
+#[non_exhaustive]
+pub struct Judgement {
+    /// The number of pairs on which the result is based.
+    pub pairs: usize,
+    /// The change of each metric from the baseline to the candidate.
+    pub candidate: Vec<Finding>,
+    /// The differences between two instances of the baseline.
+    pub again: Vec<Finding>,
+    /// Whether the machine is quiet enough for an A/B test.
+    pub fitness: Fitness,
+    /// The metrics for which the machine is too noisy, because two instances of the baseline differ in them.
+    pub unfit: Vec<AbMetric>,
+    /// The metrics that the user has asked for, but that were not measured.
+    pub missing: Vec<AbMetric>,
+}
+
+/// Judges the measured `pairs`. A metric that a server does not report is left out.
+#[must_use]
+pub fn judge(pairs: &[Samples], rules: &Rules) -> Judgement {
+    let stalls = rules.judges(AbMetric::Stall);
+    let stalls = stalls.then(|| judge_stalls(pairs, rules)).flatten();
+    let mut candidate = compare(pairs, rules, |pair| Some(&pair.candidate));
+    candidate.extend(stalls);
+    candidate.sort_by_key(|one| AbMetric::ALL.iter().position(|of| *of == one.metric));
+    let again = compare(pairs, rules, |pair| pair.again.as_ref());
+    let differs = |one: &&Finding| matches!(one.verdict, Verdict::Worse | Verdict::Better);
+    let unfit: Vec<AbMetric> = again.iter().filter(differs).map(|one| one.metric).collect();
+    let fitness = match again.as_slice() {
+        [] => Fitness::Unknown,
+        _ if !unfit.is_empty() => Fitness::Unfit,
+        all if all.iter().all(Finding::is_narrow) => Fitness::Fit,
+        _ => Fitness::Noisy,
+    };
+    let is_missing = |metric: &AbMetric| {
+        let is_asked = rules.metrics.contains(metric)
+            || rules.judges(*metric) && rules.tolerances.iter().any(|(of, _)| of == metric);
+        is_asked && pairs.len() >= PAIRS_MIN && !candidate.iter().any(|one| one.metric == *metric)
+    };
+    Judgement {
+        pairs: pairs.len(),
+        missing: AbMetric::ALL.into_iter().filter(is_missing).collect(),
+        candidate,
+        again,
+        fitness,
+        unfit,
+    }
+}
+
+/// Compares `side` with the baseline in all metrics that have a confidence interval.
+fn compare(
+    pairs: &[Samples],
+    rules: &Rules,
+    side: fn(&Samples) -> Option<&Sample>,
+) -> Vec<Finding> {
+    let both = pairs
+        .iter()
+        .filter_map(|pair| Some([&pair.baseline, side(pair)?]));
+    let both: Vec<[&Sample; 2]> = both.collect();
+    let is_compared = |metric: &AbMetric| *metric != AbMetric::Stall && rules.judges(*metric);
+    let metrics = AbMetric::ALL.into_iter().filter(is_compared);
+    metrics
+        .filter_map(|metric| finding(metric, &both, rules))
+        .collect()
+}
+
+fn finding(metric: AbMetric, pairs: &[[&Sample; 2]], rules: &Rules) -> Option<Finding> {
+    // The level does not depend on how many metrics are judged, so neither does the verdict on one of them.
+    let level = 1.0 - ALPHA / AbMetric::ALL.len() as f64;
+    let found = estimate(metric, pairs, level)?;
+    let tolerance = rules.tolerance(metric, found.baseline);
+    let floor = tolerance.share_of(found.baseline);
+    let ratio = found.other / found.baseline;
+    // The ends of the interval as changes for the worse, and the smallest such change whose interval would exceed the tolerance.
+    let (least, most, smallest_shown) = match metric.definition().better {
+        Better::Higher => (
+            1.0 - found.high,
+            1.0 - found.low,
+            1.0 - (1.0 - floor) * ratio / found.high,
+        ),
+        Better::Lower | Better::Neither => (
+            found.low - 1.0,
+            found.high - 1.0,
+            (1.0 + floor) * ratio / found.low - 1.0,
+        ),
+    };
+    let verdict = if least > floor {
+        Verdict::Worse
+    } else if most < -floor {
+        Verdict::Better
+    } else if most <= floor {
+        Verdict::Same
+    } else {
+        Verdict::CannotTell
+    };
+    Some(Finding {
+        metric,
+        values: Some([found.baseline, found.other]),
+        change: ratio - 1.0,
+        interval: Some([found.low - 1.0, found.high - 1.0]),
+        level,
+        tolerance,
+        verdict,
+        smallest_shown,
+    })
+}
+
+/// Stalls of both instances of the baseline show what the machine and the baseline cause.
+fn judge_stalls(pairs: &[Samples], rules: &Rules) -> Option<Finding> {
+    let stalls_s = |side: fn(&Samples) -> Option<&Sample>| -> Vec<f64> {
+        let stalls_s = pairs.iter().filter_map(|pair| side(pair)?.stall_s);
+        stalls_s.collect()
+    };
+    let longest_s = |stalls_s: &[f64]| stalls_s.iter().copied().fold(1e-9, f64::max);
+    let of_candidate = stalls_s(|pair| Some(&pair.candidate));
+    let of_baseline = stalls_s(|pair| Some(&pair.baseline));
+    if of_candidate.len().min(of_baseline.len()) < PAIRS_MIN {
+        return None;
+    }
+    let baseline_s = longest_s(&of_baseline).max(longest_s(&stalls_s(|pair| pair.again.as_ref())));
+    let candidate_s = longest_s(&of_candidate);
+    let tolerance = rules.tolerance(AbMetric::Stall, baseline_s);
+    let bar_s = |longest_s: f64| longest_s * (1.0 + tolerance.share_of(longest_s));
+    let chance = stalls::chance(&of_candidate, bar_s(baseline_s));
+    let verdict = if chance <= stalls::SURE {
+        Verdict::Worse
+    } else if chance <= stalls::DOUBTFUL {
+        Verdict::CannotTell
+    } else if stalls::chance(&of_baseline, bar_s(candidate_s)) <= stalls::SURE {
+        Verdict::Better
+    } else {
+        Verdict::Same
+    };
+    Some(Finding {
+        metric: AbMetric::Stall,
+        values: Some([baseline_s, candidate_s]),
+        change: candidate_s / baseline_s - 1.0,
+        interval: None,
+        level: 1.0 - stalls::SURE,
+        tolerance,
+        verdict,
+        smallest_shown: stalls::shortest_sure_s(bar_s(baseline_s)) / baseline_s - 1.0,
+    })
+}
+
+impl Finding {
+    /// The tolerance as a share of the baseline's value.
+    pub(crate) fn floor(&self) -> f64 {
+        let [baseline, _] = self.values.unwrap_or([1.0; 2]);
+        self.tolerance.share_of(baseline)
+    }
+
+    /// Whether the confidence interval is narrower than the tolerance. Only then can equal servers be shown to be equal.
+    pub(crate) fn is_narrow(&self) -> bool {
+        let is_narrow =
+            |[low, high]: [f64; 2]| high.ln_1p() - low.ln_1p() <= 2.0 * self.floor().ln_1p();
+        self.interval.is_none_or(is_narrow)
+    }
+}
+
+impl Judgement {
+    /// Returns the verdict over all metrics: worse if any metric is worse, else inconclusive if any is, else better if
+    /// any is. Metrics for which the machine is too noisy are inconclusive.
+    #[must_use]
+    pub fn overall(&self) -> Verdict {
+        let has = |wanted| self.candidate.iter().any(|one| self.of(one) == wanted);
+        if has(Verdict::Worse) {
+            Verdict::Worse
+        } else if self.wants_more() || !self.missing.is_empty() {
+            Verdict::CannotTell
+        } else if has(Verdict::Better) {
+            Verdict::Better
+        } else {
+            Verdict::Same
+        }
+    }
+
+    /// Returns the verdict on one metric. It is inconclusive if the machine is too noisy for this metric.
+    #[must_use]
+    pub fn of(&self, finding: &Finding) -> Verdict {
+        match self.is_too_noisy_for(finding.metric) {
+            true => Verdict::CannotTell,
+            false => finding.verdict,
+        }
+    }
+
+    /// If the two instances of the baseline differ in throughput or a latency, all of these are unreliable.
+    pub(crate) fn is_too_noisy_for(&self, metric: AbMetric) -> bool {
+        let affects =
+            |one: &AbMetric| *one == metric || one.is_wall_time() && metric.is_wall_time();
+        self.unfit.iter().any(affects)
+    }
+
+    /// Whether more measurements could lead to a verdict: no metric is worse, and at least one is inconclusive.
+    #[must_use]
+    pub fn wants_more(&self) -> bool {
+        let has = |wanted| self.candidate.iter().any(|one| self.of(one) == wanted);
+        let is_too_early = self.candidate.is_empty() && self.missing.is_empty();
+        !has(Verdict::Worse) && (has(Verdict::CannotTell) || is_too_early)
+    }
+}
+
+impl From<&Compared> for Finding {
+    fn from(one: &Compared) -> Self {
+        Self {
+            metric: one.metric.into(),
+            values: None,
+            change: one.change,
+            interval: Some([one.low, one.high]),
+            level: one.level,
+            tolerance: Amount::Relative(one.floor),
+            verdict: one.verdict,
+            smallest_shown: one.smallest_shown,
+        }
+    }
+}
+
+impl From<&Decision> for Judgement {
+    fn from(decision: &Decision) -> Self {
+        Self {
+            pairs: decision.pairs,
+            candidate: decision.candidate.iter().map(Finding::from).collect(),
+            again: decision.again.iter().map(Finding::from).collect(),
+            fitness: decision.fitness,
+            unfit: decision.unfit.iter().map(|one| (*one).into()).collect(),
+            missing: Vec::new(),
+        }
+    }
+}
+
+impl From<&Judgement> for Decision {
+    /// Leaves out the metrics that a decision cannot name.
+    fn from(judgement: &Judgement) -> Self {
+        let compared = |one: &Finding| {
+            let [low, high] = one.interval?;
+            Some(Compared {
+                metric: one.metric.public()?,
+                change: one.change,
+                low,
+                high,
+                level: one.level,
+                floor: one.floor(),
+                verdict: one.verdict,
+                smallest_shown: one.smallest_shown,
+            })
+        };
+        Self {
+            pairs: judgement.pairs,
+            candidate: judgement.candidate.iter().filter_map(compared).collect(),
+            again: judgement.again.iter().filter_map(compared).collect(),
+            fitness: judgement.fitness,
+            unfit: judgement
+                .unfit
+                .iter()
+                .filter_map(|one| one.public())
+                .collect(),
+        }
+    }
+}

@@ -1,0 +1,159 @@
+//! The metrics of the catalogue that an A/B test compares, and how much each may change.
+
+use schemars::JsonSchema;
+use serde::Serialize;
+
+use crate::model::plan::metric::{Definition, PhaseMeasure, RunMeasure};
+pub use crate::requests::workload::tolerance::Amount;
+use crate::verdicts::gate::ab_decision::Metric;
+
+/// A metric that an A/B test compares.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, JsonSchema)]
+#[serde(rename_all = "snake_case")]
+#[non_exhaustive]
+pub enum AbMetric {
+    /// Share of reads that found their key.
+    HitRatio,
+    /// Replies per second.
+    Throughput,
+    /// Mean latency of the requests.
+    Mean,
+    /// Median latency of the requests.
+    P50,
+    /// 99th percentile of the latency.
+    P99,
+    /// The longest time without any reply, not counting time in which the load generator itself did not run.
+    Stall,
+    /// CPU time of the server per reply.
+    CpuPerRequest,
+    /// Memory used by the server.
+    Memory,
+}
+
+impl AbMetric {
+    /// In the order in which reports show them.
+    pub(crate) const ALL: [Self; 8] = [
+        Self::HitRatio,
+        Self::Throughput,
+        Self::Mean,
+        Self::P50,
+        Self::P99,
+        Self::Stall,
+        Self::CpuPerRequest,
+        Self::Memory,
+    ];
+
+    /// The row of the catalogue, the name of the gate's check, and the tolerance unless the user gives one.
+    fn row(self) -> (Option<PhaseMeasure>, &'static str, Amount) {
+        use Amount::{Absolute, Relative};
+        use PhaseMeasure::{
+            CpuPerRequest, HitRatio, LatencyMax, LatencyMean, LatencyPercentile, Throughput,
+        };
+        match self {
+            Self::HitRatio => (Some(HitRatio), "hit ratio", Relative(0.01)),
+            Self::Throughput => (Some(Throughput), "throughput", Relative(0.03)),
+            Self::Mean => (Some(LatencyMean), "mean latency", Relative(0.03)),
+            Self::P50 => (Some(LatencyPercentile(50.0)), "p50 latency", Relative(0.03)),
+            Self::P99 => (Some(LatencyPercentile(99.0)), "p99 latency", Relative(0.15)),
+            Self::Stall => (Some(LatencyMax), "longest stall", Absolute(0.01)),
+            Self::CpuPerRequest => (Some(CpuPerRequest), "CPU per request", Relative(0.03)),
+            Self::Memory => (None, "memory", Relative(0.01)),
+        }
+    }
+
+    /// The measure of a phase. Memory is measured for the whole server instead.
+    pub(crate) fn measure(self) -> Option<PhaseMeasure> {
+        self.row().0
+    }
+
+    pub(crate) fn definition(self) -> Definition {
+        let of_server = RunMeasure::UsedMemory.definition();
+        self.measure().map_or(of_server, PhaseMeasure::definition)
+    }
+
+    /// The name in the catalogue, such as `latency.p99`.
+    pub(crate) fn name(self) -> String {
+        let fixed = || self.definition().name.to_owned();
+        self.measure().map_or_else(fixed, PhaseMeasure::name)
+    }
+
+    /// The name on the command line, such as `p99`.
+    pub(crate) fn short_name(self) -> String {
+        match self {
+            Self::Stall => "stall".to_owned(),
+            Self::Memory => "memory".to_owned(),
+            _ => self.name().replace("latency.", ""),
+        }
+    }
+
+    /// The metric with this short name, or this name in the catalogue.
+    pub(crate) fn named(name: &str) -> Option<Self> {
+        let is_called = |one: &Self| one.short_name() == name || one.name() == name;
+        Self::ALL.into_iter().find(is_called)
+    }
+
+    /// Returns the name of the metric in reports, such as `p99 latency`.
+    #[must_use]
+    pub fn title(self) -> &'static str {
+        self.row().1
+    }
+
+    pub(crate) fn default_tolerance(self) -> Amount {
+        self.row().2
+    }
+
+    /// Whether the metric includes the time in which client or server wait for a core.
+    pub(crate) fn is_wall_time(self) -> bool {
+        matches!(self, Self::Throughput | Self::Mean | Self::P50 | Self::P99)
+    }
+
+    /// The same metric in the exhaustive public enum, if that has it.
+    pub(crate) fn public(self) -> Option<Metric> {
+        Metric::ALL.into_iter().find(|one| Self::from(*one) == self)
+    }
+}
+
+impl From<Metric> for AbMetric {
+    fn from(metric: Metric) -> Self {
+        match metric {
+            Metric::HitRatio => Self::HitRatio,
+            Metric::Throughput => Self::Throughput,
+            Metric::Mean => Self::Mean,
+            Metric::P50 => Self::P50,
+            Metric::P99 => Self::P99,
+            Metric::Memory => Self::Memory,
+        }
+    }
+}
+
+/// Which metrics an A/B test judges, and how strictly.
+#[derive(Debug, Clone, Default, PartialEq)]
+#[non_exhaustive]
+pub struct Rules {
+    /// The metrics to judge; all if this is empty.
+    pub metrics: Vec<AbMetric>,
+    /// Tolerances that replace the defaults. The last one for a metric counts.
+    pub tolerances: Vec<(AbMetric, Amount)>,
+    /// The default tolerance of memory is at least this, because a server that was running before has buffers from its past.
+    pub(crate) memory_noise_bytes: f64,
+}
+
+impl Rules {
+    pub(crate) fn judges(&self, metric: AbMetric) -> bool {
+        self.metrics.is_empty() || self.metrics.contains(&metric)
+    }
+
+    /// The tolerance of `metric`, whose value for the baseline is `baseline`.
+    pub(super) fn tolerance(&self, metric: AbMetric, baseline: f64) -> Amount {
+        let (usual, noise) = (
+            metric.default_tolerance(),
+            Amount::Absolute(self.memory_noise_bytes),
+        );
+        let is_small = noise.share_of(baseline) > usual.share_of(baseline);
+        match self.tolerances.iter().rfind(|(of, _)| *of == metric) {
+            Some((_, given)) => *given,
+            None if metric == AbMetric::Memory && is_small => noise,
+            None => usual,
+        }
+    }
+}

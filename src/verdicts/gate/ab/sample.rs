@@ -1,0 +1,133 @@
+//! What an A/B test measures of each server in one pair of measurements.
+
+use hdrhistogram::Histogram;
+use schemars::JsonSchema;
+use serde::Serialize;
+
+use super::metric::AbMetric;
+use crate::verdicts::gate::ab_decision::{Figures, Pair};
+
+/// Lower hit ratios are raised to this value before two servers are compared, because a ratio to zero is undefined.
+const HIT_RATIO_MIN: f64 = 1e-4;
+
+/// The measurements of one server over a short period, beyond those in the list of pairs.
+#[derive(Debug, Clone, PartialEq, Serialize, JsonSchema)]
+#[schemars(rename = "AbSample")]
+pub struct Sample {
+    #[serde(skip)]
+    pub(crate) figures: Figures,
+    /// Number of hits and misses.
+    pub(crate) reads: u64,
+    /// CPU time of the server in seconds, if it is known.
+    pub(crate) cpu_s: Option<f64>,
+    /// The longest time in seconds without any reply.
+    pub(crate) stall_s: Option<f64>,
+    #[serde(skip)]
+    pub(crate) latencies: Latencies,
+}
+
+/// The measurements of all servers over the same short period, in which they got the same requests.
+#[derive(Debug, Clone, PartialEq, Serialize, JsonSchema)]
+#[non_exhaustive]
+pub struct Samples {
+    /// The measurements of the baseline.
+    pub baseline: Sample,
+    /// The measurements of a second instance of the baseline; absent if the baseline is an external server.
+    pub again: Option<Sample>,
+    /// The measurements of the candidate.
+    pub candidate: Sample,
+}
+
+/// Each latency in nanoseconds that occurred, in ascending order, with the number of requests that took at most that long. It
+/// needs a fraction of a histogram's memory, and gives ranks without a scan.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub(crate) struct Latencies(Vec<(u64, u64)>);
+
+impl Latencies {
+    pub(crate) fn of(histogram: &Histogram<u64>) -> Self {
+        let mut so_far = 0;
+        let steps = histogram.iter_recorded().map(|step| {
+            so_far += step.count_at_value();
+            (step.value_iterated_to(), so_far)
+        });
+        Self(steps.collect())
+    }
+
+    pub(super) fn count(&self) -> u64 {
+        self.0.last().map_or(0, |(_, count)| *count)
+    }
+
+    pub(super) fn max_ns(&self) -> u64 {
+        self.0.last().map_or(0, |(latency_ns, _)| *latency_ns)
+    }
+
+    pub(super) fn count_up_to(&self, limit_ns: u64) -> u64 {
+        let above = self.0.partition_point(|(one_ns, _)| *one_ns <= limit_ns);
+        let last = above.checked_sub(1).and_then(|last| self.0.get(last));
+        last.map_or(0, |(_, count)| *count)
+    }
+}
+
+impl Sample {
+    /// The metric as a numerator and a denominator. Their sums over several samples give the metric of all these together, apart
+    /// from percentiles and the longest stall.
+    pub(super) fn fraction(&self, metric: AbMetric) -> Option<(f64, f64)> {
+        let figures = &self.figures;
+        let requests = figures.requests.max(1) as f64;
+        let per_request = |value: f64| (value * requests, requests);
+        let fraction = match metric {
+            AbMetric::HitRatio => {
+                let (ratio, reads) = (figures.hit_ratio?.max(HIT_RATIO_MIN), self.reads as f64);
+                (ratio * reads, reads)
+            }
+            AbMetric::Throughput => (requests, requests / figures.throughput),
+            AbMetric::Mean => per_request(figures.mean_s),
+            AbMetric::P50 => per_request(figures.p50_s),
+            AbMetric::P99 => per_request(figures.p99_s),
+            AbMetric::Stall => (self.stall_s?, 1.0),
+            AbMetric::CpuPerRequest => (self.cpu_s?, requests),
+            AbMetric::Memory => (figures.used_memory_bytes? as f64, 1.0),
+        };
+        (fraction.0.is_finite() && fraction.1.is_finite()).then_some(fraction)
+    }
+
+    /// The metric of this server divided by that of `other`. `None` if either is missing or 0.
+    pub(crate) fn ratio(&self, metric: AbMetric, other: &Self) -> Option<f64> {
+        let value = |one: &Self| one.fraction(metric).map(|(sum, count)| sum / count);
+        let ratio = value(self)? / value(other)?;
+        (ratio.is_finite() && ratio > 0.0).then_some(ratio)
+    }
+}
+
+impl From<Figures> for Sample {
+    /// Every request counts as a read, because the figures do not say how many were.
+    fn from(figures: Figures) -> Self {
+        Self {
+            figures,
+            reads: figures.requests.max(1),
+            cpu_s: None,
+            stall_s: None,
+            latencies: Latencies::default(),
+        }
+    }
+}
+
+impl From<&Pair> for Samples {
+    fn from(pair: &Pair) -> Self {
+        Self {
+            baseline: pair.baseline.into(),
+            again: pair.again.map(Sample::from),
+            candidate: pair.candidate.into(),
+        }
+    }
+}
+
+impl From<&Samples> for Pair {
+    fn from(samples: &Samples) -> Self {
+        Self {
+            baseline: samples.baseline.figures,
+            again: samples.again.as_ref().map(|again| again.figures),
+            candidate: samples.candidate.figures,
+        }
+    }
+}

@@ -1,0 +1,145 @@
+//! The changes of a workload that a gate judges instead of refusing them: `ttl`, `values`, `capacity` and the traces that it replays.
+//! A pull request makes them on purpose, and their effect on the cache is what the gate is asked about.
+
+use super::comparable::{
+    Aspect, Difference, matching_variants, of_each_plan, of_each_variant, plan_differences,
+};
+use crate::model::plan::{Action, Load, Operation, Plan, RecordedTrace, Ttl};
+use crate::model::recording::records::Recording;
+use crate::model::stats::format;
+use crate::requests::workload::describe;
+
+/// The differences between two plans that remain when the judged changes are undone.
+pub(crate) fn others(baseline: &Plan, candidate: &Plan) -> Vec<Difference> {
+    of_each_plan(baseline, candidate, unjudged)
+}
+
+fn unjudged(baseline: &Plan, candidate: &Plan) -> Vec<Difference> {
+    let [baseline, mut candidate] = [baseline, candidate].map(without_ttls);
+    candidate.capacity = baseline.capacity;
+    candidate.values = baseline.values.clone();
+    for (space, before) in candidate.keys.spaces.iter_mut().zip(&baseline.keys.spaces) {
+        space.values = before.values.clone();
+    }
+    for (phase, before) in candidate.phases.iter_mut().zip(&baseline.phases) {
+        if let (Action::Load(load), Some(before)) = (&mut phase.action, before.load())
+            && let (Some(trace), Some(before)) = (&mut load.recorded, &before.recorded)
+        {
+            trace.file.clone_from(&before.file);
+            trace.format.clone_from(&before.format);
+            trace.content.clone_from(&before.content);
+        }
+    }
+    plan_differences(&baseline, &candidate)
+}
+
+fn without_ttls(plan: &Plan) -> Plan {
+    let mut plan = plan.clone();
+    for phase in &mut plan.phases {
+        if let Action::Load(load) = &mut phase.action {
+            load.ttl = Ttl::None;
+            load.operations.iter_mut().for_each(Operation::persist);
+        }
+    }
+    plan
+}
+
+/// The judged changes between two recordings, in the words of a workload.
+pub(crate) fn described(baseline: &Recording, candidate: &Recording) -> Vec<Difference> {
+    of_each_variant(baseline, candidate, judged)
+}
+
+fn judged(baseline: &Recording, candidate: &Recording) -> Vec<Difference> {
+    let (a, b) = (&baseline.plan, &candidate.plan);
+    let mut found = Vec::new();
+    let mut note = |what: String, [first, other]: [String; 2]| {
+        found.push(Difference {
+            aspect: Aspect::Workload,
+            what,
+            first,
+            other,
+        });
+    };
+    if a.capacity != b.capacity {
+        let texts = [&a.capacity, &b.capacity].map(describe::capacity);
+        note("capacity".to_owned(), texts);
+    }
+    if a.values != b.values {
+        let texts = [&a.values, &b.values].map(describe::values);
+        note("values".to_owned(), texts);
+    }
+    for (before, now) in a.keys.spaces.iter().zip(&b.keys.spaces) {
+        let is_inherited = before.values == a.values && now.values == b.values;
+        if before.values != now.values && !is_inherited {
+            let texts = [&before.values, &now.values].map(describe::values);
+            note(format!("values of {}", now.name), texts);
+        }
+    }
+    for (index, (before, now)) in a.phases.iter().zip(&b.phases).enumerate() {
+        let (name, Some(before), Some(now)) = (&now.name, before.load(), now.load()) else {
+            continue;
+        };
+        if before.ttl != now.ttl {
+            let text = |ttl| describe::ttl_setting(ttl).unwrap_or_else(|| "none".to_owned());
+            note(format!("ttl of {name}"), [before.ttl, now.ttl].map(text));
+        }
+        if let (Some(before), Some(now)) = (&before.recorded, &now.recorded)
+            && has_other_trace(baseline, candidate, index)
+        {
+            note(format!("trace of {name}"), [trace(before), trace(now)]);
+        }
+    }
+    found
+}
+
+fn trace(recorded: &RecordedTrace) -> String {
+    let name = recorded.file.file_name().unwrap_or_default().display();
+    let Some(content) = &recorded.content else {
+        return name.to_string();
+    };
+    let checksum = content.xxh128.get(..8).unwrap_or(&content.xxh128);
+    format!(
+        "{name}, {}, {checksum}",
+        format::bytes(content.bytes as f64)
+    )
+}
+
+/// The indices of the phases that have replayed other traffic than in the baseline.
+pub(crate) fn phases_with_other_trace(baseline: &Recording, candidate: &Recording) -> Vec<usize> {
+    let phases = 0..baseline.plan.phases.len();
+    phases
+        .filter(|phase| has_other_trace(baseline, candidate, *phase))
+        .collect()
+}
+
+fn load(recording: &Recording, phase: usize) -> Option<&Load> {
+    recording.plan.phases.get(phase)?.load()
+}
+
+/// Whether misses of `load` are followed by requests that are not in its trace.
+pub(super) fn fills_misses(load: &Load) -> bool {
+    load.operations.iter().any(|one| one.follow.is_some())
+}
+
+fn has_other_trace(baseline: &Recording, candidate: &Recording, phase: usize) -> bool {
+    let (Some(load), Some(other)) = (load(baseline, phase), load(candidate, phase)) else {
+        return false;
+    };
+    let (Some(before), Some(now)) = (&load.recorded, &other.recorded) else {
+        return false;
+    };
+    if before.content.is_some() && now.content.is_some() {
+        return before.content != now.content || before.format != now.format;
+    }
+    // A simulation has no checksum of its trace, so the number of requests has to tell.
+    let requests = |recording: &Recording, variant: usize| {
+        let repetition = recording.variants.get(variant)?.repetitions.first()?;
+        let one = repetition.phases.get(phase)?;
+        let all = (!fills_misses(load)).then_some(one.operations);
+        Some((one.hits.saturating_add(one.misses), all))
+    };
+    let mut variants = matching_variants(baseline, candidate).into_iter();
+    before.file.file_name() != now.file.file_name()
+        || load.until.elapsed().is_none()
+            && variants.any(|(a, b)| requests(baseline, a) != requests(candidate, b))
+}

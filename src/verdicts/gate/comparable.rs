@@ -1,0 +1,568 @@
+//! Finds the differences between two recordings, and decides whether they are comparable.
+
+use std::path::PathBuf;
+
+use schemars::JsonSchema;
+use serde::Serialize;
+use serde_json::Value;
+
+use crate::model::plan::{Action, Client, Plan, Target};
+use crate::model::recording::records::{Machine, Recording};
+
+/// A respect in which two recordings can differ, such as the seed or the server.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, JsonSchema)]
+#[serde(rename_all = "snake_case")]
+pub enum Aspect {
+    /// The workload, such as its phases, keys or values.
+    Workload,
+    /// The seed of the workload's random choices.
+    Seed,
+    /// The machine that ran the load generator.
+    Machine,
+    /// The client library with which the requests were sent.
+    Client,
+    /// The server: its program, its version, its address or its clock.
+    Server,
+    /// The server's configuration.
+    Configuration,
+    /// The version of cachebench.
+    Tool,
+}
+
+impl Aspect {
+    /// Whether two recordings that differ in this respect cannot be compared.
+    #[must_use]
+    pub fn makes_incomparable(self) -> bool {
+        matches!(self, Self::Workload | Self::Seed | Self::Machine)
+    }
+
+    /// Returns the name of this respect for the command line and for reports, such as `seed`.
+    #[must_use]
+    pub fn name(self) -> &'static str {
+        match self {
+            Self::Workload => "workload",
+            Self::Seed => "seed",
+            Self::Machine => "machine",
+            Self::Client => "client",
+            Self::Server => "server",
+            Self::Configuration => "configuration",
+            Self::Tool => "cachebench",
+        }
+    }
+}
+
+/// A difference between two recordings.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, JsonSchema)]
+pub struct Difference {
+    /// The respect in which the recordings differ.
+    pub aspect: Aspect,
+    /// What differs, for example `phases`, `processor` or `maxmemory-samples`.
+    pub what: String,
+    /// The differing value in the first recording, such as `5` for `maxmemory-samples`.
+    pub first: String,
+    /// The differing value in the other recording, such as `10` for `maxmemory-samples`.
+    pub other: String,
+}
+
+/// Fields of a plan that are ignored when two workloads are compared, because they do not change the requests or are
+/// compared separately.
+const NOT_WORKLOAD: [&str; 12] = [
+    "client",
+    "name",
+    "question",
+    "seed",
+    "target",
+    "nominal_rate",
+    "capacity_tolerance",
+    "directives",
+    "cells",
+    "repeat",
+    "expect",
+    "notes",
+];
+/// What differs between a recording and a sum of several.
+pub(super) const RUNS: &str = "number of runs";
+/// Maximum number of characters that a report shows of a differing value.
+const SHOWN: usize = 60;
+
+/// Describes the server's clock. For a virtual clock, the text includes the number of requests per virtual second.
+fn clock(recording: &Recording) -> String {
+    let clock = &recording.server.clock;
+    match recording.plan.nominal_rate {
+        Some(rate) => format!("{clock}, {rate} requests per virtual second"),
+        None => clock.clone(),
+    }
+}
+
+/// Returns all differences between two recordings. Those that make them incomparable come first.
+#[must_use]
+pub fn differences(first: &Recording, other: &Recording) -> Vec<Difference> {
+    let mut found = of_each_variant(first, other, of_setups);
+    found.sort_by_key(|one| !one.aspect.makes_incomparable());
+    found
+}
+
+/// Collects what `differences` finds between the matching variants of two recordings, which can have their own loads and targets.
+pub(super) fn of_each_variant(
+    first: &Recording,
+    other: &Recording,
+    differences: impl Fn(&Recording, &Recording) -> Vec<Difference>,
+) -> Vec<Difference> {
+    let pairs = matching_variants(first, other);
+    if pairs.is_empty() || !first.plan.has_own_plans() && !other.plan.has_own_plans() {
+        return differences(first, other);
+    }
+    let found = pairs
+        .into_iter()
+        .flat_map(|(a, b)| differences(&first.setup_of(a), &other.setup_of(b)));
+    without_repetitions(found)
+}
+
+/// Like [`of_each_variant`], for plans.
+pub(super) fn of_each_plan(
+    first: &Plan,
+    other: &Plan,
+    differences: impl Fn(&Plan, &Plan) -> Vec<Difference>,
+) -> Vec<Difference> {
+    let labels = |one: &Plan| -> Vec<String> {
+        one.variants
+            .iter()
+            .map(|variant| variant.label.clone())
+            .collect()
+    };
+    let pairs = matching_labels(&labels(first), &labels(other));
+    if pairs.is_empty() || !first.has_own_plans() && !other.has_own_plans() {
+        return differences(first, other);
+    }
+    let found = pairs
+        .into_iter()
+        .flat_map(|(a, b)| differences(&first.of_variant(a), &other.of_variant(b)));
+    without_repetitions(found)
+}
+
+fn without_repetitions(all: impl Iterator<Item = Difference>) -> Vec<Difference> {
+    let mut found = Vec::new();
+    for one in all {
+        if !found.contains(&one) {
+            found.push(one);
+        }
+    }
+    found
+}
+
+fn of_setups(first: &Recording, other: &Recording) -> Vec<Difference> {
+    let mut found: Vec<Difference> = runs_difference(first, other).into_iter().collect();
+    found.extend(plan_differences(&first.plan, &other.plan));
+    let mut note = |aspect, what: &str, first: String, other: String| {
+        if first != other {
+            let what = what.to_owned();
+            found.push(Difference {
+                aspect,
+                what,
+                first,
+                other,
+            });
+        }
+    };
+    let (a, b) = (first, other);
+    for (what, of) in MACHINE {
+        note(Aspect::Machine, what, of(&a.machine), of(&b.machine));
+    }
+    note(
+        Aspect::Server,
+        "target",
+        a.server.target.clone(),
+        b.server.target.clone(),
+    );
+    let server = |one: &Recording| one.server.product();
+    note(Aspect::Server, "server", server(a), server(b));
+    note(Aspect::Server, "clock", clock(a), clock(b));
+    for name in configured(a, b) {
+        let of = |one: &Recording| setting(one, &name);
+        note(Aspect::Configuration, &name, of(a), of(b));
+    }
+    note(
+        Aspect::Tool,
+        "version",
+        a.cachebench.clone(),
+        b.cachebench.clone(),
+    );
+    found
+}
+
+/// Returns a difference if one recording has the load of more runs than the other, because `cachebench merge` has added them.
+fn runs_difference(first: &Recording, other: &Recording) -> Option<Difference> {
+    let [first, other] = [first, other].map(|one| one.merged.len().max(1));
+    (first != other).then(|| Difference {
+        aspect: Aspect::Workload,
+        what: RUNS.to_owned(),
+        first: first.to_string(),
+        other: other.to_string(),
+    })
+}
+
+type OfMachine = (&'static str, fn(&Machine) -> String);
+
+const MACHINE: [OfMachine; 4] = [
+    ("system", |machine| machine.system.clone()),
+    ("processor", |machine| machine.processor.clone()),
+    ("cores", |machine| machine.cores.to_string()),
+    ("memory", |machine| {
+        format!("{} bytes", machine.memory_bytes)
+    }),
+];
+
+/// Returns the differences between two plans in workload, seed and client library.
+#[must_use]
+pub fn plan_differences(first: &Plan, other: &Plan) -> Vec<Difference> {
+    of_each_plan(first, other, of_plans)
+}
+
+fn of_plans(first: &Plan, other: &Plan) -> Vec<Difference> {
+    let mut found = workload(first, other);
+    if first.seed != other.seed {
+        found.push(Difference {
+            aspect: Aspect::Seed,
+            what: "seed".to_owned(),
+            first: first.seed.to_string(),
+            other: other.seed.to_string(),
+        });
+    }
+    if first.client != other.client {
+        found.push(client_difference(&first.client, &other.client));
+    }
+    found
+}
+
+/// Returns the names of two clients, or the settings in which they differ if they have the same name.
+fn client_difference(first: &Client, other: &Client) -> Difference {
+    let is_renamed = first.name() != other.name();
+    let settings = |one: &Client| serde_json::to_value(one).ok();
+    let [a, b] = [first, other].map(settings);
+    let text = |one: &Client, settings: &Option<Value>, beside: &Option<Value>| match is_renamed {
+        true => one.name().to_owned(),
+        false => shown(settings.as_ref(), beside.as_ref()),
+    };
+    Difference {
+        aspect: Aspect::Client,
+        what: "client".to_owned(),
+        first: text(first, &a, &b),
+        other: text(other, &b, &a),
+    }
+}
+
+/// Whether both plans use the same database of the same external server.
+#[must_use]
+pub fn is_same_endpoint(first: &Plan, other: &Plan) -> bool {
+    match (&first.target, &other.target) {
+        (Target::Endpoint(a), Target::Endpoint(b)) => {
+            (&a.address, a.database) == (&b.address, b.database)
+        }
+        _ => false,
+    }
+}
+
+fn workload(first: &Plan, other: &Plan) -> Vec<Difference> {
+    let (one, two) = (parts(first, other), parts(other, first));
+    let names = one
+        .keys()
+        .chain(two.keys().filter(|name| !one.contains_key(*name)));
+    let differing = names.filter(|name| one.get(*name) != two.get(*name));
+    differing
+        .map(|name| Difference {
+            aspect: Aspect::Workload,
+            what: name.clone(),
+            first: shown(one.get(name), two.get(name)),
+            other: shown(two.get(name), one.get(name)),
+        })
+        .collect()
+}
+
+/// Prepares the traces of `plan` for a comparison with `beside`. Key prefixes are ignored. If both plans contain
+/// checksums of their traces, the paths of the files are ignored too.
+fn with_traces_as_in(mut plan: Plan, beside: &Plan) -> Plan {
+    let others = beside.phases.iter().map(|phase| match &phase.action {
+        Action::Load(load) => load.recorded.as_deref()?.content.as_ref(),
+        Action::Pause(_) => None,
+    });
+    for (phase, other) in plan.phases.iter_mut().zip(others) {
+        if let Action::Load(load) = &mut phase.action
+            && let Some(recorded) = load.recorded.as_deref_mut()
+        {
+            recorded.prefix.clear();
+            if other.is_some() && recorded.content.is_some() {
+                recorded.file = PathBuf::new();
+            } else {
+                recorded.content = None;
+            }
+        }
+    }
+    plan
+}
+
+/// Returns the fields of a plan that define the workload. If one of the plans uses an endpoint, the key names are left
+/// out, because they have a prefix there.
+fn parts(of: &Plan, beside: &Plan) -> serde_json::Map<String, Value> {
+    let compared = with_traces_as_in(of.clone(), beside);
+    let Ok(Value::Object(mut parts)) = serde_json::to_value(compared) else {
+        return serde_json::Map::new();
+    };
+    parts.retain(|name, _| !NOT_WORKLOAD.contains(&name.as_str()));
+    if let Some(traffic) = of.key_traffic() {
+        // Types and TTLs are compared with the operations of the phases.
+        let classes: Vec<_> = traffic.classes().collect();
+        parts.insert("classes".to_owned(), serde_json::json!(classes));
+    }
+    for search in of.searches() {
+        let name = format!("objective of {}", search.phase);
+        parts.insert(name, search.objective_text().into());
+    }
+    let mut values = of.value_options();
+    // The hash of a file stands for it, wherever it is.
+    values.files.iter_mut().for_each(|file| file.path.clear());
+    let phases: Vec<_> = of.all_phase_options().collect();
+    if values != Default::default()
+        || phases.iter().any(|one| *one != Default::default())
+        || of.reads_existing_keys()
+    {
+        let options = serde_json::json!({ "values": values, "phases": phases, "existing": of.existing_keys() });
+        parts.insert("requests".to_owned(), options);
+    }
+    let is_endpoint = |one: &Plan| one.target.is_external() && !one.reads_existing_keys();
+    if let (true, Some(Value::Object(keys))) = (
+        is_endpoint(of) || is_endpoint(beside),
+        parts.get_mut("keys"),
+    ) {
+        keys.remove("name");
+        let spaces = keys.get_mut("spaces").and_then(Value::as_array_mut);
+        for space in spaces
+            .into_iter()
+            .flatten()
+            .filter_map(Value::as_object_mut)
+        {
+            space.remove("spelt");
+        }
+    }
+    parts
+}
+
+/// Returns the part of `value` that differs from `beside`, shortened for reports.
+fn shown(value: Option<&Value>, beside: Option<&Value>) -> String {
+    let text = |value: Option<&Value>| value.map_or("absent".to_owned(), Value::to_string);
+    let (text, beside) = (text(value), text(beside));
+    let same = text.chars().zip(beside.chars()).take_while(|(a, b)| a == b);
+    let skipped = same.count().saturating_sub(SHOWN / 2);
+    let mut short: String = text.chars().skip(skipped).take(SHOWN).collect();
+    if skipped > 0 {
+        short.insert(0, '…');
+    }
+    if text.chars().count() > skipped + SHOWN {
+        short.push('…');
+    }
+    short
+}
+
+fn configured(a: &Recording, b: &Recording) -> Vec<String> {
+    let of = |one: &Recording| -> Vec<String> {
+        let directives = one.plan.directives.iter().map(|one| one.name.clone());
+        one.server
+            .configuration
+            .keys()
+            .cloned()
+            .chain(directives)
+            .collect()
+    };
+    let mut names = [of(a), of(b)].concat();
+    // These two directives may differ: maxmemory is calibrated for every server, and the policy's effect is visible in
+    // the metrics.
+    names.retain(|name| name != "maxmemory" && name != "maxmemory-policy");
+    names.sort();
+    names.dedup();
+    names
+}
+
+fn setting(one: &Recording, name: &str) -> String {
+    let asked = one
+        .plan
+        .directives
+        .iter()
+        .rev()
+        .find(|directive| directive.name == name);
+    let in_force = one.server.configuration.get(name).cloned();
+    in_force
+        .or_else(|| asked.map(|directive| directive.value.clone()))
+        .unwrap_or_else(|| "absent".to_owned())
+}
+
+/// Returns pairs of indices: a variant of the first recording, and the matching variant of the other recording.
+#[must_use]
+pub fn matching_variants(first: &Recording, other: &Recording) -> Vec<(usize, usize)> {
+    let labels = |one: &Recording| -> Vec<String> {
+        let variants = one.variants.iter();
+        variants.map(|variant| variant.label.clone()).collect()
+    };
+    matching_labels(&labels(first), &labels(other))
+}
+
+/// Returns the labels of variants that exist in `baseline` but not in `plan`.
+#[must_use]
+pub fn missing_variants(baseline: &Plan, plan: &Plan) -> Vec<String> {
+    let labels = |one: &Plan| -> Vec<String> {
+        let variants = one.variants.iter();
+        variants.map(|variant| variant.label.clone()).collect()
+    };
+    let matched = matching_labels(&labels(baseline), &labels(plan));
+    let variants = baseline.variants.iter().enumerate();
+    variants
+        .filter(|(index, _)| !matched.iter().any(|(first, _)| first == index))
+        .map(|(_, variant)| variant.label.clone())
+        .collect()
+}
+
+/// Returns pairs of indices of matching variants, given the labels of all variants in two recordings. Variants match if
+/// they have the same label, or if each recording has only one.
+fn matching_labels(first: &[String], other: &[String]) -> Vec<(usize, usize)> {
+    if let ([_], [_]) = (first, other) {
+        return vec![(0, 0)];
+    }
+    let of_label = |label: &String| other.iter().position(|one| one == label);
+    let labels = first.iter().enumerate();
+    labels
+        .filter_map(|(index, label)| Some((index, of_label(label)?)))
+        .collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::model::plan::TraceContent;
+    use crate::model::recording::fixture::{lru_flood, zipf_read};
+    use crate::model::recording::records::MergedRecord;
+
+    fn aspects(a: &Recording, b: &Recording) -> Vec<(Aspect, String)> {
+        differences(a, b)
+            .into_iter()
+            .map(|one| (one.aspect, one.what))
+            .collect()
+    }
+
+    #[test]
+    fn a_recording_has_no_difference_to_itself() {
+        assert!(differences(&lru_flood(), &lru_flood()).is_empty());
+    }
+
+    #[test]
+    fn every_difference_is_classified() {
+        let (a, mut b) = (lru_flood(), lru_flood());
+        b.plan.seed = 7;
+        b.machine.cores = 64;
+        b.server.version = "0.2.0".to_owned();
+        b.server
+            .configuration
+            .insert("hz".to_owned(), "100".to_owned());
+        b.plan.capacity = crate::model::plan::Capacity::Keys(7000);
+        b.plan.question = "Another wording?".to_owned();
+        let expected = [
+            (Aspect::Workload, "capacity"),
+            (Aspect::Seed, "seed"),
+            (Aspect::Machine, "cores"),
+            (Aspect::Server, "server"),
+            (Aspect::Configuration, "hz"),
+        ];
+        assert_eq!(
+            aspects(&a, &b),
+            expected.map(|(aspect, what)| (aspect, what.to_owned()))
+        );
+        let capacity = differences(&a, &b).remove(0);
+        assert_eq!(
+            (capacity.first.as_str(), capacity.other.as_str()),
+            ("{\"keys\":6000}", "{\"keys\":7000}")
+        );
+    }
+
+    #[test]
+    fn a_sum_of_two_runs_is_not_comparable_with_one() {
+        let (one, mut sum) = (lru_flood(), lru_flood());
+        let run = |started_at: &str| MergedRecord {
+            started_at: started_at.to_owned(),
+            command: Vec::new(),
+            parts: Vec::new(),
+        };
+        sum.merged = vec![run("1"), run("2")];
+        let runs = (Aspect::Workload, "number of runs".to_owned());
+        assert_eq!(aspects(&one, &sum), [runs]);
+        assert!(aspects(&sum, &sum).is_empty());
+    }
+
+    #[test]
+    fn another_client_library_is_comparable() {
+        let run = |client: &str| {
+            let yaml = format!(
+                "target: embedded-cluster\nclient: {client}\nkeys: {{ count: 9 }}\nphases: [ save ]"
+            );
+            let mut recording = lru_flood();
+            recording.plan = crate::requests::workload::parse(&yaml).unwrap();
+            recording
+        };
+        let found = differences(&run("ioredis-6"), &run("redis-py-8.2"));
+        let [client] = found.as_slice() else {
+            panic!("{found:?}")
+        };
+        assert!(client.aspect == Aspect::Client && !client.aspect.makes_incomparable());
+        assert_eq!(
+            (client.first.as_str(), client.other.as_str()),
+            ("ioredis-6", "redis-py-8.2")
+        );
+    }
+
+    #[test]
+    fn a_key_prefix_does_not_make_workloads_different() {
+        let (a, mut b) = (lru_flood(), lru_flood());
+        b.plan.keys.name.before = "cachebench:lru_flood:key-".to_owned();
+        assert_eq!(aspects(&a, &b), [(Aspect::Workload, "keys".to_owned())]);
+        b.plan.target = Target::Endpoint(crate::model::plan::Endpoint::at(
+            crate::model::plan::Address::Unix("/run/redis.sock".into()),
+        ));
+        assert!(aspects(&a, &b).is_empty());
+    }
+
+    /// Creates a recording of a replay of the trace `file`. `hash` is the checksum of the trace, if the recording
+    /// contains one.
+    fn replay(file: &str, hash: Option<&str>) -> Recording {
+        let yaml = format!("phases: [ replay: {{ file: {file}, format: ids }} ]");
+        let mut recording = lru_flood();
+        recording.plan = crate::requests::workload::parse(&yaml).unwrap();
+        let Action::Load(load) = &mut recording.plan.phases[0].action else {
+            panic!("a replay")
+        };
+        load.recorded.as_mut().unwrap().content = hash.map(|hash| TraceContent {
+            bytes: 5,
+            xxh128: hash.to_owned(),
+        });
+        recording
+    }
+
+    #[test]
+    fn traces_are_identified_by_their_contents() {
+        let phases = [(Aspect::Workload, "phases".to_owned())];
+        let first = replay("a.csv", Some("17"));
+        assert!(aspects(&first, &replay("traces/b.csv", Some("17"))).is_empty());
+        assert_eq!(aspects(&first, &replay("a.csv", Some("18"))), phases);
+        // Recordings of earlier versions of cachebench contain no checksum of the trace.
+        assert!(aspects(&first, &replay("a.csv", None)).is_empty());
+        assert_eq!(aspects(&first, &replay("b.csv", None)), phases);
+    }
+
+    #[test]
+    fn variants_match_by_label_and_a_single_one_matches_a_single_one() {
+        let (a, mut b) = (lru_flood(), lru_flood());
+        b.variants.remove(1);
+        assert_eq!(
+            matching_variants(&a, &b),
+            [(0, 0), (2, 1), (3, 2), (4, 3), (5, 4)]
+        );
+        let (a, mut b) = (zipf_read(), zipf_read());
+        b.variants[0].label = "allkeys-lfu".to_owned();
+        assert_eq!(matching_variants(&a, &b), [(0, 0)]);
+    }
+}

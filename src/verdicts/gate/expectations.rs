@@ -1,0 +1,103 @@
+//! Evaluates the expectations of a workload, such as `read.hit_ratio > 90%`.
+
+use crate::model::plan::{Comparison, Expectation, Metric, Plan};
+use crate::model::recording::metric::Selector;
+use crate::model::recording::records::{VariantRecord, Verdict};
+use crate::requests::workload::expression::Side;
+
+/// Relative difference up to which two numbers count as equal, because sums have rounding errors.
+const TOLERANCE: f64 = 1e-9;
+
+/// Returns for each expectation and variant whether the expectation is met, in the order of the workload.
+#[must_use]
+pub fn verdicts(plan: &Plan, variants: &[VariantRecord]) -> Vec<Verdict> {
+    let rows = plan.expect.iter().flat_map(|expectation| {
+        let listed = expectation
+            .variants
+            .iter()
+            .filter_map(|index| variants.get(*index));
+        listed.map(move |variant| verdict(plan, expectation, variant))
+    });
+    rows.collect()
+}
+
+pub(crate) fn verdict(plan: &Plan, expectation: &Expectation, variant: &VariantRecord) -> Verdict {
+    let side = |side| match side {
+        Side::Number(number) => Some(number),
+        Side::Metric(metric) => Selector::of(plan, metric)?
+            .value(variant)
+            .filter(|value| value.is_finite()),
+    };
+    let [left, right] = expectation.sides(plan).map(side);
+    let held = matches!((left, right), (Some(left), Some(right)) if holds(left, expectation.comparison, right));
+    let held = held && super::failed_latency::missed(plan, expectation, variant).is_none();
+    Verdict {
+        text: expectation.text.clone(),
+        variant: variant.label.clone(),
+        left,
+        right,
+        held,
+    }
+}
+
+pub(crate) fn holds(left: f64, comparison: Comparison, right: f64) -> bool {
+    let equal = (left - right).abs() <= TOLERANCE * right.abs().max(1.0);
+    match comparison {
+        Comparison::Less => left < right && !equal,
+        Comparison::AtMost => left <= right || equal,
+        Comparison::Equal => equal,
+        Comparison::NotEqual => !equal,
+        Comparison::AtLeast => left >= right || equal,
+        Comparison::Greater => left > right && !equal,
+    }
+}
+
+/// Returns the value of a metric in its base unit, or `None` if no repetition measured it. There is no value either
+/// if the metric is the time of a recovery that did not happen, or of a lost delivery.
+#[must_use]
+pub fn observed(plan: &Plan, metric: Metric, variant: &VariantRecord) -> Option<f64> {
+    observed_or_never(plan, metric, variant).filter(|value| value.is_finite())
+}
+
+/// Like [`observed`], but the time of a recovery that did not happen, or of a lost delivery, is infinite.
+#[must_use]
+pub fn observed_or_never(plan: &Plan, metric: Metric, variant: &VariantRecord) -> Option<f64> {
+    Selector::of(plan, metric)?.value(variant)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn equal_servers_have_no_difference_in_any_metric() {
+        let (left, right) = (0.1 + 0.2, 0.3);
+        let held = [
+            Comparison::Less,
+            Comparison::AtMost,
+            Comparison::Equal,
+            Comparison::NotEqual,
+            Comparison::AtLeast,
+            Comparison::Greater,
+        ]
+        .map(|comparison| holds(left, comparison, right));
+        assert_eq!(held, [false, true, true, false, true, false]);
+    }
+
+    #[test]
+    fn keys_that_cannot_be_read_count_as_lost() {
+        let mut variant = crate::model::recording::fixture::zipf_read()
+            .variants
+            .remove(0);
+        variant.repetitions.truncate(1);
+        variant.repetitions[0].read_back = Some(crate::model::recording::records::ReadBackRecord {
+            keys: 10,
+            kept: 6,
+            lost: 1,
+            unread: 3,
+            ..Default::default()
+        });
+        let plan = crate::model::recording::fixture::zipf_read().plan;
+        assert_eq!(observed(&plan, Metric::LostWrites, &variant), Some(4.0));
+    }
+}

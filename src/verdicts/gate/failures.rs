@@ -1,0 +1,420 @@
+//! Finds error replies, errors of a database, damaged values, and lost writes and deliveries. Each of them fails a gate, unless the user
+//! limits or expects that kind. Otherwise a server that rejects requests would look fast.
+
+use std::cmp::Reverse;
+use std::collections::BTreeMap;
+
+use super::Contested;
+use super::ab_decision::{Figures, Pair};
+use super::comparable::matching_variants;
+use super::limits::{self, Stance, stance};
+use crate::model::plan::metric::{AnyMetric, Part, PhaseMeasure, RunMeasure};
+use crate::model::plan::{ApplicationAction, Plan};
+use crate::model::recording::metric::Scope;
+use crate::model::recording::records::{PhaseRecord, Recording, Repetition, VariantRecord};
+
+/// If the baseline has failures too, the candidate's share of failures may be higher by this much, because failures can
+/// occur by chance.
+const CHANCE: f64 = 0.01;
+
+/// A kind of failure that a gate counts.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Failure {
+    /// An error reply.
+    Error,
+    /// A value that differs from what was written to the key.
+    DamagedValue,
+    /// An acknowledged message that did not reach a subscriber.
+    LostDelivery,
+}
+
+/// A number of failures, and the number of requests, values or deliveries among which they occurred.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
+pub struct Failed {
+    /// Number of failed requests, damaged values or lost deliveries.
+    pub failed: u64,
+    /// Number of all requests, verified values or expected deliveries.
+    pub all: u64,
+}
+
+/// The comparison of one kind of failure in one phase between baseline and candidate.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct FailureGate {
+    /// The variant's label.
+    pub variant: String,
+    /// The phase's name.
+    pub phase: String,
+    /// The kind of failure that is compared, such as error replies.
+    pub failure: Failure,
+    /// How many of the baseline's requests, values or deliveries failed; absent if there is no baseline.
+    pub baseline: Option<Failed>,
+    /// How many of the candidate's requests, values or deliveries failed.
+    pub candidate: Failed,
+}
+
+impl Failed {
+    fn share(self) -> f64 {
+        self.failed as f64 / self.all.max(1) as f64
+    }
+
+    fn plus(self, other: Self) -> Self {
+        Self {
+            failed: self.failed.saturating_add(other.failed),
+            all: self.all.saturating_add(other.all),
+        }
+    }
+}
+
+impl FailureGate {
+    /// Whether the candidate is no worse than the baseline. If the baseline has failures, the candidate may have the same share of
+    /// them, and a little more by chance. Otherwise the candidate must have none.
+    #[must_use]
+    pub fn held(&self) -> bool {
+        is_no_worse(self.baseline, self.candidate)
+    }
+}
+
+fn is_no_worse(baseline: Option<Failed>, candidate: Failed) -> bool {
+    match baseline.filter(|baseline| baseline.failed > 0) {
+        None => candidate.failed == 0,
+        Some(baseline) => candidate.share() <= baseline.share() + CHANCE,
+    }
+}
+
+/// A kind of failure in a variant, which the user has neither limited nor expected.
+#[derive(Debug, Clone)]
+pub(crate) struct Unexpected {
+    pub(crate) variant: String,
+    /// The name of `metric` in objectives, such as `mix.errors`.
+    pub(crate) name: String,
+    pub(crate) metric: AnyMetric,
+    /// What has happened to the failed ones, such as `requests got an error reply`.
+    pub(crate) what: &'static str,
+    /// The kinds of error replies, the most frequent one first.
+    pub(crate) kinds: Vec<String>,
+    /// In all repetitions together.
+    pub(crate) candidate: Failed,
+    /// The largest number in one repetition.
+    pub(crate) most: u64,
+    pub(crate) baseline: Option<Failed>,
+    /// The same in the public enum, with the name of the phase.
+    public: Option<(Failure, String)>,
+}
+
+impl Unexpected {
+    /// Whether the baseline had as many failures, and at least something has worked.
+    pub(crate) fn is_as_in_baseline(&self) -> bool {
+        self.candidate.failed < self.candidate.all && is_no_worse(self.baseline, self.candidate)
+    }
+
+    fn gate(self) -> Option<FailureGate> {
+        let (failure, phase) = self.public?;
+        Some(FailureGate {
+            variant: self.variant,
+            phase,
+            failure,
+            baseline: self.baseline,
+            candidate: self.candidate,
+        })
+    }
+}
+
+/// Returns the failures of `recording` that the user has neither limited nor expected.
+pub(crate) fn unexpected(recording: &Recording, baseline: Option<&Recording>) -> Vec<Unexpected> {
+    let mut found = counted(recording, baseline);
+    found.retain(|one| one.candidate.failed > 0);
+    found
+}
+
+/// Compares the failures of each kind in each phase with those of the baseline. A phase is skipped if the user has limited this kind
+/// of failure there, as in `mix.error_rate < 5%`.
+#[must_use]
+pub fn decide(baseline: &Recording, candidate: &Recording) -> Vec<FailureGate> {
+    let all = counted(candidate, Some(baseline)).into_iter();
+    all.filter_map(Unexpected::gate).collect()
+}
+
+/// Like [`decide`], without a baseline, so that any failure counts.
+#[must_use]
+pub fn decide_alone(recording: &Recording) -> Vec<FailureGate> {
+    let all = counted(recording, None).into_iter();
+    all.filter_map(Unexpected::gate).collect()
+}
+
+/// How a kind of failure is counted in a phase.
+struct Kind {
+    measure: PhaseMeasure,
+    what: &'static str,
+    failure: Option<Failure>,
+    /// The failed ones, and all.
+    count: fn(&PhaseRecord) -> Option<(u64, u64)>,
+}
+
+const OF_PHASES: [Kind; 5] = [
+    Kind {
+        measure: PhaseMeasure::Errors,
+        what: "requests got an error reply",
+        failure: Some(Failure::Error),
+        count: |phase| Some((phase.failed().saturating_sub(phase.unanswered()), phase.due)),
+    },
+    Kind {
+        measure: PhaseMeasure::CacheErrors,
+        what: "requests had a command to the cache that failed or timed out",
+        failure: None,
+        count: |phase| {
+            let failed = phase.application.as_ref()?.cache_errors;
+            Some((failed.min(phase.due), phase.due))
+        },
+    },
+    Kind {
+        measure: PhaseMeasure::Corrupt,
+        what: "values differ from what was written",
+        failure: Some(Failure::DamagedValue),
+        count: |phase| phase.verified.map(|values| (values.corrupt, values.values)),
+    },
+    Kind {
+        measure: PhaseMeasure::Foreign,
+        what: "values were written under another key",
+        failure: Some(Failure::DamagedValue),
+        count: |phase| phase.verified.map(|values| (values.foreign, values.values)),
+    },
+    Kind {
+        measure: PhaseMeasure::Lost,
+        what: "deliveries of acknowledged messages were lost",
+        failure: Some(Failure::LostDelivery),
+        count: |phase| phase.fan_out.as_ref().map(|all| (all.lost, all.expected)),
+    },
+];
+
+/// Counts each kind of failure about which the user has said nothing, also if there is none.
+fn counted(recording: &Recording, baseline: Option<&Recording>) -> Vec<Unexpected> {
+    let pairs = baseline.map_or(Vec::new(), |one| matching_variants(one, recording));
+    let mut found = Vec::new();
+    for (index, variant) in recording.variants.iter().enumerate() {
+        let partner = pairs.iter().find(|(_, other)| *other == index);
+        let before = partner.and_then(|(first, _)| baseline?.variants.get(*first));
+        let plan = &recording.plan;
+        let phases = plan.phases.iter().enumerate();
+        let of_phases = phases.flat_map(|(place, phase)| {
+            let kinds = OF_PHASES.iter();
+            kinds
+                .filter(move |kind| {
+                    kind.measure != PhaseMeasure::CacheErrors || !stops_cache(plan, place)
+                })
+                .map(move |kind| of_phase(kind, (place, &phase.name), variant, before))
+        });
+        let all = of_phases.chain([lost_writes(variant, before)]);
+        found.extend(all.filter(|one| stance(plan, index, one.metric) == Stance::Unexpected));
+    }
+    found
+}
+
+/// Whether the workload itself takes the cache away from its application, in the phase with the index `phase` or before.
+fn stops_cache(plan: &Plan, phase: usize) -> bool {
+    let mut own = plan.application.iter().flat_map(|one| &one.events);
+    own.any(|event| {
+        event.phase <= phase
+            && matches!(
+                event.action,
+                ApplicationAction::KillCache | ApplicationAction::RestartCache
+            )
+    }) || plan.events.iter().any(|event| event.phase <= phase)
+}
+
+fn of_phase(
+    kind: &Kind,
+    (index, phase): (usize, &str),
+    variant: &VariantRecord,
+    baseline: Option<&VariantRecord>,
+) -> Unexpected {
+    let count = |one: &Repetition| Scope::phase(phase).phases([one]).find_map(kind.count);
+    let mut errors: BTreeMap<&String, u64> = BTreeMap::new();
+    let records = Scope::phase(phase).phases(&variant.repetitions);
+    for (name, count) in records.flat_map(PhaseRecord::error_replies) {
+        let sum = errors.entry(name).or_default();
+        *sum = sum.saturating_add(*count);
+    }
+    let mut kinds: Vec<String> = errors.keys().map(|name| (*name).clone()).collect();
+    kinds.retain(|_| kind.measure == PhaseMeasure::Errors);
+    kinds.sort_by_key(|name| Reverse(errors.get(name).copied()));
+    let (candidate, most) = total(variant, count);
+    Unexpected {
+        variant: variant.label.clone(),
+        name: format!("{phase}.{}", kind.measure.name()),
+        metric: AnyMetric::Phase(index, Part::Whole, kind.measure),
+        what: kind.what,
+        kinds,
+        candidate,
+        most,
+        baseline: baseline.map(|variant| total(variant, count).0),
+        public: kind.failure.map(|failure| (failure, phase.to_owned())),
+    }
+}
+
+fn lost_writes(variant: &VariantRecord, baseline: Option<&VariantRecord>) -> Unexpected {
+    let count = |one: &Repetition| {
+        let increments = one.phases.iter().filter_map(|phase| phase.applied);
+        let keys = one.read_back.as_ref()?.keys;
+        let checked = increments.fold(keys, |sum, one| sum.saturating_add(one.acknowledged));
+        Some((one.lost_writes()?, checked))
+    };
+    let (candidate, most) = total(variant, count);
+    Unexpected {
+        variant: variant.label.clone(),
+        name: RunMeasure::LostWrites.name(&[]),
+        metric: AnyMetric::Run(RunMeasure::LostWrites),
+        what: "acknowledged writes were lost or cannot be read",
+        kinds: Vec::new(),
+        candidate,
+        most,
+        baseline: baseline.map(|variant| total(variant, count).0),
+        public: None,
+    }
+}
+
+/// The sum of all repetitions, and the most failures in one.
+fn total(
+    variant: &VariantRecord,
+    count: impl Fn(&Repetition) -> Option<(u64, u64)>,
+) -> (Failed, u64) {
+    let each = variant.repetitions.iter().filter_map(count);
+    each.fold((Failed::default(), 0), |(sum, most), (failed, all)| {
+        (sum.plus(Failed { failed, all }), most.max(failed))
+    })
+}
+
+/// Returns the failures of the candidate that fail an A/B test. `plan` is the candidate's, if it has expectations or objectives.
+/// Where these allow failures without naming a rate, the candidate may have as many as the baseline.
+pub(crate) fn unexpected_in_contest(contest: &Contested, plan: Option<&Plan>) -> Vec<FailureGate> {
+    let place = plan.and_then(|plan| {
+        let variant = plan
+            .variants
+            .iter()
+            .position(|one| one.label == contest.variant)?;
+        let phase = plan
+            .phases
+            .iter()
+            .position(|one| one.name == contest.phase)?;
+        Some((plan, variant, phase))
+    });
+    let is_allowed = |gate: &FailureGate| {
+        let (plan, variant, phase) = place?;
+        let is_named = |measure| {
+            stance(plan, variant, AnyMetric::Phase(phase, Part::Whole, measure))
+                != Stance::Unexpected
+        };
+        Some(
+            match (gate.failure, limits::error_rate(plan, variant, phase)) {
+                (Failure::Error, Some(most)) => gate.candidate.share() <= most,
+                (Failure::Error, None) => is_named(PhaseMeasure::Errors) && gate.held(),
+                _ => {
+                    (is_named(PhaseMeasure::Corrupt) || is_named(PhaseMeasure::Foreign))
+                        && gate.held()
+                }
+            },
+        )
+    };
+    let mut gates = of_contest(contest);
+    gates.retain(|gate| gate.candidate.failed > 0 && is_allowed(gate) != Some(true));
+    gates
+}
+
+/// Compares the failures of both servers in an A/B test.
+#[must_use]
+pub fn of_contest(contest: &Contested) -> Vec<FailureGate> {
+    let gate = |failure, of: fn(&Figures) -> Failed| {
+        let total = |side: fn(&Pair) -> &Figures| {
+            let sides = contest.pairs.iter().map(side);
+            sides.map(of).fold(Failed::default(), Failed::plus)
+        };
+        FailureGate {
+            variant: contest.variant.clone(),
+            phase: contest.phase.clone(),
+            failure,
+            baseline: Some(total(|pair| &pair.baseline)),
+            candidate: total(|pair| &pair.candidate),
+        }
+    };
+    vec![
+        gate(Failure::Error, |one| Failed {
+            failed: one.errors,
+            all: one.requests,
+        }),
+        gate(Failure::DamagedValue, |one| Failed {
+            failed: one.damaged_values,
+            all: one.requests,
+        }),
+    ]
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::model::recording::fixture::{deliveries, zipf_read};
+    use crate::model::recording::records::Verified;
+    use crate::requests::workload::objectives::objective;
+    use crate::verdicts::gate::demand;
+
+    fn recording(errors: u64, corrupt: u64) -> Recording {
+        let mut recording = zipf_read();
+        let phases = "keys: { count: 9 }\nphases: [save: {}, mix: { operations: get, count: 9 }]\n";
+        recording.plan.phases = crate::requests::workload::parse(phases).unwrap().phases;
+        let mix = &mut recording.variants[0].repetitions[0].phases[1];
+        (mix.due, mix.errors) = (10_000, [("OOM".to_owned(), errors)].into());
+        mix.verified = Some(Verified {
+            values: 10_000,
+            corrupt,
+            foreign: 0,
+        });
+        recording
+    }
+
+    fn failed(baseline: &Recording, candidate: &Recording) -> Vec<Failure> {
+        let gates = decide(baseline, candidate).into_iter();
+        gates
+            .filter(|gate| !gate.held())
+            .map(|gate| gate.failure)
+            .collect()
+    }
+
+    #[test]
+    fn errors_missing_in_the_baseline_fail_the_gate() {
+        assert_eq!(failed(&recording(0, 0), &recording(1, 0)), [Failure::Error]);
+        assert_eq!(
+            failed(&recording(0, 0), &recording(0, 1)),
+            [Failure::DamagedValue]
+        );
+        assert!(failed(&recording(1, 1), &recording(0, 0)).is_empty());
+    }
+
+    #[test]
+    fn as_many_errors_as_in_the_baseline_are_accepted() {
+        assert!(failed(&recording(5000, 0), &recording(5050, 0)).is_empty());
+        assert_eq!(
+            failed(&recording(5000, 0), &recording(5200, 0)),
+            [Failure::Error]
+        );
+    }
+
+    #[test]
+    fn lost_deliveries_fail_with_and_without_a_baseline() {
+        let lost = |lost| {
+            let mut recording = recording(0, 0);
+            let phase = &mut recording.variants[0].repetitions[0].phases[1];
+            phase.fan_out = Some(deliveries(6000, lost, &phase.latency));
+            recording
+        };
+        assert_eq!(failed(&lost(0), &lost(1)), [Failure::LostDelivery]);
+        assert!(failed(&lost(6), &lost(6)).is_empty());
+        assert!(decide_alone(&lost(0)).iter().all(FailureGate::held));
+        assert!(!decide_alone(&lost(1)).iter().all(FailureGate::held));
+    }
+
+    #[test]
+    fn a_limit_set_by_the_user_replaces_the_default() {
+        let mut candidate = recording(100, 0);
+        let objectives = objective("--objective", "error_rate < 5%", &candidate.plan).unwrap();
+        demand(&mut candidate, &objectives);
+        assert!(failed(&recording(0, 0), &candidate).is_empty());
+    }
+}

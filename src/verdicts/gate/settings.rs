@@ -1,0 +1,109 @@
+//! The settings in which a candidate differs from its baseline.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use super::comparable::{self, Aspect, Difference, matching_variants};
+use super::{Contested, changes};
+use crate::model::plan::{Capacity, Directive, Plan};
+use crate::model::recording::records::{Recording, Server, VariantRecord};
+
+const MAXMEMORY: &str = "maxmemory";
+/// Stands for a directive that one side did not set, and whose value the recording does not have.
+const NOT_SET: &str = "(default)";
+
+/// The differences between two recordings. That of the machine is left out, because speed is not compared.
+pub(crate) fn of_recordings(baseline: &Recording, candidate: &Recording) -> Vec<Difference> {
+    let mut found = Vec::new();
+    for (first, other) in matching_variants(baseline, candidate) {
+        let [before, now] = [(baseline, first), (candidate, other)].map(|(one, index)| {
+            let variant = one.variants.get(index);
+            let setup = one.setup_of(index);
+            let mut all = directives(
+                &setup.server,
+                &setup.plan,
+                variant.map_or(&[], |one| &one.directives),
+            );
+            all.extend(
+                variant
+                    .and_then(limit)
+                    .map(|bytes| (MAXMEMORY.to_owned(), bytes)),
+            );
+            all
+        });
+        for one in differing(&before, &now) {
+            if !found.contains(&one) {
+                found.push(one);
+            }
+        }
+    }
+    if matches!(candidate.plan.capacity, Capacity::Keys(_)) {
+        let limits = found.iter_mut().filter(|one| one.what == MAXMEMORY);
+        limits.for_each(|one| one.what.push_str(" (calibrated)"));
+    }
+    found.extend(changes::described(baseline, candidate));
+    let unjudged = changes::others(&baseline.plan, &candidate.plan);
+    let others = comparable::differences(baseline, candidate).into_iter();
+    found.extend(others.filter(|one| match one.aspect {
+        Aspect::Configuration | Aspect::Machine => false,
+        Aspect::Workload => {
+            one.what == comparable::RUNS || unjudged.iter().any(|other| other.what == one.what)
+        }
+        _ => true,
+    }));
+    found
+}
+
+/// The differences between the servers of an A/B test, which have these plans.
+pub(crate) fn of_contest(
+    contest: &Contested,
+    baseline: &Plan,
+    candidate: &Plan,
+) -> Vec<Difference> {
+    let sides = [
+        (&contest.baseline, baseline),
+        (&contest.candidate, candidate),
+    ];
+    let [before, now] = sides.map(|(server, plan)| {
+        let variant = plan
+            .variants
+            .iter()
+            .find(|one| one.label == contest.variant);
+        directives(server, plan, variant.map_or(&[], |one| &one.directives))
+    });
+    let mut found = differing(&before, &now);
+    found.extend(comparable::plan_differences(baseline, candidate));
+    found
+}
+
+fn limit(variant: &VariantRecord) -> Option<String> {
+    Some(variant.repetitions.first()?.maxmemory_bytes.to_string())
+}
+
+/// The directives of a variant. The server has reported some of them, but only for the first variant.
+fn directives(server: &Server, plan: &Plan, of_variant: &[Directive]) -> BTreeMap<String, String> {
+    let pair = |one: &Directive| (one.name.clone(), one.value.clone());
+    let mut all: BTreeMap<String, String> = plan.directives.iter().map(pair).collect();
+    all.extend(server.configuration.clone());
+    all.extend(of_variant.iter().map(pair));
+    all
+}
+
+fn differing(before: &BTreeMap<String, String>, now: &BTreeMap<String, String>) -> Vec<Difference> {
+    let names: BTreeSet<&String> = before.keys().chain(now.keys()).collect();
+    let shown = |value: Option<&String>| match value.map(String::as_str) {
+        None => NOT_SET.to_owned(),
+        Some("") => "\"\"".to_owned(),
+        Some(value) => value.to_owned(),
+    };
+    let names = names
+        .into_iter()
+        .filter(|name| before.get(*name) != now.get(*name));
+    names
+        .map(|name| Difference {
+            aspect: Aspect::Configuration,
+            what: name.clone(),
+            first: shown(before.get(name)),
+            other: shown(now.get(name)),
+        })
+        .collect()
+}

@@ -1,0 +1,333 @@
+//! The rules for what the keys of a pattern hold and return: misses, sizes, TTLs and errors.
+
+use super::finding::{Change, Metric, Verdict, counted};
+use super::pairs::Pair;
+use crate::model::stats::format;
+use crate::model::usage::histogram::{Histogram, Pairs};
+use crate::model::usage::{NO_KEY, Stored, Usage};
+
+const GROWTH_MAX: f64 = 0.1;
+/// A number with one more digit is no larger value.
+const EXTRA_BYTES_MAX: f64 = 16.0;
+/// Allocators round sizes up by as much as a quarter.
+const MEMORY_GROWTH_MAX: f64 = 0.25;
+/// Two TTLs with a jitter of 20% differ by up to a third.
+const TTL_CUT_MAX: f64 = 0.4;
+/// A TTL that is so many times as long may have the wrong unit.
+const TTL_FACTOR_MAX: f64 = 500.0;
+/// One or two keys may have been written by a test itself.
+const FEW: u64 = 2;
+const HIT_RATIO_LOSS_MAX: f64 = 0.1;
+/// Clients provoke these errors on purpose: to find out whether a script is loaded, a group exists, or a slot has moved.
+const USUAL_ERRORS: [&str; 4] = ["NOSCRIPT", "BUSYGROUP", "MOVED", "ASK"];
+
+pub(super) fn changes(traces: [&Usage; 2], pair: &Pair<'_>) -> Vec<Change> {
+    if pair.name() == NO_KEY {
+        return Vec::new();
+    }
+    let [before, now] = pair.both(|one| &one.stored);
+    let errors = errors(pair).filter(|_| traces.iter().all(|one| one.is_recorded));
+    // A trace of another server than the embedded one lacks the commands that scripts have executed.
+    let is_hidden = |one: &Stored| one.hits + one.misses + one.bytes_per_key.count() == 0;
+    let has_scripts = pair.both(|one| one.sent.is_used_by_scripts) == [true; 2];
+    let found = match pair.both(|one| one.is_used()) {
+        [false, _] => vec![never_read(pair), new_without_ttl(pair)],
+        [_, false] => vec![gone(pair)],
+        _ if has_scripts && is_hidden(before) != is_hidden(now) => Vec::new(),
+        _ => vec![
+            lost_ttl(pair),
+            other_ttl(pair),
+            never_read(pair),
+            misses(pair).filter(|_| !pair.is_polled()),
+            sizes(traces, pair),
+        ],
+    };
+    found.into_iter().chain([errors]).flatten().collect()
+}
+
+fn errors(pair: &Pair<'_>) -> Option<Change> {
+    let mut errors = pair.now.sent.errors.iter();
+    let (code, count) = errors.find(|(code, _)| {
+        !USUAL_ERRORS.contains(&code.as_str()) && !pair.before.sent.errors.contains_key(*code)
+    })?;
+    let sentence = format!("`{}`: commands fail with {code}", pair.name());
+    Some(Change::of_count(
+        pair.name(),
+        Metric::Errors,
+        ([0, *count], "error"),
+        sentence,
+    ))
+}
+
+/// The trace cannot show the load that moves to the database.
+fn gone(pair: &Pair<'_>) -> Option<Change> {
+    let hits = pair.before.stored.hits;
+    let sentence = format!(
+        "`{}` is no longer used: either its tests are gone, or its reads now go to the database",
+        pair.name()
+    );
+    let ratio = hits as f64 / (hits + pair.before.stored.misses).max(1) as f64;
+    let change = Change::new(pair.name(), Metric::HitRatio, [ratio, 0.0], sentence);
+    let mut change = change.figures(format!("{} in the baseline", counted(hits, "hit")));
+    change.is_of_pattern = false;
+    (hits > FEW && !pair.is_polled()).then(|| change.verdict(Verdict::Inconclusive))
+}
+
+fn of_keys_without_ttl(pair: &Pair<'_>, sentence: String) -> Change {
+    without_ttl(pair, pair.both(|one| one.stored.keys_without_ttl), sentence)
+}
+
+fn without_ttl(pair: &Pair<'_>, [before, now]: [u64; 2], sentence: String) -> Change {
+    let figures = format!(
+        "{} without a TTL instead of {}",
+        counted(now, "key"),
+        format::count(before)
+    );
+    let values = [before as f64, now as f64];
+    Change::new(pair.name(), Metric::KeysWithoutTtl, values, sentence).figures(figures)
+}
+
+/// Counters and indexes have no TTL on purpose, so this fails no gate.
+fn new_without_ttl(pair: &Pair<'_>) -> Option<Change> {
+    let sentence = format!("`{}` is new, and has no TTL", pair.name());
+    let is_lasting = pair.now.stored.keys_without_ttl > 0;
+    is_lasting.then(|| of_keys_without_ttl(pair, sentence).verdict(Verdict::Harmless))
+}
+
+fn lost_ttl(pair: &Pair<'_>) -> Option<Change> {
+    let ([before, now], name) = (pair.both(|one| &one.stored), pair.name());
+    let more = now.keys_without_ttl.saturating_sub(before.keys_without_ttl);
+    let fewer_with_ttl = before.keys_with_ttl.saturating_sub(now.keys_with_ttl);
+    let fewer_deleted = before.deleted_keys.saturating_sub(now.deleted_keys);
+    // A trace can end while a worker has a job whose key would get a TTL or be deleted.
+    let least = |all: u64| {
+        if pair.is_polled() {
+            (all / 2).max(FEW)
+        } else {
+            0
+        }
+    };
+    let sentence = if more == 0 {
+        // Tests delete their keys, but in production a session often ends without a logout.
+        let counts = pair.both(|one| one.stored.keys_without_ttl + one.stored.deleted_keys);
+        let lost = counts[1].saturating_sub(counts[0]).min(fewer_with_ttl);
+        let sentence = match now.keys_with_ttl {
+            0 => format!("`{name}` no longer has a TTL"),
+            kept => on_some_keys(name, counts[1], kept),
+        };
+        return (lost > least(before.keys_with_ttl)).then(|| without_ttl(pair, counts, sentence));
+    } else if now.keys_with_ttl == 0 && before.keys_with_ttl > 0 {
+        format!("`{name}` no longer has a TTL")
+    } else if more.min(fewer_with_ttl) > least(before.keys_with_ttl)
+        || before.keys_without_ttl == 0 && before.keys_with_ttl > 0 && !pair.is_polled()
+    {
+        on_some_keys(name, now.keys_without_ttl, now.keys_with_ttl)
+    } else if more.min(fewer_deleted) > least(before.deleted_keys).max(FEW) {
+        format!("`{name}` is no longer deleted, and has no TTL")
+    } else {
+        return None;
+    };
+    Some(of_keys_without_ttl(pair, sentence))
+}
+
+fn on_some_keys(name: &str, without_ttl: u64, with_ttl: u64) -> String {
+    let (some, all) = (
+        format::count(without_ttl),
+        counted(without_ttl + with_ttl, "key"),
+    );
+    format!("`{name}` no longer has a TTL on {some} of {all}")
+}
+
+fn other_ttl(pair: &Pair<'_>) -> Option<Change> {
+    let [before, now] = pair.both(|one| &one.stored.ttls_ms);
+    let (shorter, longer) = (now.paired_with(before), before.paired_with(now));
+    let change = |[before, now]: [f64; 2], how: &str| {
+        let seconds = [before, now].map(|ms| ms / 1000.0);
+        let [old, new] = seconds.map(format::long_seconds);
+        let sentence = format!("`{}` has a {how} TTL: {new} instead of {old}", pair.name());
+        Change::new(pair.name(), Metric::Ttl, seconds, sentence)
+    };
+    let ([new, old], [short, long]) = (shorter.means(), longer.means());
+    // A TTL until midnight depends on the time of the run.
+    let is_sure = pair.both(|one| one.stored.has_computed_ttls) == [false; 2];
+    if new < old {
+        let cut = 1.0 - new / old;
+        let is_sure = is_sure && cut > noise(before, &shorter);
+        let verdict = if is_sure {
+            Verdict::Failed
+        } else {
+            Verdict::Inconclusive
+        };
+        return Some(
+            change([old, new], "shorter")
+                .beyond(TTL_CUT_MAX, 0.0)
+                .verdict(verdict),
+        );
+    }
+    let verdict = match long >= short * TTL_FACTOR_MAX {
+        true => Verdict::Inconclusive,
+        false => Verdict::Harmless,
+    };
+    let share = TTL_CUT_MAX / (1.0 - TTL_CUT_MAX);
+    (long > short).then(|| {
+        change([short, long], "longer")
+            .beyond(share, 0.0)
+            .verdict(verdict)
+    })
+}
+
+/// The growth that values drawn at random from `before` could show.
+fn noise(before: &Histogram, pairs: &Pairs) -> f64 {
+    const ALL_LARGER_MIN: u64 = 10;
+    match pairs.larger == pairs.count && pairs.count >= ALL_LARGER_MIN {
+        true => 0.0,
+        false => (3.0 * std::f64::consts::SQRT_2 * before.relative_error()).min(0.75),
+    }
+}
+
+fn never_read(pair: &Pair<'_>) -> Option<Change> {
+    let [before, now] = pair.both(|one| &one.stored);
+    let more = now.unread_keys.saturating_sub(before.unread_keys);
+    let fewer_reused = before.reused_keys.saturating_sub(now.reused_keys);
+    let is_unused = now.reused_keys == 0 && now.hits == 0;
+    let is_regression = match pair.before.is_used() {
+        false => is_unused && (more > FEW || now.written_bytes.count() > 5 * FEW),
+        true if is_unused => fewer_reused > 0,
+        true => {
+            let least = 1.5 * chance([before.unread_keys, now.unread_keys]);
+            more.min(fewer_reused) > FEW.max(before.reused_keys / 10).max(least as u64)
+        }
+    };
+    if more == 0 || pair.is_polled() || !is_regression {
+        return None;
+    }
+    let keys = match now.unread_keys {
+        1 => "1 key is".to_owned(),
+        keys => format!("{} are", counted(keys, "key")),
+    };
+    let sentence = format!("`{}`: {keys} written and never read", pair.name());
+    let figures = match pair.before.is_used() {
+        true => format!("{} in the baseline", format::count(before.unread_keys)),
+        false => "the pattern is new".to_owned(),
+    };
+    let values = [before, now].map(|one| one.unread_keys as f64);
+    let change = Change::new(pair.name(), Metric::UnreadKeys, values, sentence);
+    Some(change.figures(figures))
+}
+
+/// The standard deviation of the difference between two counts of random events. Tests draw random keys, and threads race for them.
+fn chance([before, now]: [u64; 2]) -> f64 {
+    ((before + now) as f64).sqrt()
+}
+
+/// More tests never take hits away, and fewer tests never add misses.
+fn misses(pair: &Pair<'_>) -> Option<Change> {
+    // For an application that keeps a cache in one hash, a missing field is a miss.
+    let misses = pair.both(|one| one.stored.misses + one.stored.incomplete_hits);
+    let hits = pair.both(|one| one.stored.hits.saturating_sub(one.stored.incomplete_hits));
+    let ratios = [0, 1].map(|side| hits[side] as f64 / (hits[side] + misses[side]).max(1) as f64);
+    let loss = ratios[0] - ratios[1];
+    if misses[1] <= misses[0] || loss <= 0.0 {
+        return None;
+    }
+    let [old, new] = ratios.map(format::percent);
+    let sentence = format!(
+        "`{}`: the hit ratio has fallen from {old} to {new}",
+        pair.name()
+    );
+    let mut change = Change::of_count(pair.name(), Metric::Misses, (misses, "miss"), sentence);
+    change.also = Some((Metric::HitRatio, ratios[0], loss));
+    let lost_hits = hits[0].saturating_sub(hits[1]) as f64;
+    let least = if hits[1] == 0 { 0.0 } else { FEW as f64 };
+    if lost_hits > 0.0 && (lost_hits > least || loss <= HIT_RATIO_LOSS_MAX) {
+        change.worse_by = change.worse_by.min(lost_hits);
+        let is_drastic = hits[1] * 2 < hits[0] || change.worse_by >= misses[0] as f64;
+        return Some(match change.worse_by / chance(misses) {
+            _ if is_drastic => change.beyond(0.0, least),
+            2.5.. => change.beyond(GROWTH_MAX, least),
+            _ => change
+                .beyond(GROWTH_MAX, least.max(1.25 * chance(misses)))
+                .verdict(Verdict::Inconclusive),
+        });
+    }
+    // New tests with hits of their own can hide that old ones have lost theirs.
+    let may_hide_loss = hits[1] != hits[0] && loss > HIT_RATIO_LOSS_MAX;
+    let change = change.verdict(Verdict::Inconclusive);
+    Some(change.beyond(
+        1.0,
+        if may_hide_loss {
+            10.0 * FEW as f64
+        } else {
+            f64::INFINITY
+        },
+    ))
+}
+
+/// Larger values make replies and memory larger too, so only the first change is reported.
+fn sizes(traces: [&Usage; 2], pair: &Pair<'_>) -> Option<Change> {
+    let written = growth(pair, Metric::Bytes, "larger values", |one| {
+        &one.written_bytes
+    });
+    let read = growth(pair, Metric::Bytes, "larger replies", |one| &one.read_bytes);
+    let memory = growth(pair, Metric::Memory, "more memory per key", |one| {
+        &one.bytes_per_key
+    });
+    // A list or hash that all tests share grows with their number, and a queue with the delay of its worker.
+    let is_of_one_test = !pair.now.stored.has_collections
+        || pair.now.has_random_keys
+        || traces.iter().all(|one| one.flushes > 1);
+    let [old_writes, new_writes] = pair.both(|one| one.stored.written_bytes.count());
+    let has_more_writes = new_writes > old_writes && !is_of_one_test;
+    let of_contents = [read, memory]
+        .into_iter()
+        .flatten()
+        .map(|change| match has_more_writes {
+            true => {
+                let more_writes = new_writes as f64 / old_writes.max(1) as f64 - 1.0;
+                let share = more_writes.clamp(MEMORY_GROWTH_MAX, 1.0);
+                change
+                    .beyond(share, EXTRA_BYTES_MAX)
+                    .verdict(Verdict::Inconclusive)
+            }
+            false => change,
+        });
+    let all = written
+        .into_iter()
+        .chain(of_contents.filter(|_| !pair.is_polled()));
+    all.min_by_key(|one| (one.worse_by <= one.accepted_by_default, one.finding.verdict))
+}
+
+fn growth(
+    pair: &Pair<'_>,
+    metric: Metric,
+    what: &str,
+    of: fn(&Stored) -> &Histogram,
+) -> Option<Change> {
+    let [before, now] = pair.both(|one| of(&one.stored));
+    let pairs = before.paired_with(now);
+    let means = pairs.means();
+    // One HSET of five fields is larger than each of five HSETs, but no more bytes are sent.
+    let is_regrouped = now.count() < before.count()
+        && now.sum() as f64 <= before.sum() as f64 * (1.0 + GROWTH_MAX)
+        && pair.now.stored.has_collections;
+    if means[1] <= means[0] || is_regrouped {
+        return None;
+    }
+    let [old, new] = means.map(format::bytes);
+    let sentence = format!("`{}`: {what}, {new} instead of {old}", pair.name());
+    let share = match metric {
+        Metric::Memory => MEMORY_GROWTH_MAX,
+        _ => GROWTH_MAX,
+    };
+    let relative = means[1] / means[0].max(1.0) - 1.0;
+    let noise = noise(before, &pairs);
+    let verdict = match relative > noise {
+        true => Verdict::Failed,
+        false => Verdict::Inconclusive,
+    };
+    let mut change = Change::new(pair.name(), metric, means, sentence);
+    change.finding.figures = format!("{} on average", format::change(relative));
+    // Within two of its three standard deviations, noise is not worth a mention.
+    let share = share.max(noise * 2.0 / 3.0);
+    Some(change.beyond(share, EXTRA_BYTES_MAX).verdict(verdict))
+}

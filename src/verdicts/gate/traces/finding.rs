@@ -1,0 +1,171 @@
+//! What the rules find, and the metrics in which it is measured.
+
+use schemars::JsonSchema;
+use serde::Serialize;
+
+use crate::model::plan::Unit;
+use crate::model::stats::format;
+
+/// What a finding is about.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, JsonSchema)]
+#[serde(rename_all = "snake_case")]
+#[schemars(rename = "TraceMetric")]
+pub(crate) enum Metric {
+    /// The round trips that use keys of the pattern.
+    RoundTrips,
+    /// The commands that use keys of the pattern, or the calls of a command such as KEYS.
+    Commands,
+    /// The lookups that have not found their key or field.
+    Misses,
+    /// The lookups that have found their key as a share of all lookups.
+    HitRatio,
+    /// The mean size of a written value, or of a reply.
+    Bytes,
+    /// The mean memory of a key.
+    Memory,
+    /// The mean TTL in seconds.
+    Ttl,
+    /// The keys that stay for ever.
+    KeysWithoutTtl,
+    /// The keys that are written and never read.
+    UnreadKeys,
+    /// The error replies.
+    Errors,
+}
+
+impl Metric {
+    pub(super) const ALL: [(&'static str, Self, Unit); 10] = [
+        ("round_trips", Self::RoundTrips, Unit::Count),
+        ("commands", Self::Commands, Unit::Count),
+        ("misses", Self::Misses, Unit::Count),
+        ("hit_ratio", Self::HitRatio, Unit::Share),
+        ("bytes", Self::Bytes, Unit::Bytes),
+        ("memory", Self::Memory, Unit::Bytes),
+        ("ttl", Self::Ttl, Unit::Seconds),
+        ("keys_without_ttl", Self::KeysWithoutTtl, Unit::Count),
+        ("unread_keys", Self::UnreadKeys, Unit::Count),
+        ("errors", Self::Errors, Unit::Count),
+    ];
+
+    pub(crate) fn name(self) -> &'static str {
+        let row = Self::ALL.iter().find(|(_, metric, _)| *metric == self);
+        row.map_or("", |(name, ..)| name)
+    }
+}
+
+/// The verdict on a finding.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, JsonSchema)]
+#[serde(rename_all = "snake_case")]
+#[schemars(rename = "FindingVerdict")]
+pub(crate) enum Verdict {
+    /// The change is a regression.
+    Failed,
+    /// The change may be a regression, but other tests would also explain it.
+    Inconclusive,
+    /// The change is within a tolerance, or named by `--accept`.
+    Accepted,
+    /// The change is no regression, but worth knowing.
+    Harmless,
+}
+
+/// A difference between two traces.
+#[derive(Debug, Clone, PartialEq, Serialize, JsonSchema)]
+pub(crate) struct Finding {
+    /// The key pattern, a command such as `KEYS`, or `trace`.
+    pub(crate) subject: String,
+    /// What has changed.
+    pub(crate) metric: Metric,
+    /// The metric in the baseline.
+    pub(crate) baseline: f64,
+    /// The metric in the candidate.
+    pub(crate) candidate: f64,
+    /// The cause in words.
+    pub(crate) sentence: String,
+    /// The figures in words.
+    pub(crate) figures: String,
+    /// What the finding means for the gate.
+    pub(crate) verdict: Verdict,
+}
+
+/// A finding before tolerances are applied.
+#[derive(Debug)]
+pub(super) struct Change {
+    pub(super) finding: Finding,
+    /// The part of the difference that other tests do not explain.
+    pub(super) worse_by: f64,
+    /// The tolerance if the user gives none.
+    pub(super) accepted_by_default: f64,
+    /// The same difference in a second metric, whose tolerance applies too: its value in the baseline, and how much worse it is.
+    pub(super) also: Option<(Metric, f64, f64)>,
+    /// Whether the tolerances for all patterns apply.
+    pub(super) is_of_pattern: bool,
+}
+
+impl Change {
+    /// A regression of any size.
+    pub(super) fn new(subject: &str, metric: Metric, values: [f64; 2], sentence: String) -> Self {
+        let [baseline, candidate] = values;
+        Self {
+            finding: Finding {
+                subject: subject.to_owned(),
+                metric,
+                baseline,
+                candidate,
+                sentence,
+                figures: String::new(),
+                verdict: Verdict::Failed,
+            },
+            worse_by: (candidate - baseline).abs(),
+            accepted_by_default: 0.0,
+            also: None,
+            is_of_pattern: true,
+        }
+    }
+
+    /// A regression of a count, whose figures are given with `noun`.
+    pub(super) fn of_count(
+        subject: &str,
+        metric: Metric,
+        ([before, now], noun): ([u64; 2], &str),
+        sentence: String,
+    ) -> Self {
+        let figures = format!(
+            "{} instead of {}",
+            counted(now, noun),
+            format::count(before)
+        );
+        Self::new(subject, metric, [before as f64, now as f64], sentence).figures(figures)
+    }
+
+    pub(super) fn figures(mut self, figures: String) -> Self {
+        self.finding.figures = figures;
+        self
+    }
+
+    pub(super) fn verdict(mut self, verdict: Verdict) -> Self {
+        self.finding.verdict = verdict;
+        self
+    }
+
+    /// Accepts by default a `share` of the baseline's value, and at least `amount`.
+    pub(super) fn beyond(mut self, share: f64, amount: f64) -> Self {
+        self.accepted_by_default = (share * self.finding.baseline).max(amount);
+        self
+    }
+}
+
+/// A number with a noun or a command, as in `1 key`, `41 GETs`, `3 misses` and `2 EXISTS`.
+pub(crate) fn counted(count: u64, noun: &str) -> String {
+    let ending = match noun.chars().next_back() {
+        _ if count == 1 => "",
+        Some('S') => "",
+        Some('s') => "es",
+        _ => "s",
+    };
+    format!("{} {noun}{ending}", format::count(count))
+}
+
+/// The name of a command as users write it.
+pub(super) fn upper(command: &str) -> String {
+    command.to_uppercase().replace('|', " ")
+}

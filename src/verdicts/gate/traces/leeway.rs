@@ -1,0 +1,86 @@
+//! The changes that the user accepts with `--tolerance` and `--accept`.
+
+use super::finding::{Change, Finding, Metric, Verdict};
+use crate::requests::workload::Problems;
+use crate::requests::workload::tolerance::{self, Allowance};
+
+#[derive(Debug, Default)]
+pub(crate) struct Leeway {
+    /// Each tolerance with its pattern, if it is not for all.
+    tolerances: Vec<(Option<String>, Allowance)>,
+    /// Subjects, or subjects with a metric.
+    accepted: Vec<String>,
+}
+
+impl Leeway {
+    /// Parses tolerances such as `bytes=20%` and `product:*.round_trips=5`.
+    pub(crate) fn parse(tolerances: &[String], accepted: &[String]) -> Result<Self, Problems> {
+        let known = Metric::ALL.map(|(name, _, unit)| (name, unit));
+        let parse = |text: &String| {
+            // A pattern may contain `.` and `=`.
+            let name = text
+                .rsplit_once('=')
+                .map_or(text.as_str(), |(name, _)| name);
+            let pattern = name.rsplit_once('.').map(|(pattern, _)| pattern);
+            let rest = &text[pattern.map_or(0, |pattern| pattern.len() + 1)..];
+            let allowance = tolerance::parse("--tolerance", rest, &known)?;
+            Ok((pattern.map(str::to_owned), allowance))
+        };
+        Ok(Self {
+            tolerances: tolerances.iter().map(parse).collect::<Result<_, _>>()?,
+            accepted: accepted.to_vec(),
+        })
+    }
+
+    /// How much worse than `baseline` the metric may be. The most specific tolerance applies, and of several equal ones the last.
+    fn tolerance(&self, change: &Change, metric: Metric, baseline: f64) -> Option<f64> {
+        let given = |wanted: Option<&str>| {
+            let mut all = self.tolerances.iter();
+            all.rfind(|(pattern, one)| pattern.as_deref() == wanted && one.name == metric.name())
+        };
+        let (_, allowance) = given(Some(&change.finding.subject))
+            .or_else(|| given(None).filter(|_| change.is_of_pattern))?;
+        Some(allowance.amount.beside(baseline))
+    }
+
+    /// Returns `None` for a change that is too small to mention.
+    pub(super) fn judge(&self, change: &Change) -> Option<Finding> {
+        let mut finding = change.finding.clone();
+        let is_notable = change.worse_by > change.accepted_by_default;
+        let measures = [(finding.metric, finding.baseline, change.worse_by)];
+        let within = measures.into_iter().chain(change.also);
+        let within = within.filter_map(|(metric, baseline, worse_by)| {
+            Some(worse_by <= self.tolerance(change, metric, baseline)? + 1e-9)
+        });
+        let is_within = within.reduce(|one, other| one || other);
+        let name = format!("{}.{}", finding.subject, finding.metric.name());
+        let is_accepted = self.accepted.contains(&finding.subject) || self.accepted.contains(&name);
+        finding.verdict = match (finding.verdict, is_within) {
+            (Verdict::Harmless, _) => Verdict::Harmless,
+            (_, Some(true)) => Verdict::Accepted,
+            _ if is_accepted => Verdict::Accepted,
+            // The user has said how much is too much, whatever the cause.
+            (_, Some(false)) => {
+                return Some(Finding {
+                    verdict: Verdict::Failed,
+                    ..finding
+                });
+            }
+            (verdict, None) => verdict,
+        };
+        is_notable.then_some(finding)
+    }
+
+    /// The names in options that are none of `subjects`.
+    pub(super) fn unused(&self, subjects: &[&str]) -> Vec<String> {
+        let is_known = |name: &str| {
+            let parts = name
+                .rsplit_once('.')
+                .filter(|(_, metric)| Metric::ALL.iter().any(|(known, ..)| known == metric));
+            subjects.contains(&name) || parts.is_some_and(|(name, _)| subjects.contains(&name))
+        };
+        let patterns = self.tolerances.iter().filter_map(|(name, _)| name.as_ref());
+        let names = patterns.chain(&self.accepted);
+        names.filter(|name| !is_known(name)).cloned().collect()
+    }
+}

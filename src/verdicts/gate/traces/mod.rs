@@ -1,0 +1,59 @@
+//! Compares the traces of an application before and after a change, pattern by pattern.
+//!
+//! Totals cannot decide: a pull request that adds a test has more of everything. But a new test only adds to what the baseline does,
+//! while a regression replaces something cheap by something dear. So each rule looks for what has disappeared, and for what took its
+//! place.
+
+mod contents;
+mod finding;
+pub(crate) mod leeway;
+mod pairs;
+mod requests;
+mod whole;
+
+pub(crate) use finding::{Finding, Verdict, counted};
+pub(crate) use pairs::Pair;
+
+use crate::model::usage::Usage;
+use leeway::Leeway;
+
+/// The result of comparing two traces.
+#[derive(Debug)]
+pub(crate) struct Comparison<'a> {
+    pub(crate) baseline: &'a Usage,
+    pub(crate) candidate: &'a Usage,
+    /// The patterns, those with the most commands first.
+    pub(crate) pairs: Vec<Pair<'a>>,
+    pub(crate) findings: Vec<Finding>,
+    /// The tolerances and acceptances that name nothing in the traces.
+    pub(crate) unused: Vec<String>,
+}
+
+/// Compares two traces that were read together.
+pub(crate) fn compare<'a>(
+    baseline: &'a Usage,
+    candidate: &'a Usage,
+    leeway: &Leeway,
+) -> Comparison<'a> {
+    let pairs = pairs::of(baseline, candidate);
+    let traces = [baseline, candidate];
+    let mut changes = whole::changes(traces, &pairs);
+    for pair in &pairs {
+        let contents = contents::changes(traces, pair);
+        changes.extend(requests::changes(traces, pair, &contents));
+        changes.extend(contents);
+    }
+    let findings = changes.iter().filter_map(|one| leeway.judge(one));
+    let mut findings: Vec<Finding> = findings.collect();
+    findings.sort_by_key(|one| one.verdict);
+    let patterns = pairs.iter().flat_map(|pair| [pair.before, pair.now]);
+    let patterns = patterns.map(|one| one.name.as_str());
+    let subjects = patterns.chain(findings.iter().map(|one| one.subject.as_str()));
+    Comparison {
+        baseline,
+        candidate,
+        unused: leeway.unused(&subjects.collect::<Vec<_>>()),
+        pairs,
+        findings,
+    }
+}

@@ -1,0 +1,99 @@
+//! The rules for a trace as a whole: commands that work on all keys, and signs that tests are missing.
+
+use std::collections::BTreeSet;
+
+use super::finding::{Change, Metric, Verdict, upper};
+use super::pairs::Pair;
+use crate::model::stats::format;
+use crate::model::usage::Usage;
+
+/// The subject of findings about the whole trace.
+const TRACE: &str = "trace";
+const LEFT_OUT_MAX: f64 = 0.1;
+
+pub(super) fn changes(traces: [&Usage; 2], pairs: &[Pair<'_>]) -> Vec<Change> {
+    let commands = traces[1].database_commands.keys().map(|(name, _)| *name);
+    let commands = commands.collect::<BTreeSet<_>>().into_iter();
+    let commands = commands.filter_map(|name| database_command(traces, name));
+    let changes = commands
+        .chain(missing_tests(traces, pairs))
+        .chain(unread_commands(traces[1]));
+    let of_no_pattern = |change| Change {
+        is_of_pattern: false,
+        ..change
+    };
+    changes.map(of_no_pattern).collect()
+}
+
+fn database_command(traces: [&Usage; 2], command: &'static str) -> Option<Change> {
+    let of = |trace: usize| {
+        let all = traces[trace].database_commands.iter();
+        all.filter(move |((name, _), _)| *name == command)
+    };
+    let calls = [0, 1].map(|trace| of(trace).map(|(_, calls)| calls).sum::<u64>());
+    if calls[1] <= calls[0] {
+        return None;
+    }
+    let name = upper(command);
+    let new = of(1).find(|(call, _)| !traces[0].database_commands.contains_key(call));
+    let sentence = match new {
+        Some(((_, glob), _)) if glob.is_empty() => format!("new: {name}"),
+        Some(((_, glob), _)) => format!("new: {name} `{glob}`"),
+        None => format!("more calls of {name}"),
+    };
+    let change = Change::of_count(&name, Metric::Commands, (calls, "call"), sentence);
+    // SCAN is what KEYS should be replaced by. It does not block the server.
+    if command == "scan" {
+        return (calls[0] == 0).then(|| change.verdict(Verdict::Harmless));
+    }
+    // A suite that cleans up after each test does so more often with more tests, and each test may have its own prefix.
+    let globs = [0, 1].map(|trace| of(trace).count() as u64);
+    let has_own_globs = globs[0] > 2 && globs[0] * 2 > calls[0];
+    Some(match new {
+        Some(_) if !has_own_globs => change,
+        _ => change.beyond(1.0, 5.0).verdict(Verdict::Inconclusive),
+    })
+}
+
+/// Such as the commands of modules.
+fn unread_commands(candidate: &Usage) -> Option<Change> {
+    let share = candidate.left_out_share;
+    let sentence = format!(
+        "{} of the commands could not be judged, see the notes",
+        format::percent(share)
+    );
+    let change = Change::new(TRACE, Metric::Commands, [0.0, share], sentence);
+    (share > LEFT_OUT_MAX).then(|| change.verdict(Verdict::Inconclusive))
+}
+
+fn missing_tests(traces: [&Usage; 2], pairs: &[Pair<'_>]) -> Option<Change> {
+    if let Some(code) = traces[1].exit_code.filter(|code| *code != 0) {
+        let sentence = format!(
+            "the recorded command has ended with exit code {code}, so tests may be missing"
+        );
+        let change = Change::new(TRACE, Metric::Errors, [0.0, 1.0], sentence);
+        return Some(change.verdict(Verdict::Inconclusive));
+    }
+    // Batches save commands, but not uses of keys.
+    let steady = || pairs.iter().filter(|pair| !pair.is_polled());
+    let uses = [0, 1].map(|side| {
+        steady()
+            .map(|pair| pair.both(|one| one.sent.key_uses)[side])
+            .sum::<u64>()
+    });
+    let keys = [0, 1].map(|side| {
+        let of = |pair: &Pair<'_>| pair.both(|one| one.sent.round_trips_per_key.count())[side];
+        pairs.iter().map(of).sum::<u64>()
+    });
+    let sentence = "the trace is less than half as long as the baseline, so tests may be missing";
+    let commands = traces.map(|one| one.commands);
+    let change = Change::of_count(
+        TRACE,
+        Metric::Commands,
+        (commands, "command"),
+        sentence.to_owned(),
+    );
+    let is_short =
+        (uses[1] * 2 < uses[0] || keys[1] * 2 < keys[0]) && commands[1] * 2 < commands[0];
+    is_short.then(|| change.verdict(Verdict::Inconclusive))
+}
