@@ -33,15 +33,6 @@
 //! ```
 //!
 //! The other public modules are internals, and hidden from this documentation. Programs that use them keep compiling.
-//!
-//! Data flows one way, and the recording is the wall in the middle:
-//!
-//! ```text
-//! YAML -> workload -> traffic + loadgen on targets -> RECORDING -> report, plot -> pictures and verdicts
-//! ```
-//!
-//! `runner` is the only module that knows both sides of the load; `cli` is the only one that knows the
-//! terminal, the environment and exit codes. `ARCHITECTURE.md` has the map.
 
 mod command_line;
 mod load;
@@ -50,6 +41,7 @@ mod output;
 mod prediction;
 mod released;
 mod requests;
+mod stored;
 mod support;
 mod verdicts;
 

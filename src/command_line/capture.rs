@@ -12,7 +12,6 @@ use super::workload_source::is_server;
 use super::{Exit, password, signals, terminal};
 use crate::load::runner::StopFlag;
 use crate::model::plan::{Address, Endpoint, Timeouts};
-use crate::model::recording::write::write_file;
 use crate::model::stats::format;
 use crate::prediction::capture::server::{Pace, capture_all};
 use crate::prediction::capture::{CaptureError, monitor, rdb, slowdown};
@@ -23,6 +22,7 @@ use crate::prediction::sizing::today::Disagreement;
 use crate::requests::trace::decompressed;
 use crate::requests::workload;
 use crate::requests::workload::objectives;
+use crate::stored::write::write_file;
 use crate::support::input::BadInput;
 
 /// Time between two updates of the progress line in the terminal.
@@ -328,7 +328,7 @@ fn record(arguments: &Arguments, endpoint: &Endpoint, interrupt: &StopFlag) -> a
 }
 
 fn host(endpoint: &Endpoint) -> String {
-    match endpoint.first_address() {
+    match endpoint.address.clone() {
         Address::Tcp { host, .. } => host.replace(':', "_"),
         Address::Unix(_) => "local".to_owned(),
     }

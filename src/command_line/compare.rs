@@ -4,10 +4,10 @@ use std::path::PathBuf;
 
 use super::output_format::ReportFormat;
 use super::{Exit, run};
-use crate::model::recording::read;
 use crate::model::recording::records::{Outcome, Recording};
 use crate::output::report::comparison;
 use crate::output::report::comparison::{ComparisonFigures, WithAnswer};
+use crate::stored::read;
 use crate::support::input::BadInput;
 use crate::verdicts::gate::comparable::{Aspect, Difference, differences, matching_variants};
 
@@ -55,12 +55,12 @@ pub(super) fn run(arguments: &Arguments) -> anyhow::Result<Exit> {
     let mut recordings: Vec<(String, Recording)> = Vec::new();
     for path in &arguments.recordings {
         let mut recording = read::read(path).map_err(|error| BadInput(error.to_string()))?;
-        recording.sum_up_warnings(&[]);
+        recording.sum_up_warnings();
         warn_if_incomplete(&mut recording);
         recordings.push((path.display().to_string(), recording));
     }
     require_comparable(&recordings, &arguments.allow)?;
-    let mut figures = ComparisonFigures::of(&recordings);
+    let mut figures = ComparisonFigures::new(&recordings);
     let name = format!("compare-{}", figures.workload);
     let folder = run::folder(arguments.out.as_deref(), &name);
     let files = comparison::write(&recordings, &figures, &folder)?;
@@ -85,7 +85,7 @@ fn warn_if_incomplete(recording: &mut Recording) {
     let warning = format!(
         "this run is incomplete, so a part of its load may be missing, and differences may be due to that: {why}"
     );
-    recording.warnings.push(warning);
+    recording.warnings.push(warning.into());
 }
 
 fn require_comparable(
@@ -151,7 +151,7 @@ mod tests {
             other.outcome = outcome;
             warn_if_incomplete(&mut other);
             let recordings = [fixture::zipf_read(), other].map(|one| (String::new(), one));
-            let figures = ComparisonFigures::of(&recordings);
+            let figures = ComparisonFigures::new(&recordings);
             let mut rows = figures.rows.iter();
             let is_doubtful = rows.all(|row| !row.doubts[1].is_empty());
             (figures.recordings[1].warnings.len(), is_doubtful)

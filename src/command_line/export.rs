@@ -7,10 +7,10 @@ use super::output_format::Format;
 use super::terminal;
 use crate::model::plan::Better;
 use crate::model::plan::metric::AnyMetric;
-use crate::model::recording::read;
 use crate::model::recording::records::{Outcome, Recording};
 use crate::output::report::export;
 use crate::requests::workload::objectives;
+use crate::stored::read;
 use crate::support::input::BadInput;
 
 #[derive(Debug, clap::Args)]

@@ -9,12 +9,12 @@ use super::long_step::LongStep;
 use super::terminal;
 use crate::model::plan::{RecordedTrace, Speed, TraceFormat};
 use crate::model::recording::records::Recording;
-use crate::model::recording::write::write_file;
 use crate::model::usage::Usage;
 use crate::prediction::usage::table::KeyTable;
 use crate::prediction::usage::{self, Log};
 use crate::requests::trace::recognize;
 use crate::requests::traces;
+use crate::stored::write::write_file;
 use crate::support::input;
 use crate::support::input::BadInput;
 
@@ -72,7 +72,7 @@ pub(super) fn read<const N: usize>(
 ) -> Result<[Usage; N], BadInput> {
     let open = files.map(|file| {
         let recorded = RecordedTrace {
-            file: file.to_owned(),
+            files: vec![file.to_owned()],
             format: TraceFormat::Monitor,
             speed: Speed::Unpaced,
             prefix: String::new(),
@@ -111,7 +111,7 @@ fn tables_of(recording: &Recording) -> Vec<KeyTable> {
             .recorded
             .as_deref()
             .filter(|one| one.format == TraceFormat::Monitor)
-            && logs.iter().all(|(known, _)| known.file != log.file)
+            && logs.iter().all(|(known, _)| known.files != log.files)
         {
             logs.push((
                 log,
@@ -123,9 +123,7 @@ fn tables_of(recording: &Recording) -> Vec<KeyTable> {
         }
     }
     let table = |(recorded, limit): (&RecordedTrace, u64)| {
-        let (file, open) = (recorded.file.display().to_string(), || {
-            traces::open(recorded)
-        });
+        let (file, open) = (recorded.name(), || traces::open(recorded));
         usage::read(&[Log { file, open: &open }], limit).map(|[usage]| KeyTable::of(&usage))
     };
     // `cachebench merge` may run on a machine without the traces.

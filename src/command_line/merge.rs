@@ -7,9 +7,9 @@ use super::key_patterns::NameArgs;
 use super::report::Output;
 use super::{Exit, run};
 use crate::model::recording::merge::{add_recording, have_common_run};
-use crate::model::recording::read;
-use crate::model::recording::records::{Doubt, MergedRecord, PartRecord, Recording};
+use crate::model::recording::records::{MergedRecord, PartRecord, Recording};
 use crate::model::stats::format::seconds;
+use crate::stored::read;
 use crate::support::input::BadInput;
 use crate::verdicts::gate::comparable::{Aspect, plan_differences};
 use crate::verdicts::gate::expectations;
@@ -62,12 +62,12 @@ pub(super) fn run(arguments: &Arguments) -> anyhow::Result<Exit> {
         let found = found.into_iter().flatten().filter(|_| is_separate);
         other
             .warnings
-            .extend(found.map(|why| format!("{first} and {name} {why}")));
+            .extend(found.map(|why| format!("{first} and {name} {why}").into()));
         add_recording(&mut whole, &other).map_err(|error| BadInput(format!("{name}: {error}")))?;
-        add_warnings(&mut whole, other);
+        whole.warnings.extend(other.warnings);
     }
     whole.merged = merged;
-    whole.sum_up_warnings(&[]);
+    whole.sum_up_warnings();
     whole.expectations = expectations::verdicts(&whole.plan, &whole.variants);
     let folder = run::folder(arguments.out.as_deref(), &whole.plan.name);
     let common = provenances.into_iter().reduce(|all, one| all.common(&one));
@@ -212,18 +212,8 @@ fn began_s(recording: &Recording) -> Option<f64> {
 /// Adds the name of its recording to every warning.
 fn name_warnings(recording: &mut Recording, name: &str) {
     for warning in &mut recording.warnings {
-        warning.insert_str(0, &format!("{name}: "));
+        *warning = std::mem::take(warning).coming_from(name);
     }
-}
-
-fn add_warnings(whole: &mut Recording, other: Recording) {
-    let before = whole.warnings.len();
-    whole.warnings.extend(other.warnings);
-    let moved = other.doubts.into_iter().map(|doubt| Doubt {
-        warning: doubt.warning.saturating_add(before),
-        ..doubt
-    });
-    whole.doubts.extend(moved);
 }
 
 #[cfg(test)]

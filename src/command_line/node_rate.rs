@@ -5,9 +5,9 @@ use std::path::Path;
 use super::terminal;
 use crate::model::plan::metric::PhaseMeasure;
 use crate::model::recording::metric::Scope;
-use crate::model::recording::read;
 use crate::model::recording::search::{Found, Limit};
 use crate::requests::workload;
+use crate::stored::read;
 use crate::support::input::BadInput;
 
 /// Returns the requests per second that one node serves.

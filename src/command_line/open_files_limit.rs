@@ -14,7 +14,7 @@ const OTHER_FILES: u64 = 64;
 ///
 /// [`BadInput`] when the system does not allow enough files.
 pub(super) fn raise_open_files_limit(plan: &Plan) -> anyhow::Result<()> {
-    plan.own_plans().iter().try_for_each(|own| raise_for(own))
+    plan.own_plans().iter().try_for_each(raise_for)
 }
 
 fn raise_for(plan: &Plan) -> anyhow::Result<()> {

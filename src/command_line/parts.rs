@@ -52,7 +52,11 @@ impl PartArgs {
         let place = self.place(&variable).map_err(BadInput)?;
         check(plan).map_err(BadInput)?;
         // The parts compare the contents of their traces, because the paths may differ.
-        let plan = &look(plan).map_err(BadInput)?.within(plan.clone());
+        let (look, mut plan) = (look(plan).map_err(BadInput)?, plan.clone());
+        // The parts compare files by their contents, because their paths may differ between machines.
+        plan.try_change_all(crate::load::runner::own_data::describe_value_files)
+            .map_err(BadInput)?;
+        let plan = &look.add_to(plan);
         let mut server =
             workload::endpoint(&url).map_err(|why| BadInput(format!("--meet: {why}")))?;
         password::fill_endpoint(&mut server, &plan.timeouts)?;
@@ -66,7 +70,7 @@ impl PartArgs {
             patience,
             workers: threads(plan),
         };
-        let meeting = Meeting::join(plan, &invitation, interrupt)?;
+        let meeting = Meeting::enter(plan, &invitation, interrupt)?;
         if !is_quiet {
             terminal::note(&format!(
                 "This is {}, and all parts are there",

@@ -143,7 +143,7 @@ impl Arguments {
     fn endpoint(&self) -> anyhow::Result<Option<Endpoint>> {
         let Some(url) = &self.to else { return Ok(None) };
         let mut endpoint = workload::endpoint(url).map_err(BadInput)?;
-        if endpoint.deployment() != Default::default() {
+        if endpoint.deployment != Default::default() {
             let message = "cachebench record stands before one Redis server; write its address, as in redis://HOST:PORT";
             return Err(BadInput(message.to_owned()).into());
         }

@@ -23,7 +23,7 @@ pub(super) fn run(path: &Path) -> anyhow::Result<Exit> {
         ))
     })?;
     let bad = |error: crate::requests::trace::TraceError| BadInput(error.to_string());
-    let mut trace = Trace::new(&name, file, &Format::Monitor).map_err(bad)?;
+    let mut trace = Trace::of_format(&name, file, &Format::Monitor).map_err(bad)?;
     while let Some((request, exchange)) = trace.next_exchange().map_err(bad)? {
         terminal::result(&mask::in_json(&line(&request, &exchange).to_string()))?;
     }

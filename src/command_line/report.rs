@@ -7,12 +7,12 @@ use super::key_patterns::NameArgs;
 use super::long_step::LongStep;
 use super::output_format::ReportFormat;
 use super::{key_patterns, terminal};
-use crate::model::recording::read;
 use crate::model::recording::records::Recording;
 use crate::output::report;
 use crate::output::report::metric_values::WithMetrics;
 use crate::output::report::{Figures, ReportError};
 use crate::prediction::usage::table::KeyTable;
+use crate::stored::read;
 use crate::support::input::BadInput;
 
 #[derive(Debug, clap::Args)]
@@ -46,7 +46,7 @@ pub(super) fn run(arguments: &Arguments) -> anyhow::Result<Exit> {
         read::read(&arguments.recording)
     })
     .map_err(|error| BadInput(error.to_string()))?;
-    recording.sum_up_warnings(&[]);
+    recording.sum_up_warnings();
     let folder = arguments
         .out
         .clone()
@@ -114,7 +114,7 @@ impl Output {
         folder: &Path,
         files: &[PathBuf],
     ) -> anyhow::Result<()> {
-        let mut figures = Figures::of(recording);
+        let mut figures = Figures::new(recording);
         let names = files.iter().map(|file| file.display().to_string());
         figures.files = names.collect();
         let report = report::describe(recording, &figures, None);

@@ -4,8 +4,8 @@ use std::path::Path;
 
 use crate::load::runner::needs::Needs;
 use crate::model::plan::Plan;
-use crate::model::recording::read::SIZE_MAX_BYTES;
 use crate::model::stats::format;
+use crate::stored::read::SIZE_MAX_BYTES;
 use crate::support::system::{free_disk_bytes, memory_limit};
 
 /// Returns the lines `memory` and `disk`, which continue the description of a plan.
@@ -22,7 +22,7 @@ pub(super) fn describe(plan: &Plan, needs: &Needs) -> String {
         (Some(bytes), true) => format!(", and {} on the server", about(bytes)),
         (None, _) => ", plus the server's keys, whose size is not known before the run".to_owned(),
     };
-    let table = plan.survival_csv().file_name().unwrap_or_default();
+    let table = plan.survival_csv.file_name().unwrap_or_default();
     let disk = with_parts(needs.disk_bytes, &[(needs.survival_csv_bytes, table)]);
     format!("  memory    {memory}{rest}\n  disk      {disk}")
 }

@@ -18,13 +18,13 @@ use crate::load::runner::needs::Needs;
 use crate::load::runner::{Event, Observer, RunError, StopFlag};
 use crate::model::plan::Plan;
 use crate::model::recording::provenance::Provenance;
-use crate::model::recording::read;
 use crate::model::recording::records::{Outcome, Recording};
-use crate::model::recording::write;
-use crate::model::recording::write::{Saved, WriteError};
 use crate::output::report::text::wrap;
 use crate::prediction::usage::table::KeyTable;
 use crate::requests::workload::outline;
+use crate::stored::read;
+use crate::stored::write;
+use crate::stored::write::{Saved, WriteError};
 use crate::support::input::BadInput;
 
 /// Folder that contains the folders of all runs if `--out` is not given.

@@ -9,7 +9,6 @@ use super::init::Copied;
 use super::output_format::Format;
 use super::simulate::SimulationOutput;
 use super::{Exit, terminal};
-use crate::model::recording;
 use crate::output::report::comparison::WithAnswer;
 use crate::output::report::gate::Explained;
 use crate::output::report::metric_values::WithMetrics;
@@ -68,7 +67,7 @@ enum Of {
 pub(super) fn run(arguments: &Arguments) -> anyhow::Result<Exit> {
     let schema = match arguments.of {
         Of::Workload => workload::schema::workload(),
-        Of::Recording => recording::schema().to_value(),
+        Of::Recording => crate::stored::recording::schema().to_value(),
         Of::Summary => schema_of::<WithMetrics>().to_value(),
         Of::KeyPatterns => schema_of::<KeyTable>().to_value(),
         Of::Check => schema_of::<Findings>().to_value(),

@@ -104,11 +104,11 @@ fn save_and_print(recording: &Recording, arguments: &Arguments) -> anyhow::Resul
     let key_patterns = super::key_patterns::save(recording, folder, arguments.names);
     let files = super::report::write_report(recording, &key_patterns, folder, false)?;
     let files: Vec<PathBuf> = [saved.path.clone()].into_iter().chain(files).collect();
-    let simulation = Simulation::of(recording, &files);
+    let simulation = Simulation::new(recording, &files);
     let answer = report::headline::of(recording).text();
     let memory_note = report::whose_bytes::note(recording);
     let report = match is_workload(&arguments.source) {
-        true => report::describe(recording, &Figures::of(recording), None),
+        true => report::describe(recording, &Figures::new(recording), None),
         false => {
             let mut report = simulation.describe(&answer, memory_note);
             (report.sections).push(report::replayed_log::section(recording));

@@ -57,7 +57,7 @@ impl OnMiss {
 pub(super) struct TraceSource {
     /// The name of the workload that replays it.
     pub(super) name: String,
-    file: PathBuf,
+    files: Vec<PathBuf>,
     pub(super) format: TraceFormat,
     pub(super) on_miss: OnMiss,
 }
@@ -69,7 +69,7 @@ impl TraceSource {
             if let Action::Load(load) = &mut phase.action
                 && let Some(recorded) = &mut load.recorded
             {
-                recorded.file.clone_from(&self.file);
+                recorded.files.clone_from(&self.files);
                 recorded.format = self.format.clone();
             }
         }
@@ -150,14 +150,15 @@ impl ReadingArgs {
     /// Finds out how `trace` is read, which the logs `more` are merged with.
     pub(super) fn source(&self, trace: &Path, more: &[PathBuf]) -> Result<TraceSource, BadInput> {
         let format = match (self.format(trace)?, self.time_unit) {
-            (TraceFormat::Csv(columns), unit) if columns.time.is_some() => {
-                TraceFormat::Csv(columns.with_time_notation(unit))
+            (TraceFormat::Csv(mut columns), unit) if columns.time.is_some() => {
+                columns.time_unit = unit;
+                TraceFormat::Csv(columns)
             }
             (format, None) => format,
             (_, Some(_)) => return Err(no_table(trace)),
         };
         let recorded = RecordedTrace {
-            file: RecordedTrace::joined(&[&[trace.to_owned()], more].concat()),
+            files: [&[trace.to_owned()], more].concat(),
             format,
             speed: Speed::Unpaced,
             prefix: String::new(),
@@ -171,7 +172,7 @@ impl ReadingArgs {
                 false => file_name.split('.').next().unwrap_or_default().to_owned(),
             },
             on_miss: self.on_miss.unwrap_or_else(|| usual_on_miss(&recorded)),
-            file: recorded.file,
+            files: recorded.files,
             format: recorded.format,
         })
     }
@@ -247,7 +248,7 @@ fn warn_of_unused_columns(recorded: &RecordedTrace) -> Result<(), BadInput> {
     if !unused.is_empty() {
         terminal::warning(&format!(
             "{}: these columns are not used: `{}`; if one is needed, give it the heading key, time, size, op or ttl",
-            recorded.file.display(),
+            recorded.name(),
             unused.join("`, `")
         ));
     }

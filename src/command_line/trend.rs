@@ -6,11 +6,11 @@ use std::path::{Path, PathBuf};
 use super::output_format::ReportFormat;
 use super::{Exit, terminal};
 use crate::model::recording::provenance::Provenance;
-use crate::model::recording::read;
 use crate::model::recording::records::Recording;
-use crate::model::recording::write::RECORDING_FILE;
 use crate::output::report::trend::{History, Question, TrendFigures, describe, write_history};
 use crate::requests::workload::objectives;
+use crate::stored::read;
+use crate::stored::write::RECORDING_FILE;
 use crate::support::input::BadInput;
 use crate::support::words;
 

@@ -8,7 +8,7 @@ use super::trace_workload::ReplayArgs;
 use super::workload_source::WorkloadSource;
 use crate::load::targets;
 use crate::model::limits;
-use crate::model::plan::{Action, Plan, Target, compared::Dimension};
+use crate::model::plan::{Plan, Target, compared::Dimension};
 use crate::requests::workload;
 use crate::requests::workload::examples::BuiltIn;
 use crate::requests::workload::{Overrides, load_with_support};
@@ -227,14 +227,17 @@ pub(super) fn read_example(
         &beside,
         &targets::directive_support,
     )?;
-    for phase in &mut plan.phases {
-        if let Action::Load(load) = &mut phase.action
-            && let Some(recorded) = &mut load.recorded
-            && let Some(file) = built_in(&recorded.file)
-        {
-            recorded.file = file.location();
+    plan.change_all(|own| {
+        let traces = own
+            .phases
+            .iter_mut()
+            .filter_map(|phase| phase.load_mut()?.recorded.as_mut());
+        for path in traces.flat_map(|trace| &mut trace.files) {
+            if let Some(file) = built_in(path) {
+                *path = file.location();
+            }
         }
-    }
+    });
     Ok((plan, used.take()))
 }
 

@@ -11,7 +11,23 @@ pub mod key_sizes {
 }
 
 pub mod monitor {
-    pub use crate::prediction::capture::monitor::{Recorded, record};
+    use std::io::Write;
+    use std::time::Duration;
+
+    use crate::capture::CaptureError;
+    use crate::runner::StopFlag;
+    use crate::workload::plan::Endpoint;
+
+    pub use crate::prediction::capture::monitor::Recorded;
+
+    pub fn record(
+        endpoint: &Endpoint,
+        length: Duration,
+        interrupt: &StopFlag,
+        file: &mut dyn Write,
+    ) -> Result<Recorded, CaptureError> {
+        crate::prediction::capture::monitor::record(&endpoint.into(), length, interrupt, file)
+    }
 }
 
 pub mod rdb {
@@ -19,5 +35,20 @@ pub mod rdb {
 }
 
 pub mod server {
-    pub use crate::prediction::capture::server::{Pace, capture};
+
+    use crate::capture::CaptureError;
+    use crate::runner::StopFlag;
+    use crate::sizing::key_sample::KeySample;
+    use crate::workload::plan::Endpoint;
+
+    pub use crate::prediction::capture::server::Pace;
+
+    pub fn capture(
+        endpoint: &Endpoint,
+        pace: Pace,
+        interrupt: &StopFlag,
+        on_progress: &mut dyn FnMut(usize),
+    ) -> Result<KeySample, CaptureError> {
+        crate::prediction::capture::server::capture(&endpoint.into(), pace, interrupt, on_progress)
+    }
 }

@@ -1,8 +1,25 @@
 //! The released items of `cachebench::gate`.
 
+use crate::recording::model::Recording;
+use crate::released::convert::changed;
+use crate::workload::plan::Expectation;
+
 #[doc(hidden)]
 pub use crate::released::old_paths::in_gate::*;
-pub use crate::verdicts::gate::{AbResult, CacheFigures, Contested, Replayed, demand};
+pub use crate::verdicts::gate::{AbResult, CacheFigures, Contested, Replayed};
+
+pub fn demand(recording: &mut Recording, objectives: &[Expectation]) {
+    changed(
+        recording,
+        |own: &mut crate::model::recording::records::Recording| {
+            let objectives: Vec<_> = objectives
+                .iter()
+                .map(|one| one.in_plan(&own.plan))
+                .collect();
+            crate::verdicts::gate::demand(own, &objectives);
+        },
+    );
+}
 
 pub mod ab {
     pub use crate::verdicts::gate::ab::{
@@ -18,35 +35,147 @@ pub mod ab_decision {
 }
 
 pub mod comparable {
-    pub use crate::verdicts::gate::comparable::{
-        Aspect, Difference, differences, is_same_endpoint, matching_variants, missing_variants,
-        plan_differences,
-    };
+
+    use crate::recording::model::Recording;
+    use crate::workload::plan::Plan;
+
+    pub use crate::verdicts::gate::comparable::{Aspect, Difference};
+
+    #[must_use]
+    pub fn differences(first: &Recording, other: &Recording) -> Vec<Difference> {
+        crate::verdicts::gate::comparable::differences(&first.into(), &other.into())
+    }
+
+    #[must_use]
+    pub fn is_same_endpoint(first: &Plan, other: &Plan) -> bool {
+        crate::verdicts::gate::comparable::is_same_endpoint(&first.into(), &other.into())
+    }
+
+    #[must_use]
+    pub fn matching_variants(first: &Recording, other: &Recording) -> Vec<(usize, usize)> {
+        crate::verdicts::gate::comparable::matching_variants(&first.into(), &other.into())
+    }
+
+    #[must_use]
+    pub fn missing_variants(baseline: &Plan, plan: &Plan) -> Vec<String> {
+        crate::verdicts::gate::comparable::missing_variants(&baseline.into(), &plan.into())
+    }
+
+    #[must_use]
+    pub fn plan_differences(first: &Plan, other: &Plan) -> Vec<Difference> {
+        crate::verdicts::gate::comparable::plan_differences(&first.into(), &other.into())
+    }
 }
 
 pub mod exact {
+
+    use crate::recording::model::Recording;
+    use crate::workload::objectives::Tolerance;
+    use crate::workload::plan::Plan;
+
     #[doc(hidden)]
     pub use crate::released::old_paths::in_gate_exact::*;
-    pub use crate::verdicts::gate::exact::{
-        ExactGate, SAMPLE, SIMULATED, decide, nondeterminism_reason, nondeterminism_reason_of_pair,
-        nondeterminism_reason_of_plan,
-    };
+    pub use crate::verdicts::gate::exact::{ExactGate, SAMPLE, SIMULATED};
+
+    #[must_use]
+    pub fn decide(
+        baseline: &Recording,
+        candidate: &Recording,
+        tolerances: &[Tolerance],
+    ) -> Vec<ExactGate> {
+        crate::verdicts::gate::exact::decide(&baseline.into(), &candidate.into(), tolerances)
+    }
+
+    #[must_use]
+    pub fn nondeterminism_reason(recording: &Recording) -> Option<String> {
+        crate::verdicts::gate::exact::nondeterminism_reason(&recording.into())
+    }
+
+    #[must_use]
+    pub fn nondeterminism_reason_of_pair(
+        baseline: &Recording,
+        candidate: &Recording,
+    ) -> Option<String> {
+        crate::verdicts::gate::exact::nondeterminism_reason_of_pair(
+            &baseline.into(),
+            &candidate.into(),
+        )
+    }
+
+    #[must_use]
+    pub fn nondeterminism_reason_of_plan(plan: &Plan) -> Option<String> {
+        crate::verdicts::gate::exact::nondeterminism_reason_of_plan(&plan.into())
+    }
 }
 
 pub mod expectations {
-    pub use crate::verdicts::gate::expectations::{observed, observed_or_never, verdicts};
+
+    use crate::recording::model::{VariantRecord, Verdict};
+    use crate::released::convert::converted;
+    use crate::workload::plan::{Metric, Plan};
+
+    #[must_use]
+    pub fn observed(plan: &Plan, metric: Metric, variant: &VariantRecord) -> Option<f64> {
+        crate::verdicts::gate::expectations::observed(&plan.into(), metric, &variant.into())
+    }
+
+    #[must_use]
+    pub fn observed_or_never(plan: &Plan, metric: Metric, variant: &VariantRecord) -> Option<f64> {
+        crate::verdicts::gate::expectations::observed_or_never(
+            &plan.into(),
+            metric,
+            &variant.into(),
+        )
+    }
+
+    #[must_use]
+    pub fn verdicts(plan: &Plan, variants: &[VariantRecord]) -> Vec<Verdict> {
+        crate::verdicts::gate::expectations::verdicts(&plan.into(), &converted(variants))
+    }
 }
 
 pub mod failures {
-    pub use crate::verdicts::gate::failures::{
-        Failed, Failure, FailureGate, decide, decide_alone, of_contest,
-    };
+
+    use crate::recording::model::Recording;
+
+    pub use crate::verdicts::gate::failures::{Failed, Failure, FailureGate, of_contest};
+
+    #[must_use]
+    pub fn decide(baseline: &Recording, candidate: &Recording) -> Vec<FailureGate> {
+        crate::verdicts::gate::failures::decide(&baseline.into(), &candidate.into())
+    }
+
+    #[must_use]
+    pub fn decide_alone(recording: &Recording) -> Vec<FailureGate> {
+        crate::verdicts::gate::failures::decide_alone(&recording.into())
+    }
 }
 
 pub mod side_by_side {
-    pub use crate::verdicts::gate::side_by_side::merge;
+
+    use crate::recording::model::Recording;
+
+    #[must_use]
+    pub fn merge(recordings: &[(&str, &Recording)], variant: usize) -> Option<Recording> {
+        let own: Vec<_> = recordings
+            .iter()
+            .map(|(name, one)| (*name, (*one).into()))
+            .collect();
+        let own: Vec<_> = own.iter().map(|(name, one)| (*name, one)).collect();
+        crate::verdicts::gate::side_by_side::merge(&own, variant)
+            .as_ref()
+            .map(Into::into)
+    }
 }
 
 pub mod unanswered {
-    pub use crate::verdicts::gate::unanswered::{UnansweredGate, decide};
+
+    use crate::recording::model::Recording;
+
+    pub use crate::verdicts::gate::unanswered::UnansweredGate;
+
+    #[must_use]
+    pub fn decide(recording: &Recording) -> Vec<UnansweredGate> {
+        crate::verdicts::gate::unanswered::decide(&recording.into())
+    }
 }

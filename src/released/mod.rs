@@ -40,7 +40,10 @@ pub mod trace;
 pub mod traffic;
 pub mod workload;
 
+mod convert;
 mod old_paths;
+mod plan_methods;
+mod records;
 
 #[doc(hidden)]
 pub use old_paths::in_root::*;

@@ -1,6 +1,6 @@
 //! The paths that public items had before they were moved or renamed, so that programs that use them still compile.
 //!
-//! Each module `in_X` has what is missing in the module `X`, which re-exports it. New code uses the paths on the right.
+//! Each module `in_X` has what is missing in the module `X`, which re-exports it. New programs use the paths on the right.
 
 #![allow(missing_docs, reason = "each item is documented at its present path")]
 

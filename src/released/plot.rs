@@ -1,23 +1,93 @@
 //! The released items of `cachebench::plot`.
 
-pub use crate::output::plot::{Plot, PlotError, all, colours};
+use crate::output::plot::svg::{END, NARROW, Svg, UNITS_PER_PIXEL, WIDE};
+use crate::recording::model::Recording;
+use crate::released::convert::converted;
+
+pub use crate::output::plot::{PlotError, colours};
 #[doc(hidden)]
 pub use crate::released::old_paths::in_plot::*;
 
+pub fn all(recording: &Recording) -> Result<Vec<Plot>, PlotError> {
+    Ok(converted(&crate::output::plot::all(&recording.into())?))
+}
+
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Plot {
+    pub name: &'static str,
+    pub svg: String,
+}
+
+impl From<&crate::output::plot::Plot> for Plot {
+    fn from(own: &crate::output::plot::Plot) -> Self {
+        Self {
+            name: own.name,
+            svg: own.svg.document.clone(),
+        }
+    }
+}
+
+/// A program has only the text of a plot, so its parts are searched there. Texts in it are escaped, and cannot look like these tags.
+impl From<&Plot> for crate::output::plot::Plot {
+    fn from(Plot { name, svg }: &Plot) -> Self {
+        let between =
+            |text: &str, start, end| Some(text.split_once(start)?.1.split_once(end)?.0.to_owned());
+        let wide_at = svg.find(WIDE).filter(|_| svg.ends_with(END));
+        let height =
+            wide_at.and_then(|at| between(&svg[at..], "height=\"", "\"")?.parse::<f64>().ok());
+        let svg = Svg {
+            document: svg.clone(),
+            title: between(svg, "<title>", "</title>").unwrap_or_default(),
+            how_to_read: between(svg, "<desc>", "</desc>").unwrap_or_default(),
+            layouts: wide_at.map_or(0..svg.len(), |at| at..svg.len() - END.len()),
+            narrow_at: svg.find(NARROW),
+            height: height.map(|units| (units / UNITS_PER_PIXEL) as u32),
+        };
+        Self { name, svg }
+    }
+}
+
 pub mod ab_pairs {
-    pub use crate::output::plot::ab_pairs::draw;
+    use crate::gate::Contested;
+    use crate::plot::PlotError;
+
+    pub fn draw(contest: &Contested) -> Result<Option<String>, PlotError> {
+        Ok(crate::output::plot::ab_pairs::draw(contest)?.map(|svg| svg.document))
+    }
 }
 
 pub mod latency_percentiles {
-    pub use crate::output::plot::latency_percentiles::draw;
+
+    use crate::plot::PlotError;
+    use crate::recording::model::Recording;
+
+    pub fn draw(recording: &Recording) -> Result<Option<String>, PlotError> {
+        Ok(
+            crate::output::plot::latency_percentiles::draw(&recording.into())?
+                .map(|svg| svg.document),
+        )
+    }
 }
 
 pub mod memory {
-    pub use crate::output::plot::memory::draw;
+
+    use crate::plot::PlotError;
+    use crate::recording::model::Recording;
+
+    pub fn draw(recording: &Recording) -> Result<Option<String>, PlotError> {
+        Ok(crate::output::plot::memory::draw(&recording.into())?.map(|svg| svg.document))
+    }
 }
 
 pub mod plan {
-    pub use crate::output::plot::plan::all;
+
+    use crate::plot::{Plot, PlotError};
+    use crate::released::convert::converted;
+    use crate::sizing::answer::Answer;
+
+    pub fn all(answer: &Answer) -> Result<Vec<Plot>, PlotError> {
+        Ok(converted(&crate::output::plot::plan::all(answer)?))
+    }
 
     pub mod selection {
         pub use crate::output::plot::plan::selection::{
@@ -33,17 +103,48 @@ pub mod plan {
 }
 
 pub mod survival_by_insertion {
-    pub use crate::output::plot::survival_by_insertion::draw;
+
+    use crate::plot::PlotError;
+    use crate::recording::model::Recording;
+
+    pub fn draw(recording: &Recording) -> Result<Option<String>, PlotError> {
+        Ok(
+            crate::output::plot::survival_by_insertion::draw(&recording.into())?
+                .map(|svg| svg.document),
+        )
+    }
 }
 
 pub mod survival_by_last_access {
-    pub use crate::output::plot::survival_by_last_access::draw;
+
+    use crate::plot::PlotError;
+    use crate::recording::model::Recording;
+
+    pub fn draw(recording: &Recording) -> Result<Option<String>, PlotError> {
+        Ok(
+            crate::output::plot::survival_by_last_access::draw(&recording.into())?
+                .map(|svg| svg.document),
+        )
+    }
 }
 
 pub mod timeline {
-    pub use crate::output::plot::timeline::draw;
+
+    use crate::plot::PlotError;
+    use crate::recording::model::Recording;
+
+    pub fn draw(recording: &Recording) -> Result<Option<String>, PlotError> {
+        Ok(crate::output::plot::timeline::draw(&recording.into())?.map(|svg| svg.document))
+    }
 }
 
 pub mod trend {
-    pub use crate::output::plot::trend::{Trend, draw};
+    pub use crate::output::plot::trend::Trend;
+
+    pub fn draw(
+        trend: &Trend<'_>,
+        say: impl Fn(f64) -> String,
+    ) -> Result<Option<String>, super::PlotError> {
+        Ok(crate::output::plot::trend::draw(trend, say)?.map(|svg| svg.document))
+    }
 }

@@ -1,8 +1,8 @@
 //! The recording of a run, from which all reports, plots, comparisons and gates are made.
 
-pub use crate::model::recording::schema;
 #[doc(hidden)]
 pub use crate::released::old_paths::in_recording::*;
+pub use crate::stored::recording::schema;
 
 /// What application servers, their caches and the database did in a phase. This is part of the data model of
 /// recordings.
@@ -14,7 +14,14 @@ pub mod application {
 
 #[doc(hidden)]
 pub mod hlog {
-    pub use crate::output::tables::hlog::write;
+    use std::io;
+    use std::io::Write;
+
+    use crate::recording::model::Recording;
+
+    pub fn write<W: Write>(recording: &Recording, out: &mut W) -> io::Result<()> {
+        crate::output::tables::hlog::write(&recording.into(), out)
+    }
 }
 
 #[doc(hidden)]
@@ -29,24 +36,64 @@ pub mod lost_writes {
 
 /// Adds the results of several parts of a run, which sent their requests at the same time from different processes.
 pub mod merge {
-    pub use crate::model::recording::merge::{
-        Damaged, add_recording, add_repetition, have_common_run, is_left_out,
-    };
+
+    use crate::recording::model::{Recording, Repetition};
+    use crate::released::convert::changed;
+    use crate::workload::plan::Plan;
+
+    pub use crate::model::recording::merge::{Damaged, is_left_out};
+
+    /// Adds the results of `other`, a recording of the same workload at the same time, to those of `whole`. What cannot be added
+    /// is left out, and stays so when further recordings are added.
+    ///
+    /// # Errors
+    ///
+    /// When `other` has data that cannot be decoded.
+    pub fn add_recording(whole: &mut Recording, other: &Recording) -> Result<(), Damaged> {
+        changed(whole, |own| {
+            crate::model::recording::merge::add_recording(own, &other.into())
+        })
+    }
+
+    /// Adds the phases and the timeline of `other` to those of `whole`, both parts of the same run. What the server or its cluster reported
+    /// stays as it is in `whole`.
+    ///
+    /// # Errors
+    ///
+    /// When a latency histogram cannot be decoded.
+    pub fn add_repetition(
+        plan: &Plan,
+        whole: &mut Repetition,
+        other: &Repetition,
+    ) -> Result<(), Damaged> {
+        changed(whole, |own| {
+            crate::model::recording::merge::add_repetition(&plan.into(), own, &other.into())
+        })
+    }
+
+    /// Whether both recordings contain parts of the same run.
+    #[must_use]
+    pub fn have_common_run(one: &Recording, other: &Recording) -> bool {
+        crate::model::recording::merge::have_common_run(&one.into(), &other.into())
+    }
 }
 
 /// The data model of recordings, schema `cachebench.recording/1`. Times are in seconds and sizes in bytes, unless a
 /// name says otherwise.
 pub mod model {
+
     pub use crate::model::plan::metric::FigureKind;
     pub use crate::model::recording::records::{
-        AppliedRecord, Bucket, Census, ClusterLoad, ClusterRecord, ClusterSlice, Doubt, Drawn,
+        AppliedRecord, Bucket, Census, ClusterLoad, ClusterRecord, ClusterSlice, Drawn,
         EventRecord, FanOutRecord, GroupSurvival, HotSlot, Ideal, Interval, Latency,
-        LongestRecovery, Losses, Machine, MergedRecord, Outcome, PartRecord, PhaseRecord,
-        ReadBackRecord, Reads, Recording, RecoveryRecord, Repetition, SCHEMA, Sample, Server,
-        SlotsRecord, SurvivalRecord, VariantRecord, Verdict, Verified,
+        LongestRecovery, Losses, Machine, MergedRecord, Outcome, PartRecord, ReadBackRecord, Reads,
+        RecoveryRecord, SCHEMA, Sample, Server, SlotsRecord, SurvivalRecord, Verdict, Verified,
     };
     #[doc(hidden)]
     pub use crate::released::old_paths::in_recording_model::*;
+    pub use crate::stored::warnings::Doubt;
+
+    pub use crate::released::records::{PhaseRecord, Recording, Repetition, VariantRecord};
 }
 
 #[doc(hidden)]
@@ -58,14 +105,65 @@ pub mod packed_columns {
 
 /// Reads `recording.json` and reports where it is invalid.
 pub mod read {
-    pub use crate::model::recording::read::{ReadError, SIZE_MAX_BYTES, parse, read};
+    use std::path::Path;
+
+    use crate::recording::model::Recording;
+
+    pub use crate::stored::read::{ReadError, SIZE_MAX_BYTES};
+
+    /// Parses the text of a `recording.json`. Error messages contain `path`.
+    ///
+    /// # Errors
+    /// When `text` is truncated, corrupt, not a recording, or of a newer schema.
+    pub fn parse(text: &[u8], path: &Path) -> Result<Recording, ReadError> {
+        Ok((&crate::stored::read::parse(text, path)?).into())
+    }
+
+    /// Reads the recording at `path`, which is a `recording.json` or the folder that contains one, or `-` for the standard input.
+    ///
+    /// # Errors
+    /// When the file cannot be read, is too large, truncated, not a recording, or of a newer schema.
+    pub fn read(path: &Path) -> Result<Recording, ReadError> {
+        Ok((&crate::stored::read::read(path)?).into())
+    }
 }
 
 /// Writes the result files of a run. Each file is either complete or missing, even if the process is killed.
 pub mod write {
-    pub use crate::model::recording::write::{
-        GATE_FILE, RECORDING_FILE, Saved, WriteError, folder_for, remove_abandoned, save,
-        write_file, write_recording,
+    use std::path::{Path, PathBuf};
+
+    use crate::recording::model::Recording;
+
+    pub use crate::stored::write::{
+        GATE_FILE, RECORDING_FILE, Saved, WriteError, folder_for, remove_abandoned, write_file,
     };
-    pub use crate::output::tables::write_tables;
+
+    /// Writes `recording` into `folder`, which is created if necessary. If that fails, writes it into `fallback`.
+    ///
+    /// # Errors
+    /// When writing fails in both folders. The returned error is the one for `folder`.
+    pub fn save(
+        recording: &Recording,
+        folder: &Path,
+        fallback: &Path,
+    ) -> Result<Saved, WriteError> {
+        crate::stored::write::save(&recording.into(), folder, fallback)
+    }
+
+    /// Writes `recording.json` into `folder`, which is created if necessary. Returns the path of the file.
+    ///
+    /// # Errors
+    /// When the folder cannot be created or the file cannot be written.
+    pub fn write_recording(recording: &Recording, folder: &Path) -> Result<PathBuf, WriteError> {
+        crate::stored::write::write_recording(&recording.into(), folder)
+    }
+
+    /// Writes `latency.hlog`, `timeline.csv`, `survival.csv` and `lost_writes.csv`, if there is data for them. Returns the
+    /// paths of the written files.
+    ///
+    /// # Errors
+    /// When a file cannot be written.
+    pub fn write_tables(recording: &Recording, folder: &Path) -> Result<Vec<PathBuf>, WriteError> {
+        crate::output::tables::write_tables(&recording.into(), folder)
+    }
 }

@@ -1,12 +1,45 @@
 //! Creates reports from recordings. Only `write` accesses files.
 
-pub use crate::output::report::{Figures, PAGE_FILE, ReportError, schema_of, write};
+use std::path::{Path, PathBuf};
+
+use crate::recording::model::Recording;
+
+pub use crate::output::report::{Figures, PAGE_FILE, ReportError, schema_of};
+
+/// Writes the CSV files, `plots/NAME.svg` and finally `report.html` into `folder`. Returns the names of the files.
+///
+/// # Errors
+/// When a file cannot be written. Files written before that are kept.
+pub fn write(recording: &Recording, folder: &Path) -> Result<Vec<PathBuf>, ReportError> {
+    crate::output::report::write(&recording.into(), folder)
+}
 
 #[doc(hidden)]
 pub mod comparison {
+    use std::path::{Path, PathBuf};
+
+    use crate::recording::model::Recording;
+    use crate::released::convert::named;
+    use crate::report::ReportError;
+
     pub use crate::output::report::comparison::{
-        Change, Compared, ComparisonFigures, Row, SCHEMA, Verdict, write,
+        Change, Compared, ComparisonFigures, Row, SCHEMA, Verdict,
     };
+
+    pub fn write(
+        recordings: &[(String, Recording)],
+        figures: &ComparisonFigures,
+        folder: &Path,
+    ) -> Result<Vec<PathBuf>, ReportError> {
+        crate::output::report::comparison::write(&named(recordings), figures, folder)
+    }
+
+    impl ComparisonFigures {
+        #[must_use]
+        pub fn of(recordings: &[(String, Recording)]) -> Self {
+            Self::new(&named(recordings))
+        }
+    }
 
     pub mod text {
         pub use crate::output::report::comparison::text::summary;
@@ -15,19 +48,84 @@ pub mod comparison {
 
 /// Computes all numbers of a report once, for the text, HTML and JSON output.
 pub mod figures {
+
+    use crate::recording::model::Recording;
+
     pub use crate::output::report::figures::{
         Estimate, ExpectationFigures, Figures, GroupFigures, KindFigures, LatencyFigures,
         LoadFigures, SCHEMA, SpaceFigures, VariantFigures,
     };
     #[doc(hidden)]
     pub use crate::released::old_paths::in_report_figures::*;
+
+    impl Figures {
+        /// Computes all numbers that a report about `recording` shows.
+        #[must_use]
+        pub fn of(recording: &Recording) -> Self {
+            Self::new(&recording.into())
+        }
+    }
 }
 
 #[doc(hidden)]
 pub mod gate {
+
+    use crate::gate::Contested;
+    use crate::gate::exact::ExactGate;
+    use crate::recording::model::{Outcome, Recording};
+
     pub use crate::output::report::gate::{
-        Check, GateFigures, Kind, Parts, Passage, SCHEMA, SPEED_NOTE, write,
+        Check, GateFigures, Kind, Passage, SCHEMA, SPEED_NOTE, write,
     };
+
+    impl GateFigures {
+        #[must_use]
+        pub fn of(parts: &Parts<'_>) -> Self {
+            parts.with_own(Self::new)
+        }
+    }
+
+    /// The results of all steps of a gate, from which [`GateFigures`] are computed.
+    #[derive(Debug, Clone, Copy, Default)]
+    pub struct Parts<'a> {
+        /// The recording of the checked run, if there is one.
+        pub recording: Option<&'a Recording>,
+        /// The recording of the baseline, if there is one.
+        pub baseline: Option<&'a Recording>,
+        /// The comparison of deterministic metrics, such as the hit ratio, with the baseline.
+        pub exact: &'a [ExactGate],
+        /// Whether the user gave a tolerance for this comparison.
+        pub has_tolerance: bool,
+        /// The result of the A/B test, if there was one.
+        pub contest: Option<&'a Contested>,
+        /// Why the A/B test ended early or did not run.
+        pub stopped: Option<&'a Outcome>,
+    }
+
+    impl Parts<'_> {
+        fn with_own<T>(
+            &self,
+            then: impl FnOnce(&crate::output::report::gate::Parts<'_>) -> T,
+        ) -> T {
+            let Self {
+                recording,
+                baseline,
+                exact,
+                has_tolerance,
+                contest,
+                stopped,
+            } = *self;
+            let (recording, baseline) = (recording.map(Into::into), baseline.map(Into::into));
+            then(&crate::output::report::gate::Parts {
+                recording: recording.as_ref(),
+                baseline: baseline.as_ref(),
+                exact,
+                has_tolerance,
+                contest,
+                stopped,
+            })
+        }
+    }
 
     pub mod junit {
         pub use crate::output::report::gate::junit::report;
@@ -44,7 +142,16 @@ pub mod gate {
 
 #[doc(hidden)]
 pub mod html {
-    pub use crate::output::report::html::page;
+
+    use crate::plot::Plot;
+    use crate::recording::model::Recording;
+    use crate::released::convert::converted;
+    use crate::report::Figures;
+
+    #[must_use]
+    pub fn page(recording: &Recording, figures: &Figures, plots: &[Plot]) -> String {
+        crate::output::report::html::page(&recording.into(), figures, &converted(plots))
+    }
 }
 
 #[doc(hidden)]
@@ -52,7 +159,15 @@ pub mod plan {
     pub use crate::output::report::plan::{PAGE_FILE, write};
 
     pub mod page {
-        pub use crate::output::report::plan::page::page;
+
+        use crate::plot::Plot;
+        use crate::released::convert::converted;
+        use crate::sizing::answer::Answer;
+
+        #[must_use]
+        pub fn page(answer: &Answer, plots: &[Plot]) -> String {
+            crate::output::report::plan::page::page(answer, &converted(plots))
+        }
     }
 
     pub mod sentence {
@@ -66,20 +181,57 @@ pub mod plan {
 
 #[doc(hidden)]
 pub mod simulation {
+    use std::path::PathBuf;
+
+    use crate::recording::model::Recording;
+
     pub use crate::output::report::simulation::{CacheResult, Simulation};
+
+    impl Simulation {
+        #[must_use]
+        pub fn of(recording: &Recording, files: &[PathBuf]) -> Self {
+            Self::new(&recording.into(), files)
+        }
+    }
 }
 
 /// Formats the summary of a run for the terminal. The text contains ANSI styles; the caller removes them if stdout is
 /// not a terminal.
 pub mod text {
-    pub use crate::output::report::text::{summary, wrap};
+
+    use crate::recording::model::Recording;
+    use crate::report::Figures;
+
+    pub use crate::output::report::text::wrap;
+
+    /// Formats the summary of `recording` in lines of at most `columns` characters.
+    #[must_use]
+    pub fn summary(recording: &Recording, figures: &Figures, columns: usize) -> String {
+        crate::output::report::text::summary(&recording.into(), figures, columns)
+    }
 }
 
 #[doc(hidden)]
 pub mod trend {
+
+    use crate::plot::PlotError;
+    use crate::recording::model::Recording;
+    use crate::released::convert::named;
+
     pub use crate::output::report::trend::{
         Level, Point, Question, SCHEMA, TrendFigures, summary, write,
     };
+
+    impl TrendFigures {
+        #[must_use]
+        pub fn of(recordings: &[(String, Recording)], question: &Question<'_>) -> Option<Self> {
+            Self::new(&named(recordings), question)
+        }
+
+        pub fn svg(&self) -> Result<Option<String>, PlotError> {
+            Ok(self.plot()?.map(|svg| svg.document))
+        }
+    }
 }
 
 #[doc(hidden)]

@@ -1,23 +1,143 @@
 //! The released items of `cachebench::targets`.
 
+use crate::loadgen::VirtualTime;
+use crate::recording::model::Server;
+use crate::runner::StopFlag;
+use crate::workload::plan::{ClusterAction, Directive, Endpoint, Plan, Target, Timeouts};
+
 pub use crate::load::targets::{
     ClusterControl, Control, Info, LocalMeetingServer, Reservation, Room, RunningTarget,
-    ServerSwitch, TargetError, Wait, Watch, Watched, left_behind, name, permit, product, reserve,
-    restore_all, try_directive,
+    ServerSwitch, TargetError, Wait, Watch, Watched, left_behind, product, restore_all,
 };
+
+#[must_use]
+pub fn name(target: &Target) -> String {
+    crate::load::targets::name(&target.into())
+}
+
+pub fn permit(plan: &Plan) -> Result<(), TargetError> {
+    crate::load::targets::permit(&plan.into())
+}
+
+pub fn reserve(plans: &[&Plan], interrupt: &StopFlag) -> Result<Reservation, TargetError> {
+    let own: Vec<_> = plans.iter().map(|plan| (*plan).into()).collect();
+    crate::load::targets::reserve(&own.iter().collect::<Vec<_>>(), interrupt)
+}
+
+pub fn try_directive(target: &Target, directive: &Directive) -> Result<(), String> {
+    crate::load::targets::try_directive(&target.into(), directive)
+}
+
+impl RunningTarget {
+    pub fn attach(plan: &Plan, interrupt: &StopFlag) -> Result<Self, TargetError> {
+        Self::attach_to(&plan.into(), interrupt)
+    }
+
+    pub fn start(
+        plan: &Plan,
+        target: &Target,
+        directives: &[Directive],
+        seed: u64,
+        interrupt: &StopFlag,
+    ) -> Result<Self, TargetError> {
+        Self::launch(&plan.into(), &target.into(), directives, seed, interrupt)
+    }
+
+    pub fn describe(&mut self, target: &Target) -> Result<Server, TargetError> {
+        self.identify(&target.into())
+    }
+
+    #[must_use]
+    pub fn virtual_time(&self, plan: &Plan) -> Option<VirtualTime> {
+        self.virtual_time_of(&plan.into())
+    }
+}
+
+impl ClusterControl {
+    pub fn act(&self, deed: &ClusterAction, wait: &mut Wait<'_>) -> Result<(), String> {
+        self.perform(&deed.into(), wait)
+    }
+}
+
+impl LocalMeetingServer {
+    #[must_use]
+    pub fn start(endpoint: &Endpoint) -> Option<Self> {
+        Self::launch(&endpoint.into())
+    }
+}
+
+impl Room {
+    pub fn after_flush(
+        endpoint: &Endpoint,
+        timeouts: &Timeouts,
+        interrupt: &StopFlag,
+    ) -> Result<Option<Self>, TargetError> {
+        Self::once_flushed(&endpoint.into(), timeouts, interrupt)
+    }
+}
 
 pub mod admin_connection {
     pub use crate::load::targets::admin_connection::{Control, Info};
 }
 
 pub mod calibrate_maxmemory {
-    pub use crate::load::targets::calibrate_maxmemory::{
-        Calibration, TraceKeys, calibrate, directives,
-    };
+
+    use crate::loadgen::{Job, LoadError, TraceReplay};
+    use crate::released::loadgen::as_released;
+    use crate::runner::StopFlag;
+    use crate::targets::TargetError;
+    use crate::workload::plan::{Directive, Load, Plan, Variant};
+
+    pub use crate::load::targets::calibrate_maxmemory::Calibration;
+
+    pub fn calibrate(
+        plan: &Plan,
+        wanted: u64,
+        trace: Option<TraceKeys<'_>>,
+        interrupt: &StopFlag,
+    ) -> Result<Calibration, TargetError> {
+        let load = trace.as_ref().map(|keys| keys.load.into());
+        let open = |job: &crate::load::loadgen::Job<'_>| {
+            trace
+                .as_ref()
+                .map_or(Ok(None), |keys| as_released(job, keys.open))
+        };
+        let own = trace.as_ref().zip(load.as_ref()).map(|(keys, load)| {
+            crate::load::targets::calibrate_maxmemory::TraceKeys {
+                load,
+                count: keys.count,
+                requests: keys.requests,
+                open: &open,
+            }
+        });
+        crate::load::targets::calibrate_maxmemory::calibrate(&plan.into(), wanted, own, interrupt)
+    }
+
+    #[must_use]
+    pub fn directives(plan: &Plan, variant: Option<&Variant>) -> Vec<Directive> {
+        crate::load::targets::calibrate_maxmemory::directives(&plan.into(), variant)
+    }
+
+    #[derive(Clone, Copy)]
+    pub struct TraceKeys<'a> {
+        pub load: &'a Load,
+        pub count: u64,
+        pub requests: (u64, u64),
+        pub open: &'a dyn Fn(&Job<'_>) -> Result<Option<TraceReplay>, LoadError>,
+    }
 }
 
 pub mod external {
-    pub use crate::load::targets::external::{connect, connect_to_masters};
+
+    use crate::loadgen::Access;
+    use crate::targets::{Control, TargetError};
+    use crate::workload::plan::Endpoint;
+
+    pub use crate::load::targets::external::connect_to_masters;
+
+    pub fn connect(endpoint: &Endpoint) -> Result<(Access, Control), TargetError> {
+        crate::load::targets::external::connect(&endpoint.into())
+    }
 }
 
 pub mod memory_overhead {

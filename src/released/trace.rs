@@ -1,13 +1,36 @@
 //! The released items of `cachebench::trace`.
 
-pub use crate::model::plan::{TraceColumns as Columns, TraceFormat as Format};
+use std::io::Read;
+
 #[doc(hidden)]
 pub use crate::released::old_paths::in_trace::*;
 pub use crate::requests::trace::{
     Accept, Access, Action, Key, Kind, Request, Trace, TraceError, decompressed, is_compressed,
-    recognize, ttl_option,
+    ttl_option,
 };
 
+pub fn recognize(
+    file: &str,
+    bytes: impl Read + Send + 'static,
+) -> Result<Option<Format>, TraceError> {
+    Ok(crate::requests::trace::recognize(file, bytes)?
+        .as_ref()
+        .map(Into::into))
+}
+
+impl Trace {
+    pub fn new(
+        file: &str,
+        bytes: impl Read + Send + 'static,
+        format: &Format,
+    ) -> Result<Self, TraceError> {
+        Self::of_format(file, bytes, &format.into())
+    }
+}
+
+pub use crate::released::workload::plan::TraceFormat as Format;
+
+pub use crate::released::workload::plan::TraceColumns as Columns;
 pub mod timestamps {
     pub use crate::requests::trace::timestamps::spread;
 }

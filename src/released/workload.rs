@@ -1,11 +1,82 @@
 //! Reads a workload file and turns it into a `Plan`.
 
+use crate::workload::plan::{Endpoint, Plan};
+use plan::{Directive, Target};
+
 #[doc(hidden)]
 pub use crate::released::old_paths::in_workload::*;
 pub use crate::requests::workload::{
-    Overrides, Problem, Problems, ReadFile, Source, Span, TryDirective, bytes, capacity, describe,
-    duration, endpoint, load, load_with_files, outline, parse, rate, share, warnings,
+    Overrides, Problem, Problems, ReadFile, Source, Span, bytes, capacity, duration, rate, share,
 };
+
+/// A description of the plan in several lines, without a final line break. It contains no password.
+pub fn describe(plan: &Plan) -> String {
+    crate::requests::workload::describe(&plan.into())
+}
+
+/// Parses the URL of a running server, such as `redis://localhost:6379`.
+///
+/// # Errors
+///
+/// A message for the user when the URL is invalid.
+pub fn endpoint(url: &str) -> Result<Endpoint, String> {
+    Ok((&crate::requests::workload::endpoint(url)?).into())
+}
+
+/// Parses the workload in `file`, whose content is `text`, with the changes from the command line. The workload cannot
+/// name other files.
+///
+/// # Errors
+///
+/// All problems of the workload and of the command line, with their positions. No text causes a panic.
+pub fn load(file: &str, text: &str, overrides: &Overrides) -> Result<Plan, Problems> {
+    Ok((&crate::requests::workload::load(file, text, overrides)?).into())
+}
+
+/// Parses a workload that can name other files, which the function `read` reads. `try_directive` asks the embedded
+/// server whether it accepts a directive.
+///
+/// # Errors
+///
+/// All problems of the files and of the command line, with their positions.
+pub fn load_with_files(
+    file: &str,
+    text: &str,
+    overrides: &Overrides,
+    read: &ReadFile<'_>,
+    try_directive: &TryDirective<'_>,
+) -> Result<Plan, Problems> {
+    let try_directive = |target: &crate::model::plan::Target, directive: &_| {
+        try_directive(&target.into(), directive)
+    };
+    Ok(
+        (&crate::requests::workload::load_with_files(file, text, overrides, read, &try_directive)?)
+            .into(),
+    )
+}
+
+/// A description of the plan in a single line. It contains no password.
+pub fn outline(plan: &Plan) -> String {
+    crate::requests::workload::outline(&plan.into())
+}
+
+/// Parses the text of a workload file. Error messages call the file `workload.yaml`.
+///
+/// # Errors
+///
+/// All problems of the workload, with their positions. No text causes a panic.
+pub fn parse(text: &str) -> Result<Plan, Problems> {
+    Ok((&crate::requests::workload::parse(text)?).into())
+}
+
+/// The warnings for `plan`, one sentence each.
+pub fn warnings(plan: &Plan) -> Vec<String> {
+    crate::requests::workload::warnings(&plan.into())
+}
+
+/// A function that tries a directive on an embedded server. The error is a message for the user: the directive does not
+/// exist, its value is invalid, or it has no effect there.
+pub type TryDirective<'a> = dyn Fn(&Target, &Directive) -> Result<(), String> + 'a;
 
 #[doc(hidden)]
 pub mod commands {
@@ -27,35 +98,86 @@ pub mod limits {
 
 #[doc(hidden)]
 pub mod objectives {
-    pub use crate::requests::workload::objectives::{
-        Tolerance, ToleranceKind, add_objectives, length, metric, objective, tolerance,
-    };
+
+    use crate::released::convert::{changed, converted};
+    use crate::workload::Problems;
+    use crate::workload::plan::{Expectation, Metric, Plan};
+
+    pub use crate::requests::workload::objectives::{Tolerance, ToleranceKind, length, tolerance};
+
+    pub fn add_objectives(plan: &mut Plan, objectives: Vec<Expectation>) -> Result<(), String> {
+        changed(plan, |own| {
+            let objectives: Vec<_> = objectives.into_iter().map(|one| one.in_plan(own)).collect();
+            crate::requests::workload::objectives::add_objectives(own, &objectives)
+        })
+    }
+
+    pub fn metric(option: &str, text: &str, plan: &Plan) -> Result<Metric, Problems> {
+        crate::requests::workload::objectives::metric(option, text, &plan.into())
+    }
+
+    pub fn objective(option: &str, text: &str, plan: &Plan) -> Result<Vec<Expectation>, Problems> {
+        Ok(converted(
+            &crate::requests::workload::objectives::objective(option, text, &plan.into())?,
+        ))
+    }
 }
 
 #[doc(hidden)]
 pub mod permission {
+
+    use crate::workload::plan::Plan;
+
     pub use crate::requests::workload::permission::{
-        Footprint, Refusal, footprint, is_write, key_prefix, keys_to_replay, refusal,
-        unknown_commands,
+        Footprint, Refusal, is_write, key_prefix, keys_to_replay,
     };
+
+    #[must_use]
+    pub fn footprint(plan: &Plan) -> Footprint {
+        crate::requests::workload::permission::footprint(&plan.into())
+    }
+
+    #[must_use]
+    pub fn refusal(plan: &Plan) -> Option<Refusal> {
+        crate::requests::workload::permission::refusal(&plan.into())
+    }
+
+    #[must_use]
+    pub fn unknown_commands(plan: &Plan) -> Vec<&str> {
+        let own = plan.into();
+        let written = |name: &str| {
+            plan.operations()
+                .map(|one| one.command())
+                .find(|one| *one == name)
+        };
+        crate::requests::workload::permission::unknown_commands(&own)
+            .into_iter()
+            .filter_map(written)
+            .collect()
+    }
 }
 
 /// The plan of a run: a workload with all defaults filled in, all names resolved and all quantities converted.
 pub mod plan {
+
     pub use crate::model::plan::{
-        Action, Address, Application, ApplicationAction, ApplicationEvent, Argument, ArgumentPart,
+        Address, Application, ApplicationAction, ApplicationEvent, Argument, ArgumentPart,
         Authority, Balance, Better, CachePlace, Capacity, Client, ClientLibrary, ClockKind,
-        ClusterAction, ClusterNode, Comparison, Contents, CountingKey, Database, Directive, Effect,
-        Endpoint, Event, Expectation, FanOut, FollowUp, FollowUpCondition, GeneratedValues, Group,
-        HistogramBucket, Identity, KeyChoice, KeyDistribution, KeySpace, Load, LocalCache,
-        LocalCapacity, LostReplies, Measure, Metric, OnWrite, Operand, Operation, Origin, Phase,
-        PhaseEnd, Plan, PopularityShare, Protocol, Rate, RateStep, ReadFrom, RecordedTrace, Resend,
-        Resubscribe, Resubscriptions, SizeDistribution, SlotMove, Space, Speed, Subscription,
-        Survival, Target, Template, Threads, TimeUnit, Timeouts, Tls, TlsSettings, TraceColumns,
-        TraceContent, TraceFormat, TraceOperation, Ttl, Unit, Values, Variant, Verification,
+        ClusterNode, Comparison, Contents, CountingKey, Database, Directive, Effect, FanOut,
+        FollowUp, FollowUpCondition, GeneratedValues, Group, HistogramBucket, Identity, KeyChoice,
+        KeyDistribution, KeySpace, LocalCache, LocalCapacity, LostReplies, Measure, Metric,
+        OnWrite, Operation, Origin, PhaseEnd, PopularityShare, Protocol, Rate, RateStep, ReadFrom,
+        Resend, Resubscribe, Resubscriptions, SizeDistribution, SlotMove, Space, Speed,
+        Subscription, Survival, Template, Threads, Timeouts, Tls, TlsSettings, TraceContent,
+        TraceOperation, Ttl, Unit, Values, Variant, Verification,
     };
     #[doc(hidden)]
     pub use crate::released::old_paths::in_workload_plan::*;
+
+    pub use crate::stored::plan::frozen::{
+        Action, ClusterAction, Endpoint, Event, Expectation, Load, Operand, Phase, Plan,
+        RecordedTrace, Target, TimeUnit, TraceColumns, TraceFormat,
+    };
 }
 
 /// The JSON schema of workload files, with which editors complete keys and mark mistakes. It is in draft 7, because the

@@ -8,7 +8,7 @@ use xxhash_rust::xxh3::Xxh3;
 
 use super::traces::{self, open};
 use crate::model::limits;
-use crate::model::plan::{Action, Choice, Load, Plan, RecordedTrace, Speed, TraceContent};
+use crate::model::plan::{Action, Load, Plan, RecordedTrace, Speed, TraceContent};
 use crate::requests::key_uses::KeyUse;
 use crate::requests::trace;
 use crate::support::words;
@@ -38,7 +38,7 @@ pub struct Look {
 /// # Errors
 ///
 /// A message about the first trace that cannot be replayed.
-pub fn look(plan: &Plan) -> Result<Look, String> {
+pub(crate) fn look(plan: &Plan) -> Result<Look, String> {
     let mut look = Look::default();
     for phase in &plan.phases {
         let Action::Load(load) = &phase.action else {
@@ -51,7 +51,7 @@ pub fn look(plan: &Plan) -> Result<Look, String> {
         look.lacks_replies |= !open(recorded)?.is_recorded();
         let content = content(recorded);
         look.contents.push(content.map_err(|error| {
-            let file = recorded.file.display();
+            let file = recorded.name();
             format!(
                 "cannot read the trace {file}: {error}; check that the file still exists and is readable"
             )
@@ -63,21 +63,17 @@ pub fn look(plan: &Plan) -> Result<Look, String> {
 impl Look {
     /// Adds the size and checksum of each trace to the plan.
     #[must_use]
-    pub fn within(self, mut plan: Plan) -> Plan {
-        if !self.lacks_replies && !self.contents.is_empty() && !plan.has(Choice::TracesWithReplies)
-        {
-            plan.choose(Choice::TracesWithReplies);
-        }
-        let recorded = plan
-            .phases
-            .iter_mut()
-            .filter_map(|phase| match &mut phase.action {
-                Action::Load(load) => load.recorded.as_deref_mut(),
-                Action::Pause(_) => None,
-            });
-        for (recorded, content) in recorded.zip(self.contents) {
-            recorded.content = Some(content);
-        }
+    pub(crate) fn add_to(self, mut plan: Plan) -> Plan {
+        plan.change_all(|own| {
+            own.has_traces_with_replies |= !self.lacks_replies && !self.contents.is_empty();
+            let traces = own
+                .phases
+                .iter_mut()
+                .filter_map(|phase| phase.load_mut()?.recorded.as_mut());
+            for (trace, content) in traces.zip(&self.contents) {
+                trace.content = Some(content.clone());
+            }
+        });
         plan
     }
 }
@@ -101,7 +97,7 @@ fn read(recorded: &RecordedTrace, load: &Load) -> Result<Vec<String>, String> {
             reads += u64::from(access.kind == trace::Kind::Get);
         }
     }
-    let file = recorded.file.display();
+    let file = recorded.name();
     if requests == 0 {
         return Err(format!(
             "{file} contains no requests; check that `file` names the right trace, and that `format` fits it"
@@ -144,14 +140,14 @@ fn wait(recorded: &RecordedTrace, (longest_ns, requests): (u64, u64)) -> Option<
         format!(
             "{}: after request {requests}, nothing was recorded for a long time, and the replay sends nothing for {hours:.1} hours; check \
              the times of the trace, or replay it with a higher `speed`",
-            recorded.file.display()
+            recorded.name()
         )
     })
 }
 
 fn content(recorded: &RecordedTrace) -> io::Result<TraceContent> {
     let (mut hash, mut buffer, mut bytes) = (Xxh3::new(), vec![0; 1 << 18], 0);
-    for path in traces::paths(recorded) {
+    for path in &recorded.files {
         bytes += traces::size(path)?;
         let mut file = traces::bytes(path).map_err(io::Error::other)?.take(HASHED);
         while let read @ 1.. = file.read(&mut buffer)? {

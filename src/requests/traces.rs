@@ -25,10 +25,10 @@ type FileVersion = (PathBuf, Option<(u64, Option<SystemTime>)>);
 static LOGS: Mutex<BTreeMap<FileVersion, Vec<Range<u64>>>> = Mutex::new(BTreeMap::new());
 
 /// Opens the trace that a phase replays.
-pub fn open(recorded: &RecordedTrace) -> Result<Trace, String> {
-    let name = recorded.file.display().to_string();
+pub(crate) fn open(recorded: &RecordedTrace) -> Result<Trace, String> {
+    let name = recorded.name();
     let trace = match &parts(recorded)?[..] {
-        [(path, _)] => Trace::new(&name, bytes(path)?, &recorded.format),
+        [(path, _)] => Trace::of_format(&name, bytes(path)?, &recorded.format),
         logs => {
             let open = |(path, part): &(&Path, Range<u64>)| Ok((bytes(path)?, part.clone()));
             Trace::of_logs(&name, logs.iter().map(open).collect::<Result<_, String>>()?)
@@ -42,17 +42,16 @@ pub(crate) fn is_one_file(recorded: &RecordedTrace) -> bool {
     matches!(parts(recorded).as_deref(), Ok([(path, _)]) if !is_stdin(path))
 }
 
-/// Returns the files of a trace. `-` is the standard input.
-pub(crate) fn paths(recorded: &RecordedTrace) -> Vec<&Path> {
-    match recorded.file.exists() {
-        true => vec![&recorded.file],
-        false => recorded.files(),
-    }
-}
-
 /// Returns the byte range of each node's log in the files of a trace. The logs cover the same time, so they are merged by it.
 fn parts(recorded: &RecordedTrace) -> Result<Vec<(&Path, Range<u64>)>, String> {
-    let (paths, mut parts) = (paths(recorded), Vec::new());
+    let (paths, mut parts) = (
+        recorded
+            .files
+            .iter()
+            .map(PathBuf::as_path)
+            .collect::<Vec<_>>(),
+        Vec::new(),
+    );
     for path in &paths {
         match recorded.format {
             TraceFormat::Monitor => parts.extend(logs(path)?.into_iter().map(|log| (*path, log))),
@@ -61,7 +60,7 @@ fn parts(recorded: &RecordedTrace) -> Result<Vec<(&Path, Range<u64>)>, String> {
                 bytes(path)?;
                 return Err(format!(
                     "{}: only logs of MONITOR can be merged; join other traces to one file that is sorted by time",
-                    recorded.file.display()
+                    recorded.name()
                 ));
             }
         }
@@ -87,7 +86,7 @@ fn logs(path: &Path) -> Result<Vec<Range<u64>>, String> {
     Ok(logs)
 }
 
-/// Opens one of the [`paths`] of a trace, which may be compressed.
+/// Opens one of the files of a trace, which may be compressed.
 pub(crate) fn bytes(path: &Path) -> Result<Box<dyn Read + Send>, String> {
     match is_stdin(path) {
         true => input::open(path).map_err(|error| unreadable(path, &error)),
@@ -95,7 +94,7 @@ pub(crate) fn bytes(path: &Path) -> Result<Box<dyn Read + Send>, String> {
     }
 }
 
-/// Returns the size in bytes of one of the [`paths`] of a trace.
+/// Returns the size in bytes of one of the files of a trace.
 pub(crate) fn size(path: &Path) -> io::Result<u64> {
     match is_stdin(path) {
         true => io::copy(&mut input::open(path)?, &mut io::sink()),
@@ -107,8 +106,14 @@ pub(crate) fn size(path: &Path) -> io::Result<u64> {
 }
 
 /// Opens the file of the trace that a phase replays, which may be compressed.
-pub fn file(recorded: &RecordedTrace) -> Result<File, String> {
-    regular_file(&recorded.file)
+pub(crate) fn file(recorded: &RecordedTrace) -> Result<File, String> {
+    match &recorded.files[..] {
+        [file] => regular_file(file),
+        _ => Err(format!(
+            "{} is not a single file; give one of them",
+            recorded.name()
+        )),
+    }
 }
 
 fn unreadable(path: &Path, error: &io::Error) -> String {
@@ -151,7 +156,7 @@ fn unnamed_file(text: &str) -> io::Result<File> {
 }
 
 /// Whether the requests of a trace have different timestamps. In some traces, all have the same.
-pub fn has_times(recorded: &RecordedTrace) -> bool {
+pub(crate) fn has_times(recorded: &RecordedTrace) -> bool {
     if !recorded.format.has_times() {
         return false;
     }

@@ -1,6 +1,6 @@
 //! Tells the user where a result depends on a rate of the virtual clock that the workload does not give.
 
-use crate::model::plan::{Action, Choice, Plan, Variant};
+use crate::model::plan::{Action, Plan, Variant};
 use crate::model::recording::records::Repetition;
 use crate::model::stats::format;
 use crate::requests::workload::{directive, has_times};
@@ -23,7 +23,7 @@ pub(crate) fn effects(
     let Some(last) = repetition.samples.last() else {
         return Vec::new();
     };
-    if plan.has(Choice::NominalRate) || requests_s == 0.0 {
+    if plan.has_given_rate() || requests_s == 0.0 {
         return Vec::new();
     }
     let policy = directive(plan, variant, "maxmemory-policy").unwrap_or_default();

@@ -23,6 +23,7 @@ const ROOT: &[Arrows] = &[
     ("requests::traffic", &["model::plan", "support"]),
     ("requests::trace", &["model::command_table", "model::plan", "requests::workload::bytes", "requests::workload::duration", "support"]),
     ("requests::phase", &["model", "requests::traffic", "support"]),
+    ("stored", &["model", "requests::workload::expression", "support"]),
     ("verdicts", &["model", "requests::traffic", "requests::workload", "support"]),
     ("load", &["model", "requests", "support", "verdicts"]),
     ("load::loadgen", &["model", "requests::key_uses", "requests::phase", "requests::trace", "requests::traffic", "support", "verdicts::survival"]),
@@ -40,11 +41,11 @@ const ROOT: &[Arrows] = &[
     ("prediction::record", &["load::loadgen", "load::targets", "model", "requests", "support"]),
     ("prediction::workload_writer", &["model", "prediction::execution", "prediction::sizing", "requests", "support"]),
     ("output", &["model", "prediction::sizing::answer", "prediction::sizing::details", "prediction::usage::table", "requests::traffic",
-        "requests::workload::tolerance::Allowance", "support", "verdicts::gate"]),
+        "requests::workload::tolerance::Allowance", "stored::write", "support", "verdicts::gate"]),
     ("output::plot", &["model", "prediction::sizing::answer", "prediction::sizing::details", "support", "verdicts::gate"]),
-    ("command_line", &["load", "model", "output", "prediction", "requests", "support", "verdicts"]),
+    ("command_line", &["load", "model", "output", "prediction", "requests", "stored", "support", "verdicts"]),
     // Its old paths lead to released ones, which are at the root of the crate.
-    ("released", &["command_line", "load", "model", "output", "prediction", "requests", "support", "verdicts"]),
+    ("released", &["command_line", "load", "model", "output", "prediction", "requests", "stored", "support", "verdicts"]),
     ("main", &[]),
 ];
 
@@ -252,7 +253,6 @@ const PURE: &[&str] = &[
     "model::plan",
     "model::command_table",
     "model::server_memory",
-    "model::stored",
     "model::usage",
     "verdicts",
     "model::recording::metric",

@@ -54,7 +54,7 @@ LONGEST_LINE requests/trace/decompress.rs trace | length of a line
 XZ_DICTIONARY_MAX requests/trace/decompress.rs trace | dictionary of an xz file
 NODES_MAX load/loadgen/cluster/slot_map.rs cluster | nodes that the load generator knows
 REDIRECTIONS_MAX load/loadgen/cluster/redirect.rs cluster | redirections of a request
-SIZE_MAX_BYTES model/recording/read.rs recording | size of `recording.json`
+SIZE_MAX_BYTES stored/read.rs recording | size of `recording.json`
 SIZE_MAX load/parts/place.rs `run --part` | parts
 KEYS_MAX prediction/simulate/mod.rs `simulate` | keys of a workload
 RECORDINGS_MAX command_line/compare.rs `compare` | recordings

@@ -135,8 +135,8 @@ impl AbArguments {
             warm_up: self.warm_up.unwrap_or(usual.warm_up),
         };
         Ok(Pair {
-            baseline: baseline.of_variant(variant).into_owned(),
-            candidate: candidate.of_variant(variant).into_owned(),
+            baseline: baseline.of_variant(variant).clone(),
+            candidate: candidate.of_variant(variant).clone(),
             variant,
             phase,
             timing,

@@ -3,7 +3,7 @@
 use std::os::unix::fs::MetadataExt as _;
 use std::path::{Component, Path, PathBuf};
 
-use crate::model::recording::write::{GATE_FILE, RECORDING_FILE};
+use crate::stored::write::{GATE_FILE, RECORDING_FILE};
 use crate::support::input::BadInput;
 
 /// The files that a gate reads.

@@ -22,11 +22,11 @@ use super::{Exit, password, provenance, run, signals, terminal};
 use crate::load::runner::{RunError, StopFlag};
 use crate::model::plan::{Expectation, Plan};
 use crate::model::recording::provenance::Provenance;
-use crate::model::recording::read;
 use crate::model::recording::records::{Outcome, Recording};
 use crate::output::report::gate::{Basis, Explained, GateFigures, Parts, Passage};
 use crate::requests::workload::objectives;
 use crate::requests::workload::tolerance::Allowance;
+use crate::stored::read;
 use crate::support::input::BadInput;
 use crate::verdicts::gate;
 use crate::verdicts::gate::comparable;
@@ -268,7 +268,7 @@ fn subject(arguments: &Arguments) -> anyhow::Result<Subject> {
         let mut plan = arguments.changes.load(file)?;
         password::fill(&mut plan)?;
         let objectives = objectives(&arguments.objective, &plan)?;
-        objectives::add_objectives(&mut plan, objectives).map_err(BadInput)?;
+        objectives::add_objectives(&mut plan, &objectives).map_err(BadInput)?;
         return Ok(Subject::Run(Box::new(plan)));
     };
     let mut pair = arguments
@@ -276,7 +276,7 @@ fn subject(arguments: &Arguments) -> anyhow::Result<Subject> {
         .pair(&arguments.changes, file, (baseline, candidate))?;
     pair.tolerate(&arguments.tolerance)?;
     let objectives = objectives(&arguments.objective, &pair.candidate)?;
-    objectives::add_objectives(&mut pair.candidate, objectives).map_err(BadInput)?;
+    objectives::add_objectives(&mut pair.candidate, &objectives).map_err(BadInput)?;
     Ok(Subject::Pair(Box::new(pair)))
 }
 

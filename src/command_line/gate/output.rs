@@ -10,10 +10,10 @@ use crate::command_line::output_format::ReportFormat;
 use crate::command_line::{exit_code, run, terminal};
 use crate::model::recording::provenance::Provenance;
 use crate::model::recording::records::Recording;
-use crate::model::recording::write::{GATE_FILE, write_file};
 use crate::output::report;
 use crate::output::report::gate::{Explained, GateFigures, junit, markdown};
 use crate::output::report::{document, gate};
+use crate::stored::write::{GATE_FILE, write_file};
 use crate::support::input::BadInput;
 
 /// The options for the files that a gate writes.

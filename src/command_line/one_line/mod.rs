@@ -171,10 +171,12 @@ impl OwnArgs {
                       SCAN then needs no permission, and scripts need --allow overwrite");
             }
         })?;
-        if let Target::Endpoint(endpoint) = &mut plan.target {
-            endpoint.password_env.clear();
-            self.password.apply(endpoint);
-        }
+        plan.change_all(|own| {
+            if let Target::Endpoint(endpoint) = &mut own.target {
+                endpoint.password_env.clear();
+                self.password.apply(endpoint);
+            }
+        });
         Ok(plan)
     }
 
@@ -207,15 +209,17 @@ impl OwnArgs {
         if plan.target.is_external() {
             crate::support::system::decline_huge_pages();
         }
-        if let (Target::Endpoint(endpoint), Some(password)) =
-            (&mut plan.target, &translation.server.password)
-        {
-            mask::remember(password);
-            match translation.server.user {
-                Some(_) => endpoint.password.clone_from(password),
-                None => targets::login::set_password(endpoint, password.clone(), &plan.timeouts),
+        plan.change_all(|own| {
+            if let (Target::Endpoint(endpoint), Some(password)) =
+                (&mut own.target, &translation.server.password)
+            {
+                mask::remember(password);
+                match translation.server.user {
+                    Some(_) => endpoint.password.clone_from(password),
+                    None => targets::login::set_password(endpoint, password.clone(), &own.timeouts),
+                }
             }
-        }
+        });
         password::fill(&mut plan)?;
         open_files_limit::raise_open_files_limit(&plan)?;
         if !is_quiet {
@@ -330,7 +334,10 @@ fn warn(text: &str) {
 
 /// Prints what the table of another tool cannot say about `recording`.
 fn warn_about(recording: &Recording) {
-    recording.warnings.iter().for_each(|warning| warn(warning));
+    recording
+        .warnings
+        .iter()
+        .for_each(|warning| warn(&warning.to_string()));
     let repetitions = recording.variants.iter().flat_map(|one| &one.repetitions);
     for phase in repetitions.flat_map(|repetition| &repetition.phases) {
         if let Some(objective) = totals::unmet_objective(phase) {

@@ -14,7 +14,7 @@ pub(super) fn phases<'a>(recording: &'a Recording, names: &[String]) -> Vec<&'a 
 
 /// The objective of a search for the highest rate that no rate has met.
 pub(super) fn unmet_objective(phase: &PhaseRecord) -> Option<String> {
-    let search = phase.search()?;
+    let search = phase.search.clone()?;
     (search.highest_rate == Some(0.0)).then_some(search.objective)
 }
 

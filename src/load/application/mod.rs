@@ -138,7 +138,7 @@ impl Application {
     /// # Errors
     ///
     /// When the phase could not start. Later errors are part of the result.
-    pub fn run(
+    pub(crate) fn serve(
         &self,
         traffic: PhaseTraffic<'_>,
         limits: Limits,
@@ -330,6 +330,7 @@ mod tests {
             let origin = Origin::start(&settings.origin, &keys, 1, &stop).unwrap();
             let application = Application::start(&settings, &keys, &access, &origin).unwrap();
             let traffic = PhaseTraffic {
+                key_traffic: None,
                 load: &load,
                 keys: &keys,
                 values: &values,
@@ -339,7 +340,7 @@ mod tests {
                 workers: 2,
             };
             let result = application
-                .run(traffic, LIMITS, Instant::now(), &stop, &mut |_| ())
+                .serve(traffic, LIMITS, Instant::now(), &stop, &mut |_| ())
                 .unwrap();
             assert!(result.fault.is_none(), "{:?}", result.fault);
             assert_eq!((result.due, result.in_flight), (REQUESTS, 0));

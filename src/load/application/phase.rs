@@ -109,7 +109,7 @@ impl<'a, D: Database> Phase<'a, D> {
     ) -> Result<Self, LoadError> {
         let began_ns = nanoseconds(origin.elapsed());
         let arrivals = Stream::of_arrivals(traffic.seed, traffic.repetition, traffic.phase);
-        let schedule = Schedule::new(traffic.load, arrivals, began_ns, 0, 1);
+        let schedule = Schedule::of_load(traffic.load, arrivals, began_ns, 0, 1);
         let operations = &traffic.load.operations;
         let mut counters = WorkerCounters::new(operations, schedule.is_open_loop(), began_ns)
             .map_err(|error| io::Error::other(error.to_string()))?;
@@ -123,7 +123,7 @@ impl<'a, D: Database> Phase<'a, D> {
             origin,
             began_ns,
             schedule,
-            requests: RegeneratedRequests::new(&traffic, &[u64::MAX]),
+            requests: RegeneratedRequests::of(&traffic, &[u64::MAX]),
             names: KeyNames::new(traffic.keys),
             balancer: Balancer::new(balance, &traffic, servers.len()),
             counters,
@@ -517,6 +517,7 @@ mod tests {
             spaces: Vec::new(),
         };
         let traffic = PhaseTraffic {
+            key_traffic: None,
             load: &load,
             keys: &keys,
             values: &Values::Template(Template::numbered("")),

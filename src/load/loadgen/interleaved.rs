@@ -22,13 +22,11 @@ use super::counters::{Counts, Measured};
 use super::error::LoadError;
 use super::job::Job;
 use super::key_history::KeyHistory;
-use super::plan_details::PlanDetails;
 use super::replay::TraceReplay;
 use super::schedule::{has_a_core, nanoseconds};
 use super::stop_flag::StopFlag;
 use super::worker::connect_all;
 use super::worker_state::State;
-use crate::requests::phase::phase_traffic::PhaseTraffic;
 use crate::requests::traffic::Stream;
 use crate::requests::traffic::rng::below;
 use crate::support::system;
@@ -83,7 +81,7 @@ impl InterleavedLoad {
     /// # Errors
     ///
     /// When a connection cannot be established.
-    pub fn open(jobs: &[Job<'_>], draws: Stream) -> Result<Self, LoadError> {
+    pub(crate) fn connect(jobs: &[Job<'_>], draws: Stream) -> Result<Self, LoadError> {
         let runtime = Builder::new_current_thread()
             .enable_all()
             .build_local(LocalOptions::default())?;
@@ -201,14 +199,6 @@ impl InterleavedLoad {
         self.sides
             .first()
             .map_or(0, |side| side.engine.schedule.taken())
-    }
-
-    /// Applies the settings of the plan that the jobs of `phase` do not contain.
-    pub(crate) fn use_details(&mut self, phase: &PhaseTraffic<'_>, details: &PlanDetails) {
-        for side in &mut self.sides {
-            side.engine.source.classes = phase.classes(details.key_traffic.as_ref(), 0);
-            side.use_details(phase, details);
-        }
     }
 
     /// Gives each server one time slice. It lasts `length_ns` nanoseconds or, without a length, until all requests that the

@@ -10,6 +10,7 @@ use super::server_address::Access;
 use super::share::SubscriberShare;
 use super::virtual_clock::{TimeTeller, VirtualTime};
 use crate::model::plan::{ClientLibrary, Timeouts};
+use crate::requests::phase::own_data::OwnData;
 use crate::requests::phase::phase_traffic::PhaseTraffic;
 
 /// Time limit for outstanding replies at the end of a phase.
@@ -40,11 +41,12 @@ impl Limits {
 
 /// The load that one server gets in one phase of one repetition.
 #[derive(Debug, Clone)]
-pub struct Job<'a> {
+pub(crate) struct Job<'a> {
     /// The address of the server and the settings for connections.
     pub access: &'a Access,
     /// The requests of the phase.
     pub traffic: PhaseTraffic<'a>,
+    pub data: Arc<OwnData>,
     /// The trace, if the phase replays one.
     pub replay: Option<&'a TraceReplay>,
     /// The client library that sends the requests; `None` for the load generator's own clients.
@@ -61,7 +63,7 @@ pub struct Job<'a> {
 
 impl Job<'_> {
     /// Lets a client library send the requests. The library has time limits of its own.
-    pub fn send_with(&mut self, library: &ClientLibrary) {
+    pub(crate) fn send_with(&mut self, library: &ClientLibrary) {
         let access = Access {
             read_from: self.traffic.load.read_from,
             ..self.access.clone()
@@ -100,7 +102,7 @@ impl Job<'_> {
     pub(super) fn schedule(&self, began_ns: u64, worker: u64) -> Schedule {
         match self.replay.and_then(|replay| replay.worker(worker)) {
             Some(replay) => Schedule::of_replay(self.traffic.load, replay, began_ns),
-            None => Schedule::new(
+            None => Schedule::of_load(
                 self.traffic.load,
                 self.traffic.arrivals(),
                 began_ns,

@@ -23,7 +23,6 @@ mod lookups;
 pub(crate) mod memcached;
 pub(crate) mod name_lookup;
 mod outdated;
-mod plan_details;
 mod progress;
 mod pubsub;
 pub(crate) mod renewed_password;
@@ -55,9 +54,9 @@ pub(crate) use connect::{Allowances, enforce, open_unguarded};
 pub use cpu_time::ThreadUsage;
 pub use error::LoadError;
 pub use interleaved::{InterleavedLoad, SliceResult};
-pub use job::{Job, Limits};
+pub(crate) use job::Job;
+pub use job::Limits;
 pub use key_history::KeyHistory;
-pub(crate) use plan_details::PlanDetails;
 pub use progress::PhaseProgress;
 pub use pubsub::{Published, ReceivedMessages};
 pub use replay::TraceReplay;
@@ -118,70 +117,26 @@ pub struct PhaseResult {
 /// # Errors
 ///
 /// When nothing was sent, because no connection could be established. Later errors are part of the result.
-pub fn drive(
+pub(crate) fn drive(
     job: &Job<'_>,
-    known: KeyHistory,
-    interrupt: &StopFlag,
-    progress: &mut dyn FnMut(&PhaseProgress),
-) -> Result<PhaseResult, LoadError> {
-    drive_with_details(job, &PlanDetails::default(), known, interrupt, progress)
-}
-
-/// Like [`drive`], with the settings of the plan that a job does not contain.
-pub(crate) fn drive_with_details(
-    job: &Job<'_>,
-    details: &PlanDetails,
     known: KeyHistory,
     interrupt: &StopFlag,
     progress: &mut dyn FnMut(&PhaseProgress),
 ) -> Result<PhaseResult, LoadError> {
     let (jobs, all) = (std::slice::from_ref(job), Share::default());
-    let mut driven = run_with_details((jobs, details), known, all, interrupt, &|| (), progress)?;
+    let mut driven = run_share(jobs, known, all, interrupt, &|| (), progress)?;
     driven.pop().ok_or(LoadError::Cancelled)
 }
 
-/// Runs several `jobs` at the same time, each with its own connections and threads. Afterwards, the accesses and
-/// expected values of all keys are in the result of the first job.
-///
-/// # Errors
-///
-/// See [`drive`]. If one job cannot start, none does.
-pub fn run_phases_in_parallel(
-    jobs: &[Job<'_>],
-    known: KeyHistory,
-    interrupt: &StopFlag,
-    progress: &mut dyn FnMut(&PhaseProgress),
-) -> Result<Vec<PhaseResult>, LoadError> {
-    run_share(jobs, known, Share::default(), interrupt, &|| (), progress)
-}
-
-/// Like [`run_phases_in_parallel`], but runs only those workers of the `jobs` that belong to this process. Calls `started` when all
+/// Runs several `jobs` at the same time, each with its own connections and threads, as far as their workers belong to this process.
+/// Afterwards, the accesses and expected values of all keys are in the result of the first job. Calls `started` when all
 /// connections are open and the first requests are sent.
 ///
 /// # Errors
 ///
 /// See [`drive`].
-pub fn run_share(
+pub(crate) fn run_share(
     jobs: &[Job<'_>],
-    known: KeyHistory,
-    share: Share<'_>,
-    interrupt: &StopFlag,
-    started: &dyn Fn(),
-    progress: &mut dyn FnMut(&PhaseProgress),
-) -> Result<Vec<PhaseResult>, LoadError> {
-    run_with_details(
-        (jobs, &PlanDetails::default()),
-        known,
-        share,
-        interrupt,
-        started,
-        progress,
-    )
-}
-
-/// Like [`run_share`], with the settings of the plan that jobs do not contain.
-pub(crate) fn run_with_details(
-    (jobs, details): (&[Job<'_>], &PlanDetails),
     mut known: KeyHistory,
     share: Share<'_>,
     interrupt: &StopFlag,
@@ -206,7 +161,6 @@ pub(crate) fn run_with_details(
                 messages: messages.clone(),
                 start: started,
                 interrupt,
-                details,
             };
             // The first worker gets the accesses and writes of earlier phases and adds its own to them.
             let own = match starts.is_empty() {

@@ -109,7 +109,13 @@ impl Schedule {
     /// Creates the schedule of worker `worker` of `workers` for a phase that starts at `began_ns`. All workers need the
     /// same random `stream`.
     #[must_use]
-    pub fn new(load: &Load, stream: Stream, began_ns: u64, worker: u64, workers: u64) -> Self {
+    pub(crate) fn of_load(
+        load: &Load,
+        stream: Stream,
+        began_ns: u64,
+        worker: u64,
+        workers: u64,
+    ) -> Self {
         let count = load.until.count();
         let open = |arrivals| {
             let cursor = Cursor::new(arrivals, began_ns);
@@ -390,7 +396,7 @@ mod tests {
 
     fn of(load: &Load, began_ns: u64, worker: u64, workers: u64) -> Schedule {
         let stream = Stream::of_arrivals(1, 0, 0);
-        Schedule::new(load, stream, began_ns, worker, workers)
+        Schedule::of_load(load, stream, began_ns, worker, workers)
     }
 
     #[test]

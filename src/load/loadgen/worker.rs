@@ -21,7 +21,6 @@ use super::error::LoadError;
 use super::job::Job;
 use super::key_history::KeyHistory;
 use super::outdated::Outdated;
-use super::plan_details::PlanDetails;
 use super::progress::PhaseProgress;
 use super::schedule::PreciseSleep;
 use super::server_address::Access;
@@ -89,7 +88,6 @@ pub(super) struct Line<'a> {
     /// Receives the start time of the phase in nanoseconds since the job's origin. Closed if the phase is cancelled.
     pub(super) start: Receiver<u64>,
     pub(super) interrupt: &'a StopFlag,
-    pub(super) details: &'a PlanDetails,
 }
 
 impl Line<'_> {
@@ -128,14 +126,7 @@ pub(super) fn work(
         .build_local(LocalOptions::default())?;
     runtime.block_on(async {
         let connections = connect(job, line).await?;
-        let classes = job
-            .traffic
-            .classes(line.details.key_traffic.as_ref(), line.worker);
-        let reconnects = line
-            .details
-            .phase(job.traffic.phase)
-            .reconnect_every
-            .is_some();
+        let reconnects = job.traffic.load.options.reconnect_every.is_some();
         line.tell(Message::Ready);
         // Waiting for the start may block the thread, because the runtime has no active tasks yet.
         let began_ns = line.start.recv().map_err(|_| LoadError::Cancelled)?;
@@ -146,11 +137,6 @@ pub(super) fn work(
             done: Notify::new(),
             room: Notify::new(),
         });
-        shared.state.borrow_mut().engine.source.classes = classes;
-        shared
-            .state
-            .borrow_mut()
-            .use_details(&job.traffic, line.details);
         begin(&shared, job, line.number, reconnects)?;
         run_until_done(&shared, job, line).await;
         line.tell(Message::Progress(Box::new(

@@ -12,14 +12,12 @@ use super::engine::{Engine, LogInFlight, Sequences};
 use super::error::LoadError;
 use super::job::{Job, Limits};
 use super::key_history::KeyHistory;
-use super::plan_details::PlanDetails;
 use super::progress::PhaseProgress;
 use super::pubsub::publisher::Publisher;
 use super::schedule::nanoseconds;
 use super::socket_counters;
 use super::value_bytes::ValueBytes;
 use super::worker::WorkerResult;
-use crate::requests::phase::phase_traffic::PhaseTraffic;
 
 /// Size in bytes of the buffer for received data, which all connections of a worker share.
 const INPUT_BYTES: usize = 256 * 1024;
@@ -124,12 +122,14 @@ impl State {
             interrupted: false,
             spin_ns: 0,
             value_bytes: ValueBytes::Unknown,
-        })
+        }
+        .with_options(job))
     }
 
-    /// Applies what the plan says about the requests of `traffic` beyond their job. It must be called before the first request.
-    pub(super) fn use_details(&mut self, traffic: &PhaseTraffic<'_>, details: &PlanDetails) {
-        let (operations, options) = (&traffic.load.operations, details.phase(traffic.phase));
+    /// Prepares commands that belong together, and data that does not follow from the number of its key.
+    fn with_options(mut self, job: &Job<'_>) -> Self {
+        let (traffic, data) = (&job.traffic, &job.data);
+        let (operations, options) = (&traffic.load.operations, &traffic.load.options);
         let is_cluster = self
             .connections
             .iter_mut()
@@ -137,24 +137,18 @@ impl State {
             .any(|one| one.cluster().is_some());
         let engine = &mut self.engine;
         if traffic.load.recorded.is_none() && traffic.load.fan_out.is_none() {
-            engine
-                .source
-                .encoder
-                .use_details(operations, &options, &details.data);
-            let cycle = details.cycles.get(traffic.phase as usize);
-            engine
-                .source
-                .follow(cycle.and_then(Option::as_ref), traffic);
-            engine.sequences = Sequences::new(operations, &options, is_cluster, &mut engine.rules);
+            engine.source.encoder.use_options(operations, options, data);
+            engine.sequences = Sequences::new(operations, options, is_cluster, &mut engine.rules);
             engine.wanted = engine.sequences.as_ref().map(|_| Vec::new());
         }
-        self.value_bytes = match details.reads_existing_keys {
+        self.value_bytes = match data.is_of_others {
             true => ValueBytes::Unknown,
-            false => ValueBytes::of(traffic, &details.data),
+            false => ValueBytes::of(traffic, data),
         };
         for (rule, operation) in engine.rules.iter_mut().zip(operations) {
             rule.weighs = self.value_bytes == ValueBytes::Added && operation.reads_whole_values();
         }
+        self
     }
 
     pub(super) fn now(&self) -> u64 {

@@ -10,7 +10,8 @@ use serde::{Deserialize, Serialize};
 use super::meeting_server::KEPT_S;
 use super::{Meeting, PartsError, name};
 use crate::load::loadgen::KeyHistory;
-use crate::model::recording::records::{Doubt, Repetition};
+use crate::model::recording::records::Repetition;
+use crate::model::recording::warning::Warning;
 
 /// Number of keys whose accesses are sent at once. A block takes up to 55 MB before compression.
 const BLOCK_KEYS: usize = 1 << 16;
@@ -23,17 +24,15 @@ const LEVEL: i32 = 1;
 
 /// The results of one part in one repetition.
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]
-pub struct Contribution {
+pub(crate) struct Contribution {
     /// Number of the repetition, counted from 1 over all variants.
-    pub number: u64,
+    pub(crate) number: u64,
     /// The measurements of the part.
-    pub repetition: Repetition,
+    pub(crate) repetition: Repetition,
     /// For each phase, the number of requests of each worker, in the order of the numbers of all parts' workers.
-    pub taken: Vec<Vec<u64>>,
+    pub(crate) taken: Vec<Vec<u64>>,
     /// All warnings of this part since the start of the run.
-    pub warnings: Vec<String>,
-    /// The metrics that the warnings make unreliable.
-    pub doubts: Vec<Doubt>,
+    pub(crate) warnings: Vec<Warning>,
 }
 
 impl Meeting {
@@ -42,7 +41,7 @@ impl Meeting {
     /// # Errors
     ///
     /// When the meeting server cannot be used, or has no memory for the results.
-    pub fn hand_in(&mut self, contribution: &Contribution) -> Result<(), PartsError> {
+    pub(crate) fn submit(&mut self, contribution: &Contribution) -> Result<(), PartsError> {
         let bytes = serde_json::to_vec(contribution).unwrap_or_default();
         let key = self.results_key(self.rank);
         self.store(&key, &bytes)
@@ -68,7 +67,7 @@ impl Meeting {
     /// # Errors
     ///
     /// When the meeting server cannot be used.
-    pub fn collect(
+    pub(crate) fn results_of(
         &mut self,
         rank: u32,
         number: u64,
@@ -197,7 +196,7 @@ mod tests {
         let url = format!("redis://{}", free.local_addr().unwrap());
         drop(free);
         let endpoint = crate::requests::workload::endpoint(&url).unwrap();
-        let _server = LocalMeetingServer::start(&endpoint).unwrap();
+        let _server = LocalMeetingServer::launch(&endpoint).unwrap();
         let (mut first, mut second) = (part(0, &endpoint), part(1, &endpoint));
         let (mut history, count) = (KeyHistory::default(), BLOCK_KEYS as u64 + 1);
         let results = Contribution {
@@ -209,12 +208,12 @@ mod tests {
             Some(second.history_key(1, 1)),
             Some(second.results_key(1)),
         ] {
-            second.hand_in(&results).unwrap();
+            second.submit(&results).unwrap();
             second.hand_in_history(&history, count).unwrap();
             if let Some(key) = &evicted {
                 second.server.ask::<()>(&["DEL", key]).unwrap();
             }
-            let found = first.collect(1, 1, &mut history, count).unwrap();
+            let found = first.results_of(1, 1, &mut history, count).unwrap();
             assert_eq!(found.is_none(), evicted.is_some(), "{evicted:?}");
         }
     }

@@ -17,7 +17,7 @@ use super::{Invitation, Meeting, Member, PartsError, name, own_threads};
 use crate::load::loadgen::StopFlag;
 use crate::load::loadgen::server_address::Peer;
 use crate::load::targets::{Control, LocalMeetingServer, TargetError, external};
-use crate::model::plan::{Action, ClockKind, Plan, Target, Threads};
+use crate::model::plan::{Plan, Target};
 
 /// Time between two attempts to reach the meeting server.
 const RETRY: Duration = Duration::from_millis(200);
@@ -47,7 +47,7 @@ enum Found {
     SessionOver,
 }
 
-/// Meets the other parts, see [`Meeting::join`].
+/// Meets the other parts, see [`Meeting::enter`].
 pub(super) fn join(
     plan: &Plan,
     invitation: &Invitation<'_>,
@@ -111,7 +111,7 @@ fn reach(
                 if began.elapsed() < invitation.patience =>
             {
                 if invitation.place.rank == Some(0) && local.is_none() {
-                    *local = LocalMeetingServer::start(invitation.server);
+                    *local = LocalMeetingServer::launch(invitation.server);
                 }
             }
             Err(source) => {
@@ -483,14 +483,9 @@ fn nonce() -> String {
     format!("{:016x}", hasher.finish())
 }
 
-/// Returns a hash of the workload. The target is left out, because its address may differ between machines, and so is the
-/// number of threads. A trace counts by its content, or by its path if the plan does not have the content.
+/// Returns a hash of the workload, which is the same on every machine.
 fn digest(plan: &Plan) -> String {
-    let each: Vec<String> = plan
-        .own_plans()
-        .iter()
-        .map(|own| digest_of_one(own))
-        .collect();
+    let each: Vec<String> = plan.own_plans().iter().map(digest_of_one).collect();
     match each.as_slice() {
         [only] => only.clone(),
         _ => hash(&each),
@@ -504,28 +499,13 @@ fn hash(value: &impl Hash) -> String {
 }
 
 fn digest_of_one(plan: &Plan) -> String {
-    let mut plan = Plan {
-        target: Target::Embedded {
-            clock: ClockKind::Real,
-        },
-        threads: Threads::Auto,
-        ..plan.clone()
-    };
-    for phase in &mut plan.phases {
-        if let Action::Load(load) = &mut phase.action
-            && let Some(recorded) = load.recorded.as_deref_mut()
-            && recorded.content.is_some()
-        {
-            recorded.file.clear();
-        }
-    }
-    hash(&serde_json::to_string(&plan).unwrap_or_default())
+    hash(&serde_json::to_string(&plan.clone().on_any_machine()).unwrap_or_default())
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::model::plan::TraceContent;
+    use crate::model::plan::{Action, TraceContent};
 
     #[test]
     fn a_copy_of_a_trace_in_another_folder_is_the_same_workload() {

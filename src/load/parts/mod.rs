@@ -33,7 +33,7 @@ use meeting_server::{MeetingServer, explain};
 use server_clock::ServerClock;
 
 pub use barrier::{END, LEAVE, Step};
-pub use exchange::Contribution;
+pub(crate) use exchange::Contribution;
 pub use place::{Place, from_environment, from_flag};
 
 /// How long the parts wait for each other at the start, unless the user says otherwise.
@@ -88,7 +88,7 @@ pub struct LostPart {
 
 /// The settings with which a part joins a run.
 #[derive(Debug)]
-pub struct Invitation<'a> {
+pub(crate) struct Invitation<'a> {
     /// The server at which the parts meet.
     pub server: &'a Endpoint,
     /// The rank of this part, the number of parts, and the name of the run.
@@ -125,7 +125,7 @@ impl Meeting {
     /// # Errors
     ///
     /// When the meeting server cannot be used, a part is missing, or the parts do not fit together.
-    pub fn join(
+    pub(crate) fn enter(
         plan: &Plan,
         invitation: &Invitation<'_>,
         interrupt: &StopFlag,

@@ -15,8 +15,7 @@ use self::gauges::{Gauges, Usage};
 use super::repetition::{SERVER_DRAWS, replaying};
 use super::{RunError, StopFlag, detect_cluster, free_memory, maxmemory};
 use crate::load::loadgen::{
-    Access, InterleavedLoad, Job, KeyHistory, Limits, LoadError, PlanDetails, SliceResult,
-    ThreadUsage, drive_with_details,
+    Access, InterleavedLoad, Job, KeyHistory, Limits, LoadError, SliceResult, ThreadUsage, drive,
 };
 use crate::load::targets;
 use crate::load::targets::calibrate_maxmemory::directives;
@@ -25,6 +24,7 @@ use crate::model::host;
 use crate::model::plan::{Action, Capacity, Directive, Load, PhaseEnd, Plan, Rate, Speed, Target};
 use crate::model::recording::records::{Outcome, Server};
 use crate::model::stats::percentile_s;
+use crate::requests::phase::own_data::OwnData;
 use crate::requests::phase::phase_traffic::PhaseTraffic;
 use crate::requests::traffic::Stream;
 use crate::requests::traffic::rng::derive;
@@ -49,7 +49,7 @@ const ORDER_DRAWS: u64 = 0x0a_0b;
 
 /// The definition of an A/B test: what is compared, and for how long.
 #[derive(Debug, Clone, Copy)]
-pub struct AbTest<'a> {
+pub(crate) struct AbTest<'a> {
     /// The workload with the baseline's target.
     pub baseline: &'a Plan,
     /// The same workload with the candidate's target.
@@ -125,7 +125,7 @@ pub enum AbProgress<'a> {
 ///
 /// When a target is not allowed, cannot be started or fails, or when the user stops the test, before the first pair is
 /// measured. After that, the result is returned and says that the test is incomplete.
-pub fn contest(
+pub(crate) fn contest(
     contest: &AbTest<'_>,
     observer: &mut dyn FnMut(AbProgress<'_>),
     interrupt: &StopFlag,
@@ -142,7 +142,7 @@ pub type Observer<'a> = dyn FnMut(AbProgress<'_>, Option<&Judgement>) + 'a;
 /// # Errors
 ///
 /// As for [`contest`], and if the time limit ends the test before the first pair is measured.
-pub fn measure(
+pub(crate) fn measure(
     contest: &AbTest<'_>,
     rules: &Rules,
     time_limit: Option<Duration>,
@@ -150,12 +150,12 @@ pub fn measure(
     interrupt: &StopFlag,
 ) -> Result<AbResult, RunError> {
     let limited = &interrupt.for_one_run().with_time_limit(time_limit);
-    if contest
+    let measured = contest
         .baseline
-        .phase_options(contest.phase)
-        .reconnect_every
-        .is_some()
-    {
+        .phases
+        .get(contest.phase)
+        .and_then(|phase| phase.load());
+    if measured.is_some_and(|load| load.options.reconnect_every.is_some()) {
         return Err(RunError::NotAllowed(
             "an A/B test keeps its connections open between time slices; remove `reconnect_every` from the measured phase, or run the \
              workload on each server and use `cachebench compare`"
@@ -381,21 +381,19 @@ impl<'a> AbRun<'a> {
         let way = |side: &mut RunningTarget| {
             (
                 side.access().clone(),
-                side.virtual_time(plan).filter(|_| is_virtual),
+                side.virtual_time_of(plan).filter(|_| is_virtual),
             )
         };
         let ways: Vec<_> = sides.present().map(way).collect();
+        let data = OwnData::of(plan).map_err(RunError::Trace)?;
         let jobs = ways.iter().map(|(access, virtual_time)| Job {
+            data: data.clone(),
             virtual_time: *virtual_time,
             ..self.job(access, self.contest.phase, &self.load)
         });
         let jobs: Vec<Job<'_>> = jobs.collect();
         let mut turns =
-            InterleavedLoad::open(&jobs, self.order()).map_err(|fault| self.fault(&fault))?;
-        if let Some(job) = jobs.first() {
-            let details = PlanDetails::of(plan).map_err(|fault| self.fault(&fault))?;
-            turns.use_details(&job.traffic, &details);
-        }
+            InterleavedLoad::connect(&jobs, self.order()).map_err(|fault| self.fault(&fault))?;
         drop(jobs);
         self.warm_up(&mut turns)?;
         let last = wanted.min(self.pairs.len() + PAIRS_A_LAUNCH);
@@ -433,11 +431,11 @@ impl<'a> AbRun<'a> {
         if self.servers.is_none() {
             let one = sides
                 .baseline
-                .describe(&contest.baseline.target)
+                .identify(&contest.baseline.target)
                 .map_err(failed)?;
             let other = sides
                 .candidate
-                .describe(&contest.candidate.target)
+                .identify(&contest.candidate.target)
                 .map_err(failed)?;
             if contest.baseline.target.is_external() || contest.candidate.target.is_external() {
                 self.gauges = Gauges::of_external(&mut sides, self.interrupt);
@@ -456,7 +454,7 @@ impl<'a> AbRun<'a> {
             value: bytes.to_string(),
         }));
         let seed = derive(plan.seed, &[SERVER_DRAWS, self.launches as u64]);
-        let mut server = RunningTarget::start(plan, &target, &directives, seed, self.interrupt)
+        let mut server = RunningTarget::launch(plan, &target, &directives, seed, self.interrupt)
             .map_err(|error| self.stop(error))?;
         (server.list_keys(super::key_names::of(plan), self.interrupt))
             .and_then(|()| free_memory::guard(plan, &mut server, 1, self.interrupt))
@@ -483,18 +481,12 @@ impl<'a> AbRun<'a> {
 
     fn play(&self, side: &RunningTarget, index: usize, load: &Load) -> Result<(), RunError> {
         let mut job = self.job(side.access(), index, load);
-        job.virtual_time = side.virtual_time(self.contest.baseline);
+        job.virtual_time = side.virtual_time_of(self.contest.baseline);
         let replay = replaying(&job).map_err(|fault| self.fault(&fault))?;
         job.replay = replay.as_ref();
-        let details = PlanDetails::of(self.contest.baseline).map_err(|fault| self.fault(&fault))?;
-        let driven = drive_with_details(
-            &job,
-            &details,
-            KeyHistory::default(),
-            self.interrupt,
-            &mut |_| (),
-        )
-        .map_err(|fault| self.fault(&fault))?;
+        job.data = OwnData::of(self.contest.baseline).map_err(RunError::Trace)?;
+        let driven = drive(&job, KeyHistory::default(), self.interrupt, &mut |_| ())
+            .map_err(|fault| self.fault(&fault))?;
         match driven.fault {
             Some(fault) => Err(self.fault(&fault)),
             None if driven.interrupted => Err(RunError::Interrupted),
@@ -577,6 +569,7 @@ impl<'a> AbRun<'a> {
     fn job<'b>(&'b self, access: &'b Access, phase: usize, load: &'b Load) -> Job<'b> {
         let plan = self.contest.baseline;
         Job {
+            data: Default::default(),
             access,
             traffic: PhaseTraffic::of(plan, load, phase, self.launches as u64, 1),
             replay: None,

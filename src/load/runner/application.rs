@@ -86,7 +86,7 @@ impl Run<'_> {
             |now: &PhaseProgress| observer.on(Event::Progress(&recent.progress(now)));
         let (driven, done, missed) = with_events(events.collect(), state.origin, |started| {
             started();
-            application.run(
+            application.serve(
                 job.traffic,
                 job.limits,
                 job.origin,
@@ -145,7 +145,7 @@ impl Cache {
                 server.stop();
                 Ok(())
             }
-            (None, Some(cluster)) => cluster.act(&ClusterAction::Kill(FIRST), wait),
+            (None, Some(cluster)) => cluster.perform(&ClusterAction::Kill(FIRST), wait),
             (None, None) => Err(NOT_EMBEDDED.to_owned()),
         }
     }
@@ -153,7 +153,7 @@ impl Cache {
     fn start(&self, wait: &mut Wait<'_>) -> Result<(), String> {
         match (&self.server, &self.cluster) {
             (Some(server), _) => server.start(),
-            (None, Some(cluster)) => cluster.act(&ClusterAction::Restart(FIRST), wait),
+            (None, Some(cluster)) => cluster.perform(&ClusterAction::Restart(FIRST), wait),
             (None, None) => Err(NOT_EMBEDDED.to_owned()),
         }
     }

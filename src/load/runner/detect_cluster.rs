@@ -6,7 +6,7 @@ use super::RunError;
 use crate::load::loadgen::StopFlag;
 use crate::load::targets::detect_cluster::{Topology, topology};
 use crate::load::targets::{self, TargetError};
-use crate::model::plan::{Choice, Endpoint, Operation, Plan, Target, TraceFormat};
+use crate::model::plan::{Endpoint, Operation, Plan, Target, TraceFormat};
 use crate::model::recording::records::PhaseRecord;
 use crate::requests::workload::cluster_conflicts;
 
@@ -78,7 +78,7 @@ fn on_replica(plan: &Plan, replica: &Endpoint, master: &str) -> Result<Plan, Run
         )));
     }
     let mut plan = plan.clone();
-    plan.choose(Choice::OnReplica);
+    plan.is_on_replica = true;
     Ok(plan)
 }
 

@@ -60,7 +60,7 @@ pub(super) fn of_cluster<'a>(
         // A client changes its ring at once.
         has_duration: event.deed.has_duration()
             && (event.deed.resize().is_none() || plan.has_hash_slots()),
-        act: Box::new(|wait| control.act(&event.deed, wait)),
+        act: Box::new(|wait| control.perform(&event.deed, wait)),
     });
     timed.collect()
 }

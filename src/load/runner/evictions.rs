@@ -1,8 +1,8 @@
 //! Tells if a flood has not made the server evict.
 
-use super::warnings::{Warning, remark};
 use crate::model::plan::Plan;
 use crate::model::recording::records::Repetition;
+use crate::model::recording::warning::Warning;
 
 /// Returns a remark if a flood has evicted nothing.
 pub(super) fn look_at(plan: &Plan, repetition: &Repetition) -> Option<Warning> {
@@ -15,7 +15,7 @@ pub(super) fn look_at(plan: &Plan, repetition: &Repetition) -> Option<Warning> {
         }
         false => "`capacity: { keys: N }`, which makes room for only N keys",
     };
-    Some(remark(&format!(
+    Some(Warning::remark(&format!(
         "the flood evicted nothing, because the server had room for all keys, so their survival says nothing about its eviction \
          policy. Write {cure}"
     )))

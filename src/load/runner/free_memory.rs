@@ -14,9 +14,8 @@ use crate::load::loadgen::server_address::Peer;
 use crate::load::targets::{Demand, RunningTarget, Shared, Sharing, TargetError};
 use crate::model::plan::clean_up::CleanUp;
 use crate::model::plan::{
-    Capacity, Choice, Endpoint, KeyDistribution, Load, Operation, PhaseEnd, Plan, ValueOptions,
+    Capacity, Endpoint, KeyDistribution, Load, Operation, PhaseEnd, Plan, ValueOptions,
 };
-use crate::model::recording::warnings::EVICTED_OTHERS;
 use crate::model::stats::format;
 use crate::requests::traffic::{KeyNames, ValueGenerator};
 
@@ -34,9 +33,7 @@ const OR_EVICT: &str =
 
 /// Returns the server of `plan`, if keys of others on it must be protected.
 fn protected(plan: &Plan) -> Option<&Endpoint> {
-    plan.target
-        .endpoint()
-        .filter(|_| !plan.has(Choice::AllowEvict))
+    plan.target.endpoint().filter(|_| !plan.allows_evict)
 }
 
 fn stores(plan: &Plan) -> bool {
@@ -53,7 +50,7 @@ pub(super) fn check(plan: &Plan, interrupt: &StopFlag) -> Result<(), TargetError
     if sharing.shared.is_empty() || !stores(plan) {
         return Ok(());
     }
-    if plan.clean_up() != CleanUp::Always || !sharing.may_be_leftovers(plan) {
+    if plan.clean_up != CleanUp::Always || !sharing.may_be_leftovers(plan) {
         check_watchable(plan, endpoint, &sharing.shared)?;
     }
     match certain_shortage(plan, &sharing) {
@@ -84,7 +81,7 @@ pub(super) fn guard(
     }
     if shared.iter().any(|node| node.memory.is_some()) {
         let has_kept_keys =
-            plan.clean_up() != CleanUp::Always && shared.iter().any(|node| node.has_own_keys);
+            plan.clean_up != CleanUp::Always && shared.iter().any(|node| node.has_own_keys);
         let demand = Demand {
             database: endpoint.database,
             stores,
@@ -99,8 +96,8 @@ pub(super) fn guard(
                 names.append(key, &mut name);
                 name
             });
-            match plan.found_keys() {
-                Some(found) => server.measure_keys(found.into_iter(), interrupt),
+            match &plan.found_keys {
+                Some(found) => server.measure_keys(found.iter().cloned(), interrupt),
                 None => server.measure_keys(numbered, interrupt),
             }
         }
@@ -111,7 +108,7 @@ pub(super) fn guard(
 /// Returns an error if watching cannot protect the keys on the `shared` nodes from a run that stores something.
 fn check_watchable(plan: &Plan, endpoint: &Endpoint, shared: &[Shared]) -> Result<(), TargetError> {
     let others: Option<u64> = shared.iter().map(|node| node.others).sum();
-    if !shared.is_empty() && plan.scaling().is_some() {
+    if !shared.is_empty() && plan.scaling.is_some() {
         return Err(TargetError::NotAllowed(format!(
             "this workload fills the whole server (`scale: true`), but {endpoint} {}; use an empty server. {OR_EVICT}",
             contains(others)
@@ -121,7 +118,7 @@ fn check_watchable(plan: &Plan, endpoint: &Endpoint, shared: &[Shared]) -> Resul
     if shared.iter().all(|node| node.memory.is_some()) || is_negligible() {
         return Ok(());
     }
-    let cure = match endpoint.deployment().wire.is_memcached() {
+    let cure = match endpoint.deployment.wire.is_memcached() {
         true => "If it is a proxy, name the servers behind it, which answer `stats`",
         false => {
             "Use a server that shows its `maxmemory` in INFO and CONFIG GET (in an ACL, +info +config|get), or one that DBSIZE \
@@ -192,7 +189,7 @@ fn certain_shortage<'a>(plan: &Plan, sharing: &'a Sharing) -> Option<(&'a Shared
 /// Returns the keys that are all in the server at one time: those that the first phases write without a TTL, before anything can change
 /// or move them.
 fn certain_keys(plan: &Plan) -> Vec<Range<u64>> {
-    let is_plain = plan.value_options() == ValueOptions::default() && plan.events.is_empty();
+    let is_plain = plan.value_options == ValueOptions::default() && plan.events.is_empty();
     // A run that sets its own limit is refused for that.
     let sets_limit = plan.capacity != Capacity::AsConfigured;
     if !is_plain || sets_limit || plan.application.is_some() || plan.reads_existing_keys() {
@@ -265,7 +262,7 @@ pub(super) fn shortage(server: &mut RunningTarget, place: &str) -> Option<RunErr
 pub(super) fn evictions(server: &RunningTarget) -> Vec<String> {
     let warning = |(peer, keys)| {
         format!(
-            "{EVICTED_OTHERS}: {peer} evicted {} keys during the run, although cachebench kept within its allowance. Other clients \
+            "keys of others may be lost: {peer} evicted {} keys during the run, although cachebench kept within its allowance. Other clients \
              write there too, the server was full from the start, or a script or a reply was much larger than those before it. Use a \
              server with more free memory",
             format::count(keys)

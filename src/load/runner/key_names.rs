@@ -44,7 +44,7 @@ fn of_templates(
     load: &Load,
     tell: &mut dyn FnMut(&[u8]) -> ControlFlow<()>,
 ) -> ControlFlow<()> {
-    let mut commands = RegeneratedCommands::new(&PhaseTraffic::of(plan, load, 0, 0, 1), None);
+    let mut commands = RegeneratedCommands::new(&PhaseTraffic::of(plan, load, 0, 0, 1));
     let writes = |(_, operation): &(usize, &Operation)| !operation.only_reads();
     for (index, operation) in load.operations.iter().enumerate().filter(writes) {
         for key in 0..plan.keys.count {

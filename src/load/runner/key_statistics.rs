@@ -1,7 +1,7 @@
 //! Computes how requests were distributed over keys, and the optimal hit ratio. Since all random choices come from the
 //! seed, the requests are generated again after the last phase, so the load generator does not have to count them.
 
-use crate::model::plan::{Cycle, Effect, KeyTraffic, Load, Operation, RecordedTrace};
+use crate::model::plan::{Effect, Load, Operation, RecordedTrace};
 use crate::model::recording::records::{Census, Drawn, Ideal, PhaseRecord};
 use crate::model::stats::format;
 use crate::requests::phase::phase_traffic::PhaseTraffic;
@@ -54,10 +54,6 @@ pub(super) struct RequestAnalysis {
     is_fresh: bool,
     /// The most requested key of the phase that was analysed last.
     hottest: Option<u64>,
-    /// The traffic of the key spaces, if the plan has `traffic` phases.
-    pub(super) key_traffic: Option<KeyTraffic>,
-    /// The cycle of the phase that is analysed next, if it has one.
-    pub(super) cycle: Option<Cycle>,
 }
 
 impl RequestAnalysis {
@@ -70,8 +66,6 @@ impl RequestAnalysis {
             made: ExistingKeys::none(keys),
             is_fresh: true,
             hottest: None,
-            key_traffic: None,
-            cycle: None,
         };
         if held.before {
             drawing.assume_all_present();
@@ -199,10 +193,7 @@ impl RequestAnalysis {
     ) -> (Vec<u64>, traffic::belady::Ideal) {
         let (mut counts, mut best) = (vec![0; self.keys], traffic::belady::Ideal::default());
         let fills = self.cache(traffic).fills;
-        for (key, used) in
-            RegeneratedRequests::with_key_traffic(traffic, self.key_traffic.as_ref(), taken)
-                .following(self.cycle.as_ref(), traffic)
-        {
+        for (key, used) in RegeneratedRequests::of(traffic, taken) {
             let Some(count) = counts.get_mut(key as usize) else {
                 continue;
             };
@@ -216,12 +207,7 @@ impl RequestAnalysis {
 
     fn optimal_hits(&mut self, traffic: &PhaseTraffic<'_>, taken: &[u64]) -> Option<Ideal> {
         let cache = self.cache(traffic);
-        let of_keys = self.key_traffic.as_ref();
-        let uses = || {
-            RegeneratedRequests::with_key_traffic(traffic, of_keys, taken)
-                .following(self.cycle.as_ref(), traffic)
-                .filter_map(numbered)
-        };
+        let uses = || RegeneratedRequests::of(traffic, taken).filter_map(numbered);
         let best = optimal_hits(uses, self.keys, cache, &mut self.made);
         self.best(best, self.keys)
     }

@@ -39,13 +39,13 @@ mod written_keys;
 
 use crate::model::host;
 use crate::requests::check_traces::{Look, look};
-use std::borrow::Cow;
 use std::time::Instant;
 
 pub(crate) use crate::load::loadgen::latency_buckets::LatencyBuckets;
 pub(crate) use crate::load::loadgen::{PhaseProgress, StopFlag};
-pub use observer::{Event, NoObserver, Observer, PhaseLength, Progress};
-pub use threads::threads;
+pub(crate) use observer::{Event, NoObserver, Observer};
+pub use observer::{PhaseLength, Progress};
+pub(crate) use threads::threads;
 
 use crate::load::origin::Origin;
 use crate::load::parts::Meeting;
@@ -53,13 +53,13 @@ use crate::load::targets;
 use crate::load::targets::{Reservation, TargetError};
 use crate::model::plan::{Capacity, Plan};
 use crate::model::recording::records::{
-    Doubt, Outcome, Recording, Repetition, SCHEMA, Server, VariantRecord,
+    Outcome, Recording, Repetition, SCHEMA, Server, VariantRecord,
 };
+use crate::model::recording::warning::Warning;
 use crate::requests::workload;
 use crate::verdicts::gate::expectations;
 use own_plans::OwnPlans;
 use repetition::End;
-use warnings::Warning;
 
 /// Why a run gives no recording. Each message says what the user can do.
 #[derive(Debug, thiserror::Error)]
@@ -89,7 +89,7 @@ pub enum RunError {
 ///
 /// Only before the first measurement. Later errors and interrupts end the run, and the recording says so with
 /// `Outcome::Failed` or `Outcome::Interrupted`.
-pub fn run(
+pub(crate) fn run(
     plan: &Plan,
     command: Vec<String>,
     observer: &mut dyn Observer,
@@ -104,7 +104,7 @@ pub fn run(
 /// # Errors
 ///
 /// See [`run`].
-pub fn run_part(
+pub(crate) fn run_part(
     plan: &Plan,
     command: Vec<String>,
     observer: &mut dyn Observer,
@@ -122,13 +122,12 @@ pub fn run_part(
         scale::refuse(plan, "a run in parts")?;
     }
     let (plan, scaled) = &scale::to_server(plan.clone(), observer, interrupt)?;
-    let plans: Vec<Plan> = plan.own_plans().into_iter().map(Cow::into_owned).collect();
     let started_at = jiff::Timestamp::now().to_string();
     let mut run = Run::new(plan, observer, interrupt);
-    run.own_plans = OwnPlans::new(plan.matrix(), &plans);
+    run.own_plans = OwnPlans::new(plan.matrix().clone(), plan.own_plans());
     run.parts = parts;
     run.warn(look.remarks);
-    run.warn(scaled.iter().map(|text| warnings::remark(text)));
+    run.warn(scaled.iter().map(|text| Warning::remark(text)));
     let outcome = run.run_all_variants();
     run.warn(targets::take_unrestored());
     run.tell_pages();
@@ -167,11 +166,10 @@ pub fn run_part(
         parts: parts.unwrap_or_default(),
         variants: run.variants,
         warnings: run.warnings,
-        doubts: run.doubts,
+        servers,
         merged: Vec::new(),
     };
-    recording.set_servers(&servers);
-    recording.sum_up_warnings(&run.warned_in);
+    recording.sum_up_warnings();
     Ok(recording.masked())
 }
 
@@ -180,7 +178,7 @@ fn resolve(plan: &Plan, look: &Look, interrupt: &StopFlag) -> Result<Plan, RunEr
     let mut plan = plan.clone();
     plan.try_change_all(|own| {
         let resolved = own_data::resolve(detect_cluster::resolve(own, interrupt)?, interrupt)?;
-        *own = look.clone().within(resolved.into_owned());
+        *own = look.clone().add_to(resolved.into_owned());
         Ok(())
     })?;
     Ok(plan)
@@ -220,11 +218,7 @@ struct Run<'a> {
     /// The `maxmemory` setting for all variants of the current plan in bytes; `None` if the plan sets no capacity.
     maxmemory_bytes: Option<u64>,
     variants: Vec<VariantRecord>,
-    warnings: Vec<String>,
-    /// The metrics that each warning makes unreliable.
-    doubts: Vec<Doubt>,
-    /// The index of a warning with each repetition in which it arose.
-    warned_in: Vec<(usize, usize)>,
+    warnings: Vec<Warning>,
     pages: pages::PageLog,
 }
 
@@ -248,8 +242,6 @@ impl<'a> Run<'a> {
             maxmemory_bytes: None,
             variants: variants.collect(),
             warnings: Vec::new(),
-            doubts: Vec::new(),
-            warned_in: Vec::new(),
             pages: pages::PageLog::default(),
         }
     }
@@ -303,12 +295,7 @@ impl<'a> Run<'a> {
         self.note_pages_before()?;
         let reservation = targets::reserve(&self.all_plans(), self.interrupt);
         let reservation = reservation.map_err(|error| self.stop(error))?;
-        self.warn(
-            reservation
-                .remarks
-                .iter()
-                .map(|text| warnings::remark(text)),
-        );
+        self.warn(reservation.remarks.iter().map(|text| Warning::remark(text)));
         self.with_each_plan(|run| {
             run.warn(workload::warnings(run.plan));
             run.set_memory_limit()
@@ -363,25 +350,25 @@ impl<'a> Run<'a> {
     /// Sends new warnings to the observer and adds them to the recording.
     fn warn<W: Into<Warning>>(&mut self, warnings: impl IntoIterator<Item = W>) {
         for warning in warnings {
-            let Warning { text, doubt } = warning.into();
-            let known = self.warnings.iter().position(|one| *one == text);
+            let warning: Warning = warning.into();
+            let known = self
+                .warnings
+                .iter()
+                .position(|one| one.has_sentence_of(&warning));
             let index = known.unwrap_or_else(|| {
-                self.observer.on(Event::Warning(&text));
-                self.warnings.push(text);
+                self.observer.on(Event::Warning(&warning.to_string()));
+                self.warnings.push(Warning {
+                    concerns: Vec::new(),
+                    ..warning.clone()
+                });
                 self.warnings.len() - 1
             });
+            let kept = &mut self.warnings[index];
+            kept.add_concerns(&warning);
             // Other parts send all their warnings so far after each repetition.
             let begun = self.begun.checked_sub(1).filter(|_| self.parts.is_none());
             let repetition = begun.map(|begun| begun as usize / self.plan.variants.len().max(1));
-            self.warned_in
-                .extend(repetition.map(|number| (index, number)));
-            let doubt = Doubt {
-                warning: index,
-                ..doubt
-            };
-            if !self.doubts.contains(&doubt) {
-                self.doubts.push(doubt);
-            }
+            (kept.places.iter_mut()).for_each(|place| place.repetitions.extend(repetition));
         }
     }
 

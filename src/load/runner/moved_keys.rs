@@ -22,7 +22,11 @@ impl Placement {
     /// Returns the placement at the start of the `phases` with these indices, if one of their events moves keys.
     pub(super) fn before(plan: &Plan, phases: Range<usize>, access: &Access) -> Option<Self> {
         let moves = |event: &Event| {
-            phases.contains(&event.phase) && matches!(event.deed, ClusterAction::MigrateSlots(_))
+            phases.contains(&event.phase)
+                && matches!(
+                    event.deed,
+                    ClusterAction::MigrateSlots(_) | ClusterAction::Resize(_)
+                )
         };
         // The names of a trace's keys are unknown.
         let is_known = plan.loads().all(|load| load.recorded.is_none());

@@ -44,7 +44,7 @@ pub(crate) struct Needs {
 
 impl Needs {
     pub(crate) fn of(plan: &Plan) -> Self {
-        let each = plan.own_plans().into_iter().map(|own| Self::of_one(&own));
+        let each = plan.own_plans().iter().map(Self::of_one);
         let largest = each.max_by_key(|needs| (needs.memory_bytes, needs.server_bytes));
         largest.unwrap_or_else(|| Self::of_one(plan))
     }
@@ -128,7 +128,7 @@ fn requests(load: &Load) -> f64 {
         .count()
         .map_or(f64::INFINITY, |count| count as f64);
     if let Some(recorded) = &load.recorded {
-        let files = traces::paths(recorded).into_iter();
+        let files = recorded.files.iter().map(std::path::PathBuf::as_path);
         let bytes: u64 = files.filter_map(|file| traces::size(file).ok()).sum();
         // Few traces have less than 8 bytes for a request, even compressed.
         return count.min(bytes as f64 / 8.0);
@@ -251,7 +251,7 @@ fn row_bytes(plan: &Plan, keys: Keys) -> f64 {
     // Nine separators, and a digit each for the repetition, `written`, `touches` and `present`.
     let plain = label + key + rank + 13.0;
     // What repeats from row to row takes next to no room in a compressed file.
-    match plan.survival_csv() {
+    match plan.survival_csv {
         SurvivalCsv::Plain => plain,
         SurvivalCsv::Gzip => 6.0 + 0.5 * rank,
         SurvivalCsv::Zstd if ranks_are_even(plan) => 2.0,

@@ -3,6 +3,7 @@
 use super::moved_keys::Placement;
 use crate::load::targets::{ReplicaLag, RunningTarget};
 use crate::model::plan::{KeySpace, Phase, Plan};
+use crate::model::recording::counts::{Lag, Portion};
 use crate::model::recording::records::Repetition;
 
 pub(super) struct NodeFigures {
@@ -36,10 +37,10 @@ impl NodeFigures {
         let moved = self.placement.map(|before| before.moved_since(keys));
         for record in repetition.phases.iter_mut().skip(self.first) {
             if let Some(moved) = moved {
-                record.set_moved_keys(moved);
+                record.moved_keys = Some(Portion::of(moved));
             }
             if let Some(lag) = lag {
-                record.set_replica_lag(lag);
+                record.replica_lag = Some(Lag::new(lag.0, lag.1));
             }
         }
     }

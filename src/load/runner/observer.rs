@@ -4,7 +4,7 @@ use crate::load::loadgen::PhaseProgress;
 use crate::model::recording::records::{PhaseRecord, Server, SurvivalRecord};
 
 /// Receives the events of a run, for example to show the progress.
-pub trait Observer {
+pub(crate) trait Observer {
     /// Handles an event. This method is called on the thread that called [`super::run`]. The load runs on other
     /// threads, so a slow observer does not slow it down.
     fn on(&mut self, event: Event<'_>);
@@ -16,7 +16,7 @@ pub trait Observer {
 
 /// An observer that ignores all events.
 #[derive(Debug, Clone, Copy, Default)]
-pub struct NoObserver;
+pub(crate) struct NoObserver;
 
 impl Observer for NoObserver {
     fn on(&mut self, _event: Event<'_>) {}
@@ -24,7 +24,7 @@ impl Observer for NoObserver {
 
 /// An event of a run.
 #[derive(Debug, Clone, Copy)]
-pub enum Event<'a> {
+pub(crate) enum Event<'a> {
     /// The first server of the run is ready.
     Connected {
         /// The name, version and configuration of the server.

@@ -26,7 +26,7 @@ impl OwnRemovals {
     /// `age` is the time since the start of the repetition. The result is none if the requests may have removed any number of keys, as
     /// those of a trace or a script.
     pub(super) fn of(plan: &Plan, repetition: &Repetition, age: Duration) -> Option<Self> {
-        let has_sequences = (plan.all_phase_options()).any(|options| !options.commands.is_empty());
+        let has_sequences = plan.loads().any(|load| load.has_sequences());
         if has_sequences || plan.application.is_some() {
             return None;
         }
@@ -62,7 +62,7 @@ impl OwnRemovals {
             own.unnoticed += refused * u64::from(widest.unwrap_or(1));
             own.may_expire |= may_expire(load, age);
         }
-        own.may_expire |= plan.key_traffic().is_some();
+        own.may_expire |= plan.key_traffic.is_some();
         Some(own)
     }
 }
@@ -97,7 +97,6 @@ fn may_expire(load: &Load, age: Duration) -> bool {
 /// Returns keys that the server has acknowledged writes of, as far as the requests can be generated again. Each of the `phases` comes
 /// with the number of requests of each of its workers.
 pub(super) fn acknowledged_keys<'a>(
-    plan: &Plan,
     repetition: &Repetition,
     phases: impl Iterator<Item = (PhaseTraffic<'a>, &'a [u64])>,
 ) -> KeyNumbers {
@@ -116,5 +115,5 @@ pub(super) fn acknowledged_keys<'a>(
             && operations.iter().all(writes_or_only_reads)
             && is_regenerated(traffic, taken)
     };
-    written_keys(plan, phases.filter(is_certain)).unwrap_or_default()
+    written_keys(phases.filter(is_certain)).unwrap_or_default()
 }

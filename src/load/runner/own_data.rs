@@ -21,16 +21,16 @@ pub(super) fn resolve<'a>(
     mut plan: Cow<'a, Plan>,
     interrupt: &StopFlag,
 ) -> Result<Cow<'a, Plan>, RunError> {
-    if !plan.value_options().files.is_empty() {
+    if !plan.value_options.files.is_empty() {
         describe_value_files(plan.to_mut()).map_err(RunError::Trace)?;
     }
-    let Some(ExistingKeys::Found(search)) = plan.existing_keys() else {
+    let Some(ExistingKeys::Found(search)) = plan.existing_keys.clone() else {
         return Ok(plan);
     };
     let find = || {
         targets::permit(&plan)?;
         let mut server =
-            RunningTarget::start(&plan, &plan.target, &plan.directives, plan.seed, interrupt)?;
+            RunningTarget::launch(&plan, &plan.target, &plan.directives, plan.seed, interrupt)?;
         server.find_keys(&search, plan.keys.count, interrupt)
     };
     let names = find().map_err(|error: TargetError| match error {
@@ -61,7 +61,7 @@ pub(super) fn resolve<'a>(
 
 /// Gives the plan the sizes of the values in its files, from which the memory of a run is estimated, and a hash of their contents.
 pub(crate) fn describe_value_files(plan: &mut Plan) -> Result<(), String> {
-    let mut options = plan.value_options();
+    let mut options = plan.value_options.clone();
     for file in &mut options.files {
         let values = value_file::read(file)?;
         let sized = Values::Sized(GeneratedValues::of(sizes(&values)));
@@ -81,7 +81,7 @@ pub(crate) fn describe_value_files(plan: &mut Plan) -> Result<(), String> {
             None => plan.values = sized,
         }
     }
-    plan.keep_value_options(&options);
+    plan.value_options = options;
     Ok(())
 }
 

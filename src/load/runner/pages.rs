@@ -1,13 +1,13 @@
 //! Tells which pages of a running memcached were of no use to the variants, and which ones the run leaves in their slab classes.
 
 use super::repetition::RepetitionState;
-use super::warnings::{OFF, Warning, remark};
+use super::warnings::OFF;
 use super::{Run, RunEnd};
 use crate::load::loadgen::StopFlag;
 use crate::load::targets::memcached::pages::{IdlePages, Pages};
 use crate::model::plan::Endpoint;
 use crate::model::recording::records::FigureKind;
-use crate::model::recording::unequal_starts::UNEQUAL_STARTS;
+use crate::model::recording::warning::{Kind, Warning};
 use crate::model::stats::format;
 
 /// More size classes than these are counted instead of named.
@@ -45,7 +45,7 @@ impl Run<'_> {
             let servers = plan.target.endpoint().map(Endpoint::each_server);
             for server in servers.into_iter().flatten() {
                 let is_same = |(known, _): &(Endpoint, Pages)| {
-                    known.first_address() == server.first_address()
+                    known.address.clone() == server.address.clone()
                 };
                 if !self.pages.servers.iter().any(is_same) {
                     let pages = Pages::at(&server, &plan.timeouts, self.interrupt);
@@ -100,18 +100,20 @@ fn about_idle_pages(starts: &[Start]) -> Option<Warning> {
     );
     let is_compared = starts.iter().any(|one| one.label != best.label);
     if is_compared && worst.lacks_more_than(best.pages.idle) {
-        return Some(Warning::from(format!(
-            "{UNEQUAL_STARTS}, so none is ranked. With `{}`, {lack}; with `{}` they held {}. {CURE}",
-            worst.label,
-            best.label,
-            format::count(best.pages.idle)
-        )));
+        return Some(Warning::new(
+            Kind::UnequalStarts,
+            format!(
+                "the variants did not start with the same free memory, so none is ranked. With `{}`, {lack}; with `{}` they held {}. {CURE}",
+                worst.label,
+                best.label,
+                format::count(best.pages.idle)
+            ),
+        ));
     }
-    let mut warning = Warning::from(format!(
+    let warning = Warning::from(format!(
         "{lack}, so it kept fewer keys than a new server would. {CURE}"
     ));
-    warning.doubt.figures = vec![FigureKind::Keys];
-    Some(warning)
+    Some(warning.spoiling(&[FigureKind::Keys]))
 }
 
 /// `left` has the chunk size and the number of pages of each class.
@@ -127,7 +129,7 @@ fn about_left_pages(server: &Endpoint, left: &[(u64, u64)]) -> Option<Warning> {
         }
     };
     (count > 0).then(|| {
-        remark(&format!(
+        Warning::remark(&format!(
             "the run leaves {} of 1 MiB on {server} empty, but reserved for items of {sizes}, so items of other sizes are evicted that much earlier. {why}",
             pages(count)
         ))

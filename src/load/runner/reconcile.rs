@@ -6,9 +6,10 @@
 use super::Run;
 use super::own_count::{OwnRemovals, acknowledged_keys};
 use super::repetition::RepetitionState;
-use super::warnings::{OFF, Warning, about_keys, remark};
+use super::warnings::{OFF, about_keys};
 use crate::load::targets::Removals;
 use crate::model::recording::records::Repetition;
+use crate::model::recording::warning::{Kind, Warning};
 use crate::model::stats::format;
 
 const AGAIN: &str = "The hit ratio and the survival are too low; run the workload again when nobody else changes the server";
@@ -100,7 +101,7 @@ impl Run<'_> {
         let Some(phases) = self.generated_phases(state) else {
             return Some((0, now));
         };
-        let written = acknowledged_keys(self.plan, &state.repetition, phases.into_iter());
+        let written = acknowledged_keys(&state.repetition, phases.into_iter());
         let account = Account::of(own, &state.repetition, before, &now);
         // Keys that an earlier run has kept are written again, and do not add to the count.
         let others = if state.had_keys { 0 } else { before.keys };
@@ -121,15 +122,22 @@ fn settle(
     repetition: &mut Repetition,
     (label, is_external): (&str, bool),
 ) -> Option<Warning> {
-    let doubt = |text: String| about_keys(label, vec![format!("`{label}`: {text}")]).pop();
+    let doubt = |kind, text| about_keys(kind, label, Some(text));
     let unexplained = gone.saturating_sub(account.explained());
     let (count, all) = (format::count(unexplained), format::count(gone));
     if let Some(incident) = account.incident {
-        return doubt(match unexplained {
-            0 => format!(
-                "{incident}, which may have cost hits and keys. Run the workload again when nobody else changes the server"
-            ),
-            _ => format!("{incident}, and {all} written keys are gone. {AGAIN}"),
+        let warning = doubt(
+            Kind::Incident,
+            match unexplained {
+                0 => format!(
+                    "{incident}, which may have cost hits and keys. Run the workload again when nobody else changes the server"
+                ),
+                _ => format!("{incident}, and {all} written keys are gone. {AGAIN}"),
+            },
+        );
+        return Some(Warning {
+            subject: incident.to_string(),
+            ..warning?
         });
     }
     // Servers update some counters a little later than they remove the keys.
@@ -137,21 +145,29 @@ fn settle(
         return None;
     }
     if account.foreign_deletions > 0 {
-        return doubt(format!(
-            "other clients sent commands that delete keys, and {count} written keys are gone that were neither evicted nor expired. {AGAIN}"
-        ));
+        return doubt(
+            Kind::ForeignDeletions,
+            format!(
+                "other clients sent commands that delete keys, and {count} written keys are gone that were neither evicted nor expired. {AGAIN}"
+            ),
+        );
     }
     let mut phases = repetition.phases.iter();
     let is_undisturbed = phases.all(|phase| phase.errors.is_empty() && phase.reconnects == 0);
     let must_be_evictions = is_undisturbed && !account.own.may_expire;
     if must_be_evictions && account.evicted > 0 {
         repetition.samples.last_mut()?.evicted_keys = account.evicted + unexplained;
-        return Some(remark(&format!(
-            "`{label}`: the server counts only {} evictions, but {all} written keys are gone, so the results count {} keys as evicted, \
+        let text = format!(
+            "the server counts only {} evictions, but {all} written keys are gone, so the results count {} keys as evicted, \
              at the end of the run. If keys were written again after their eviction, there were more",
             format::count(account.evicted),
             format::count(account.evicted + unexplained)
-        )));
+        );
+        return Some(
+            Warning::new(Kind::UncountedEvictions, text)
+                .at(label, None)
+                .spoiling(&[]),
+        );
     }
     if must_be_evictions && is_external {
         // Without samples, the results have no number of evicted keys instead of 0. They have no memory either, which is too high a
@@ -163,15 +179,18 @@ fn settle(
             }
             None => "the 0 evictions in the results may be wrong",
         };
-        return Some(remark(&format!(
+        return Some(Warning::remark(&format!(
             "{all} written keys are gone, but the server reports no evictions in INFO, so {so}. Look for them in the monitoring of the \
              service, unless another client has deleted the keys"
         )));
     }
-    doubt(format!(
-        "the server's counts of evicted and expired keys are too low, or it has lost keys in another way: they do not explain {count} of \
+    doubt(
+        Kind::LostKeys,
+        format!(
+            "the server's counts of evicted and expired keys are too low, or it has lost keys in another way: they do not explain {count} of \
          the {all} written keys that are gone. Look for a failover or an error in its log"
-    ))
+        ),
+    )
 }
 
 #[cfg(test)]

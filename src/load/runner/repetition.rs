@@ -31,8 +31,8 @@ use crate::load::loadgen::applied_writes::AppliedWrites;
 use crate::load::loadgen::replay::Databases;
 use crate::load::loadgen::server_address::Peer;
 use crate::load::loadgen::{
-    Job, KeyHistory, Limits, LoadError, PhaseProgress, PhaseResult, PlanDetails, Share,
-    StoredValue, SubscriberShare, TraceReplay, run_with_details,
+    Job, KeyHistory, Limits, LoadError, PhaseProgress, PhaseResult, Share, StoredValue,
+    SubscriberShare, TraceReplay, run_share,
 };
 use crate::load::read_back::applied_writes;
 use crate::load::read_back::lost_writes;
@@ -43,7 +43,10 @@ use crate::model::plan::{
     Action, Capacity, Client, CountingKey, Directive, KeySpace, Load, Operation, Phase, PhaseEnd,
     Plan, Threads, TraceFormat,
 };
+use crate::model::recording::counts::Portion;
 use crate::model::recording::records::{PhaseRecord, Repetition, Sample};
+use crate::model::recording::warning::{Kind, Warning};
+use crate::requests::phase::own_data::OwnData;
 use crate::requests::phase::phase_traffic::PhaseTraffic;
 use crate::requests::traces;
 use crate::requests::traffic::rng::derive;
@@ -161,7 +164,7 @@ impl Run<'_> {
     /// Tells an external server's cleanup which keys were written, if they are known.
     fn note_written_keys(&self, state: &mut RepetitionState) {
         let phases = self.generated_phases(state);
-        if let Some(keys) = phases.and_then(|phases| written_keys(self.plan, phases.into_iter())) {
+        if let Some(keys) = phases.and_then(|phases| written_keys(phases.into_iter())) {
             state.server.note_written(keys);
         }
     }
@@ -174,9 +177,8 @@ impl Run<'_> {
     ) -> Option<Vec<(PhaseTraffic<'s>, &'s [u64])>> {
         let is_counted =
             !state.has_uncounted && self.parts.is_none() && state.application.is_none();
-        let has_sequences =
-            (self.plan.all_phase_options()).any(|options| !options.commands.is_empty());
-        let is_regenerated = self.plan.key_traffic().is_none()
+        let has_sequences = self.plan.loads().any(Load::has_sequences);
+        let is_regenerated = self.plan.key_traffic.is_none()
             && !has_sequences
             && self.plan.searches().next().is_none();
         if !is_counted || !self.plan.target.is_external() || !is_regenerated {
@@ -208,7 +210,7 @@ impl Run<'_> {
         let seed = derive(self.plan.seed, &[SERVER_DRAWS, u64::from(number)]);
         let target = self.plan.target_of(self.plan.variants.get(variant));
         let mut server =
-            RunningTarget::start(self.plan, &target, &directives, seed, self.interrupt)
+            RunningTarget::launch(self.plan, &target, &directives, seed, self.interrupt)
                 .map_err(|error| self.stop(error))?;
         (server.list_keys(key_names::of(self.plan), self.interrupt))
             .and_then(|()| self.guard(&mut server))
@@ -217,7 +219,7 @@ impl Run<'_> {
         let had_keys = server.may_have_keys();
         if self.server.is_none() {
             let mut described = server
-                .describe(&self.plan.target)
+                .identify(&self.plan.target)
                 .map_err(|error| self.stop(error))?;
             described.target = self.plan.target_name();
             self.observer.on(Event::Connected { server: &described });
@@ -226,7 +228,7 @@ impl Run<'_> {
             self.warn(untold);
         } else if target.is_spawned() {
             // Redis allocates 24 KB at the first use of a command, which would leave less room for keys only in the first variant.
-            (server.describe(&self.plan.target)).map_err(|error| self.stop(error))?;
+            (server.identify(&self.plan.target)).map_err(|error| self.stop(error))?;
         }
         let label = self.label(variant);
         self.observer.on(Event::RepetitionBegan {
@@ -322,8 +324,9 @@ impl Run<'_> {
         if run_with_sampling.is_incomplete && state.may_evict {
             let label = self.label(state.variant);
             self.warn(warnings::about_keys(
+                Kind::CountersReset,
                 &label,
-                vec![warnings::counters_reset(&label)],
+                Some(warnings::counters_reset()),
             ));
         }
         self.look_at_clock(state, began_s);
@@ -427,7 +430,7 @@ impl Run<'_> {
             applied_writes.begin_group(index);
         }
         if let (Some(search), Some(load)) = (self.plan.search(&first.name), first.load()) {
-            return self.search(state, index, load, &search);
+            return self.search(state, index, load, search);
         }
         if matches!(self.plan.capacity, Capacity::Keys(_)) && !self.plan.target.is_embedded() {
             // Redis 7 frees the buffer of an idle connection, which would make room for more keys than in the calibration. A
@@ -470,8 +473,9 @@ impl Run<'_> {
             let phases = (&mut state.repetition, index);
             let told = reads.correct(&mut state.server, phases, (&fields, &self.plan.keys));
             self.warn(warnings::about_keys(
+                Kind::UnclearReads,
                 &self.label(state.variant),
-                told.into_iter().collect(),
+                told,
             ));
         }
         self.note_other_subscribers(state, index);
@@ -491,7 +495,7 @@ impl Run<'_> {
             return Ok(());
         };
         let mut record = to_recording::phase(&phase.name, load, &self.plan.keys, &driven, seen);
-        record.set_left_out(state.left_out.pop_front().flatten());
+        record.left_out = state.left_out.pop_front().flatten().map(Portion::of);
         let intervals = &driven.measured.intervals;
         state.repetition.timeline.extend(to_recording::timeline(
             index,
@@ -538,7 +542,11 @@ impl Run<'_> {
         let replays = jobs.iter().map(replaying).collect::<Result<Vec<_>, _>>()?;
         (replays.iter().flatten()).for_each(|replay| replay.share(&state.databases));
         let mut untimed = read_traces(&mut jobs, &replays, self.plan.nominal_rate);
-        let (is_first, details) = (self.is_first(), PlanDetails::of(self.plan)?);
+        let (is_first, data) = (
+            self.is_first(),
+            OwnData::of(self.plan).map_err(LoadError::Trace)?,
+        );
+        jobs.iter_mut().for_each(|job| job.data.clone_from(&data));
         let publishes = phases.iter().any(Phase::publishes);
         let parts = self.parts.as_deref_mut().filter(|_| publishes);
         let place = (self.begun, index);
@@ -570,8 +578,7 @@ impl Run<'_> {
             .map(|control| of_cluster(self.plan, control, events));
         let events = events.unwrap_or_default();
         let (driven, mut done, missed) = with_events(events, state.origin, |started| {
-            let sent = (jobs.as_slice(), &details);
-            run_with_details(sent, known, share, self.interrupt, started, &mut progress)
+            run_share(&jobs, known, share, self.interrupt, started, &mut progress)
         });
         let start = others.as_ref().and_then(OtherParts::start);
         if let Some(slot_load) = &mut slot_load {
@@ -605,7 +612,7 @@ impl Run<'_> {
 
     /// Computes for every phase how its requests were distributed over keys, and the optimal hit ratio.
     fn analyse_requests(&self, state: &mut RepetitionState) {
-        if self.plan.has(crate::model::plan::Choice::NoKeyStatistics) {
+        if !self.plan.key_statistics {
             return;
         }
         let held = Held {
@@ -613,7 +620,6 @@ impl Run<'_> {
             before: state.had_keys,
         };
         let mut drawing = RequestAnalysis::new(held, self.plan.keys.count);
-        drawing.key_traffic = self.plan.key_traffic();
         for (index, phase) in self.plan.phases.iter().enumerate() {
             // Only the requests of one trial are counted.
             if self.plan.search(&phase.name).is_some() {
@@ -621,9 +627,8 @@ impl Run<'_> {
                 continue;
             }
             // The keys of a sequence depend on more than its first command, so they cannot be generated again.
-            let has_unknown_keys = !self.plan.phase_options(index).commands.is_empty()
+            let has_unknown_keys = phase.load().is_some_and(Load::has_sequences)
                 || phase.load().is_some_and(has_other_keys);
-            drawing.cycle = self.plan.cycle(index);
             if phase.beside
                 || has_unknown_keys
                 || self
@@ -799,12 +804,9 @@ impl Run<'_> {
         if let Capacity::Keys(wanted) = self.plan.capacity {
             let label = self.label(state.variant);
             let samples = &state.repetition.samples;
-            self.warn(warnings::unexpected_key_count(
-                &label,
-                wanted,
-                self.plan.capacity_tolerance,
-                samples,
-            ));
+            let told =
+                warnings::unexpected_key_count(wanted, self.plan.capacity_tolerance, samples);
+            self.warn(told.map(|text| Warning::new(Kind::KeyCount, text).at(&label, None)));
             return;
         }
         if limit == 0 {
@@ -813,11 +815,10 @@ impl Run<'_> {
         // A server that does not answer is reported elsewhere.
         if let Ok(info) = state.server.control().info() {
             let label = self.label(state.variant);
-            self.warn(warnings::little_memory_for_keys(
-                &label,
-                limit,
-                MemoryOverhead::of(&info),
-            ));
+            let told = warnings::little_memory_for_keys(limit, MemoryOverhead::of(&info));
+            self.warn(
+                told.map(|text| Warning::new(Kind::LittleMemoryForKeys, text).at(&label, None)),
+            );
         }
     }
 
@@ -836,15 +837,15 @@ impl Run<'_> {
             .as_ref()
             .and_then(|server| server.configuration.get(POLICY));
         let label = self.label(state.variant);
-        let told = warnings::unchosen_policy(&label, policy, &self.plan.target);
-        self.warn(warnings::about_keys(&label, told.into_iter().collect()));
+        let told = warnings::unchosen_policy(policy, &self.plan.target);
+        self.warn(warnings::about_keys(Kind::UnchosenPolicy, &label, told));
     }
 
     /// Warns if the server could not track accesses to its keys because it was saving them in the background.
     fn look_at_saves(&mut self, state: &mut RepetitionState, before: &[Info]) {
         let (label, after) = (self.label(state.variant), info_if_evicting(state));
-        let told = warnings::saved(&label, before, &after);
-        self.warn(warnings::about_keys(&label, told.into_iter().collect()));
+        let told = warnings::saved(before, &after);
+        self.warn(warnings::about_keys(Kind::SavedMeanwhile, &label, told));
     }
 
     /// Says where the results depend on an assumed rate. A gate can still compare them, because both runs assume the same.
@@ -852,7 +853,7 @@ impl Run<'_> {
         let variant = self.plan.variants.get(state.variant);
         if let (Some(variant), Some(rate)) = (variant, self.plan.nominal_rate) {
             let effects = assumed_rate::effects(self.plan, variant, &state.repetition, rate);
-            self.warn(effects.iter().map(|text| warnings::remark(text)));
+            self.warn(effects.iter().map(|text| Warning::remark(text)));
         }
     }
 
@@ -884,8 +885,7 @@ impl Run<'_> {
             wall_s: (began_s, unix_s()),
         }
         .warnings();
-        let label = self.label(state.variant);
-        self.warn(warnings::about_keys(&label, warnings));
+        self.warn(warnings);
     }
 
     /// Warns about events that did not happen, because their phases ended before.
@@ -1020,6 +1020,7 @@ pub(super) fn job<'a>(
     // With the keys of an earlier trial, a trial would have too many hits.
     let draws = u64::from(state.number) + (state.trial << 32);
     Job {
+        data: Default::default(),
         access: state.server.access(),
         traffic: PhaseTraffic::of(plan, load, index, draws, workers),
         replay: None,
@@ -1027,7 +1028,7 @@ pub(super) fn job<'a>(
         limits: Limits::of(&plan.timeouts),
         origin: state.origin,
         subscribers: state.subscribers,
-        virtual_time: state.server.virtual_time(plan),
+        virtual_time: state.server.virtual_time_of(plan),
     }
 }
 
@@ -1109,7 +1110,7 @@ pub(super) fn replaying(job: &Job<'_>) -> Result<Option<TraceReplay>, LoadError>
     };
     let trace = traces::open(recorded).map_err(LoadError::Trace)?;
     let has_times = job.virtual_time.is_some() && traces::has_times(recorded);
-    Ok(Some(TraceReplay::new(trace, recorded, job, has_times)))
+    Ok(Some(TraceReplay::of(trace, recorded, job, has_times)))
 }
 
 fn unix_s() -> u64 {

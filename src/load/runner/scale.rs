@@ -39,7 +39,7 @@ pub(super) fn to_server(
     }
     observer.on_step("writing keys until the server is full");
     let changed = plan.try_change_all(|own| {
-        let remark = own.scaling().map(|scaling| scale(own, scaling, interrupt));
+        let remark = own.scaling.map(|scaling| scale(own, scaling, interrupt));
         remarks.extend(remark.transpose()?);
         Ok::<(), TargetError>(())
     });
@@ -52,7 +52,7 @@ pub(super) fn to_server(
 }
 
 fn is_wanted(plan: &Plan) -> bool {
-    plan.own_plans().iter().any(|own| own.scaling().is_some())
+    plan.own_plans().iter().any(|own| own.scaling.is_some())
 }
 
 fn scale(plan: &mut Plan, scaling: Scaling, interrupt: &StopFlag) -> Result<String, TargetError> {
@@ -60,7 +60,7 @@ fn scale(plan: &mut Plan, scaling: Scaling, interrupt: &StopFlag) -> Result<Stri
     free_memory::check(plan, interrupt)?;
     let _reservation = targets::reserve(&[&*plan], interrupt)?;
     let mut server =
-        RunningTarget::start(plan, &plan.target, &plan.directives, plan.seed, interrupt)?;
+        RunningTarget::launch(plan, &plan.target, &plan.directives, plan.seed, interrupt)?;
     free_memory::guard(plan, &mut server, 1, interrupt)?;
     server
         .check_same_policy()

@@ -6,7 +6,7 @@ use crate::model::plan::{Plan, Target, Threads};
 
 /// Returns the number of threads on which the clients of `plan` run.
 #[must_use]
-pub fn threads(plan: &Plan) -> u64 {
+pub(crate) fn threads(plan: &Plan) -> u64 {
     let cores = available_parallelism().map_or(1, |cores| cores.get() as u64);
     match plan.threads {
         Threads::Fixed(count) => u64::from(count),

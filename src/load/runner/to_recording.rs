@@ -11,7 +11,7 @@ use crate::load::loadgen::counters::{Measured, MeasuredKind};
 use crate::load::loadgen::timeline::Intervals;
 use crate::load::targets::{CpuTimes, RunningTarget};
 use crate::model::plan::{KeySpace, Load, Rate};
-use crate::model::recording::later_fields::{Bytes, Transactions};
+use crate::model::recording::counts::{Bytes, Transactions};
 use crate::model::recording::records::reads_by_space;
 use crate::model::recording::records::{
     ClusterRecord, FanOutRecord, Interval, Latency, PhaseRecord,
@@ -134,27 +134,28 @@ pub(super) fn phase(
         reconnects: driven.reconnects,
         cluster: seen.cluster,
         server_cpu_s: seen.server_cpu_s,
-        drawn: None,
+        missing_fields: measured.fields.missing,
+        ..PhaseRecord::default()
     };
-    record.set_missing_fields(measured.fields.missing);
     add_totals(&mut record, &measured.totals, load);
     record
 }
 
 fn add_totals(record: &mut PhaseRecord, totals: &Totals, load: &Load) {
     let (count, aborts) = (totals.transactions, totals.aborts);
-    record.set_transactions(
-        load.has_transactions()
-            .then_some(Transactions { count, aborts }),
-    );
-    record.set_value_bytes(totals.value_bytes);
+    record.transactions = load
+        .has_transactions()
+        .then_some(Transactions { count, aborts });
+    record.value_bytes = Some(totals.value_bytes).filter(|bytes| *bytes != Default::default());
     let Some(sockets) = &totals.sockets else {
         return;
     };
     let (sent, received) = (sockets.sent, sockets.received);
-    record.set_bytes(Some(Bytes { sent, received }));
+    record.bytes = Some(Bytes { sent, received });
     if let Some(times) = &sockets.connects {
-        record.set_connect_times(Latency::of(&times.whole), Latency::of(&times.tls_handshake));
+        record.connect = Some(Latency::of(&times.whole));
+        record.tls_handshake =
+            Some(Latency::of(&times.tls_handshake)).filter(|times| times.count > 0);
     }
 }
 
@@ -212,34 +213,8 @@ pub(super) fn pause(name: &str, started_s: f64, elapsed_s: f64) -> Option<PhaseR
         name: name.to_owned(),
         started_s,
         elapsed_s,
-        operations: 0,
-        operations_by_kind: BTreeMap::new(),
-        latency_by_kind: BTreeMap::new(),
-        errors: BTreeMap::new(),
-        unspecific_error: None,
-        due: 0,
-        in_flight: 0,
-        hits: 0,
-        misses: 0,
-        reads_by_space: BTreeMap::new(),
-        verified: None,
-        fan_out: None,
-        application: None,
-        applied: None,
-        offered_rate: None,
-        throughput: 0.0,
         latency: Latency::of(&empty),
-        service_time: None,
-        lateness: None,
-        queued: 0,
-        client_threads: 0,
-        client_cpu_s: 0.0,
-        client_spin_s: 0.0,
-        client_delayed_s: 0.0,
-        reconnects: 0,
-        cluster: None,
-        server_cpu_s: None,
-        drawn: None,
+        ..PhaseRecord::default()
     })
 }
 

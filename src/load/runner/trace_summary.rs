@@ -75,7 +75,7 @@ impl TraceSummary {
         let duration_s = (latest_ns > 0).then_some(latest_ns as f64 / 1e9);
         let columns = trace.unused_columns().into_iter();
         Ok(Self {
-            file: recorded.file.display().to_string(),
+            file: recorded.name(),
             format: name(&recorded.format).to_owned(),
             reading: trace.description(),
             keys: keys.len() as u64,

@@ -81,7 +81,7 @@ fn correct_phase(
     };
     turn(moved, &mut record.hits, &mut record.misses);
     let missing = moved.max(0) * i128::from(fields.if_found) / i128::from(fields.unclear.max(1));
-    record.set_missing_fields(fields.missing + u64::try_from(missing).unwrap_or(0));
+    record.missing_fields = fields.missing + u64::try_from(missing).unwrap_or(0);
     for (space, moved) in keys
         .spaces
         .iter()

@@ -30,6 +30,7 @@ impl Run<'_> {
                 probe: false,
                 groups: Vec::new(),
             },
+            compared: None,
             ..self.plan.clone()
         };
         let (user, enough) = (self.interrupt, &StopFlag::new());

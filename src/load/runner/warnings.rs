@@ -9,15 +9,14 @@ use crate::load::targets::calibrate_maxmemory::Calibration;
 use crate::load::targets::memory_overhead::MemoryOverhead;
 use crate::model::plan::memcached_options::{PAGE_BYTES, PAGES_MIN};
 use crate::model::plan::{Directive, Load, Plan, Target};
-use crate::model::recording::records::{Doubt, FigureKind, PhaseRecord, Sample, SurvivalRecord};
+use crate::model::recording::records::{FigureKind, PhaseRecord, Sample, SurvivalRecord};
+use crate::model::recording::warning::{EVERYTHING, Kind, Warning};
 use crate::model::stats::format;
 
 /// Warns that the server's counters in INFO were reset during the run.
-pub(super) fn counters_reset(variant: &str) -> String {
-    format!(
-        "`{variant}`: the server's counters started again at 0 during the run, so the numbers of evicted and expired keys are too \
-         low. Run the workload again, and do not restart the server or send CONFIG RESETSTAT meanwhile"
-    )
+pub(super) fn counters_reset() -> String {
+    "the server's counters started again at 0 during the run, so the numbers of evicted and expired keys are too \
+         low. Run the workload again, and do not restart the server or send CONFIG RESETSTAT meanwhile".to_owned()
 }
 
 /// Warns about a trace in which all requests have the same timestamp.
@@ -28,7 +27,7 @@ pub(super) fn untimed(load: &Load, nominal_rate: Option<f64>) -> Option<String> 
             "all requests in the trace {} have the same timestamp, so the virtual clock advances by one second for every {} \
              requests. If the recorded traffic had another rate, write it in the workload, as in \
              `target: {{ embedded: {{ nominal_rate: 5k/s }} }}`",
-            recorded.file.display(),
+            recorded.name(),
             nominal_rate.unwrap_or_default()
         )
     })
@@ -43,7 +42,7 @@ pub(super) fn unscaled(load: &Load) -> Option<String> {
              traffic may still have been there, so the hit ratio may be too high. In the replay phase, write `speed: as_recorded`, \
              or a factor such as `speed: 10x`, which also shortens the TTLs; or use a virtual clock: `target: {{ embedded: {{ \
              clock: virtual }} }}`",
-            recorded.file.display()
+            recorded.name()
         )
     })
 }
@@ -68,71 +67,17 @@ pub(super) const OFF: f64 = 0.01;
 /// Largest share of the memory limit that may be unavailable for keys without a warning.
 const BESIDES: f64 = 0.1;
 
-/// A warning, and the metrics that it makes unreliable.
-#[derive(Debug)]
-pub(super) struct Warning {
-    pub(super) text: String,
-    /// The metrics that the warning makes unreliable. Its field `warning`, the index of the warning, is set when the
-    /// warning is added to the recording.
-    pub(super) doubt: Doubt,
-}
-
-impl From<String> for Warning {
-    /// Creates a warning that concerns all metrics.
-    fn from(text: String) -> Self {
-        Self {
-            text,
-            doubt: Doubt {
-                warning: 0,
-                variant: None,
-                phase: None,
-                figures: vec![FigureKind::Speed, FigureKind::Keys, FigureKind::Errors],
-            },
-        }
-    }
-}
-
-/// Creates a note for the user that makes no metric unreliable.
-pub(super) fn remark(text: &str) -> Warning {
-    let mut remark = Warning::from(text.to_owned());
-    remark.doubt.figures.clear();
-    remark
-}
-
-/// Adds the name of a part of the run to a warning about that part.
-pub(super) fn of_part(part: &str, warning: Warning) -> Warning {
-    Warning {
-        text: format!("{part}: {}", warning.text),
-        ..warning
-    }
-}
-
-/// Returns the warning `text` of another part of the run, with the name of that `part`, once for each of its `doubts`.
-pub(super) fn named(part: &str, text: &str, doubts: Vec<Doubt>) -> Vec<Warning> {
-    let warning = |doubt| Warning {
-        text: format!("{part}: {text}"),
-        doubt,
-    };
-    doubts.into_iter().map(warning).collect()
-}
-
-/// Creates warnings about metrics of a variant that depend on which keys exist, such as the hit ratio.
-pub(super) fn about_keys(variant: &str, texts: Vec<String>) -> Vec<Warning> {
-    let about = |text: String| {
-        let mut warning = Warning::from(text);
-        warning.doubt.variant = Some(variant.to_owned());
-        warning.doubt.figures = vec![FigureKind::Keys];
-        warning
-    };
-    texts.into_iter().map(about).collect()
+/// A warning about the metrics of a variant that depend on which keys exist, such as the hit ratio.
+pub(super) fn about_keys(kind: Kind, variant: &str, text: Option<String>) -> Option<Warning> {
+    Some(
+        Warning::new(kind, text?)
+            .at(variant, None)
+            .spoiling(&[FigureKind::Keys]),
+    )
 }
 
 /// Warns that a full server rejected writes under its own eviction `policy`, which is none if the server does not tell it.
-pub(super) fn unchosen_policy(
-    variant: &str,
-    policy: Option<&String>,
-    target: &Target,
-) -> Option<String> {
+pub(super) fn unchosen_policy(policy: Option<&String>, target: &Target) -> Option<String> {
     let why = match policy.map(String::as_str) {
         Some("noeviction") => "`noeviction`, evicts no keys".to_owned(),
         Some(policy) if policy.starts_with("volatile-") => {
@@ -146,7 +91,7 @@ pub(super) fn unchosen_policy(
         .is_some_and(|endpoint| !endpoint.allow_config)
     {
         return Some(format!(
-            "`{variant}`: the server was full and rejected writes (OOM). Its `maxmemory-policy`, {why}, so the results are not those of \
+            "the server was full and rejected writes (OOM). Its `maxmemory-policy`, {why}, so the results are not those of \
              a cache that evicts. Choose another policy in the configuration of the server, or give the writes a `ttl` for a policy that \
              begins with `volatile-`"
         ));
@@ -156,7 +101,7 @@ pub(super) fn unchosen_policy(
         _ => "compare: { maxmemory-policy: [allkeys-lru] }",
     };
     Some(format!(
-        "`{variant}`: the server was full and rejected writes (OOM). The workload sets no `maxmemory-policy`, and that of the server, \
+        "the server was full and rejected writes (OOM). The workload sets no `maxmemory-policy`, and that of the server, \
          {why}, so the results are not those of a cache that evicts. Choose a policy, as in `{place}`"
     ))
 }
@@ -164,13 +109,16 @@ pub(super) fn unchosen_policy(
 /// Warns that the event `what` did not happen, because its phase ended before the time `at`. The event could have changed all
 /// later results.
 pub(super) fn missed_event(variant: &str, phase: &str, what: &str, at: Duration) -> Warning {
-    let mut warning = Warning::from(format!(
-        "`{variant}`: the event `{what}` did not happen, because it was due after {}, when the phase `{phase}` had already ended. Write an \
+    let text = format!(
+        "the event `{what}` did not happen, because it was due after {}, when the phase `{phase}` had already ended. Write an \
          earlier time for the event, or make the phase longer",
         format::seconds(at.as_secs_f64())
-    ));
-    warning.doubt.variant = Some(variant.to_owned());
-    warning
+    );
+    let warning = Warning::new(Kind::MissedEvent, text).at(variant, None);
+    Warning {
+        subject: what.to_owned(),
+        ..warning.spoiling(&EVERYTHING)
+    }
 }
 
 /// Returns all warnings about a phase that sent requests.
@@ -182,19 +130,24 @@ pub(super) fn phase(variant: &str, record: &PhaseRecord) -> Vec<Warning> {
 
 /// Returns warnings that the load generator of this machine was too slow in a phase.
 pub(super) fn of_generator(variant: &str, record: &PhaseRecord) -> Vec<Warning> {
-    let place = place(variant, record);
     let is_late = match record.application {
         // Its response times are milliseconds, and an overloaded database is a result.
         Some(_) => None,
-        None => late(&place, record),
+        None => late(record),
     };
-    let subscribers = slow_subscribers(&place, record);
-    let found = [busy(&place, record), is_late, subscribers];
-    found
-        .into_iter()
-        .flatten()
-        .map(|text| about(variant, record, &[FigureKind::Speed], text))
-        .collect()
+    let found = [
+        (Kind::BusyGenerator, busy(record)),
+        (Kind::LateRequests, is_late),
+        (Kind::BusySubscribers, slow_subscribers(record)),
+    ];
+    let about = |(kind, text): (_, Option<_>)| {
+        Some(
+            Warning::new(kind, text?)
+                .at(variant, Some(&record.name))
+                .spoiling(&[FigureKind::Speed]),
+        )
+    };
+    found.into_iter().filter_map(about).collect()
 }
 
 /// Returns warnings about the requests of a phase, for example that some were not answered.
@@ -203,43 +156,26 @@ pub(super) fn of_requests(variant: &str, record: &PhaseRecord) -> Vec<Warning> {
     if record.application.is_some() {
         return Vec::new();
     }
-    let place = place(variant, record);
-    let found: [(&[FigureKind], Option<String>); 5] = [
-        (&[Speed], queued(&place, record)),
-        (&[Speed, Keys, Errors], unanswered(&place, record)),
-        (&[Speed, Errors], reconnected(&place, record)),
-        (&[Keys], not_as_written(&place, record)),
-        (&[Speed], not_delivered(&place, record)),
+    let found: [(Kind, &[FigureKind], Option<String>); 5] = [
+        (Kind::Queued, &[Speed], queued(record)),
+        (Kind::Unanswered, &[Speed, Keys, Errors], unanswered(record)),
+        (Kind::Reconnected, &[Speed, Errors], reconnected(record)),
+        (Kind::WrongValues, &[Keys], not_as_written(record)),
+        (Kind::LostDeliveries, &[Speed], not_delivered(record)),
     ];
     let found = found.into_iter();
     found
-        .filter_map(|(figures, text)| Some(about(variant, record, figures, text?)))
+        .filter_map(|(kind, figures, text)| {
+            Some(
+                Warning::new(kind, text?)
+                    .at(variant, Some(&record.name))
+                    .spoiling(figures),
+            )
+        })
         .collect()
 }
 
-pub(super) fn place(variant: &str, record: &PhaseRecord) -> String {
-    format!("phase `{}` of `{variant}`", record.name)
-}
-
-pub(super) fn about(
-    variant: &str,
-    record: &PhaseRecord,
-    figures: &[FigureKind],
-    text: String,
-) -> Warning {
-    let warning = Warning::from(text);
-    Warning {
-        doubt: Doubt {
-            variant: Some(variant.to_owned()),
-            phase: Some(record.name.clone()),
-            figures: figures.to_vec(),
-            ..warning.doubt
-        },
-        ..warning
-    }
-}
-
-fn busy(place: &str, record: &PhaseRecord) -> Option<String> {
+fn busy(record: &PhaseRecord) -> Option<String> {
     let worked_s = record.client_cpu_s - record.client_spin_s;
     let share = worked_s / (record.elapsed_s * record.client_threads.max(1) as f64);
     let (from_s, what, cure) = match record.offered_rate {
@@ -256,19 +192,19 @@ fn busy(place: &str, record: &PhaseRecord) -> Option<String> {
     };
     (share > BUSY && record.elapsed_s >= from_s).then(|| {
         format!(
-            "{place}: cachebench's CPU core was {:.0} % busy, so {what}. To avoid this, {cure}, run cachebench on a \
+            "cachebench's CPU core was {:.0} % busy, so {what}. To avoid this, {cure}, run cachebench on a \
              faster machine, or divide the load among several machines with `--part 1/2 --meet redis://HOST:PORT`",
             share * 100.0
         )
     })
 }
 
-fn late(place: &str, record: &PhaseRecord) -> Option<String> {
+fn late(record: &PhaseRecord) -> Option<String> {
     let lateness_s = percentile(record.lateness.as_ref()?, "99");
     let median_s = percentile(&record.latency, "50");
     (lateness_s > LATE * median_s).then(|| {
         format!(
-            "{place}: cachebench sent 1 % of the requests {} or more after their scheduled time, while the median latency is {}. \
+            "cachebench sent 1 % of the requests {} or more after their scheduled time, while the median latency is {}. \
              Small latencies therefore include delays of cachebench itself; `service_time` in recording.json does not. {}",
             format::seconds(lateness_s),
             format::seconds(median_s),
@@ -291,9 +227,9 @@ fn lateness_advice(record: &PhaseRecord) -> String {
     }
 }
 
-fn queued(place: &str, record: &PhaseRecord) -> Option<String> {
+fn queued(record: &PhaseRecord) -> Option<String> {
     let share = record.queued as f64 / record.due.max(1) as f64;
-    let (cause, cure) = match record.left_out() {
+    let (cause, cure) = match record.left_out {
         Some(_) => (
             ", or behind a command with the same key",
             "; a lower `speed` helps with both",
@@ -302,7 +238,7 @@ fn queued(place: &str, record: &PhaseRecord) -> Option<String> {
     };
     (share > OFF).then(|| {
         format!(
-            "{place}: {} of {} requests ({:.0} %) had to wait for a free connection{cause}. This wait is included in the latency, but \
+            "{} of {} requests ({:.0} %) had to wait for a free connection{cause}. This wait is included in the latency, but \
              not in `service_time` in recording.json. If your real clients do not wait for each other, raise `clients` or \
              `pipeline`{cure}",
             format::count(record.queued),
@@ -312,13 +248,11 @@ fn queued(place: &str, record: &PhaseRecord) -> Option<String> {
     })
 }
 
-fn not_delivered(place: &str, record: &PhaseRecord) -> Option<String> {
+fn not_delivered(record: &PhaseRecord) -> Option<String> {
     let fan_out = record.fan_out.as_ref()?;
     if fan_out.is_partial {
-        return Some(format!(
-            "{place}: it is unknown how many deliveries to subscribers were lost, because a part of the run is missing, which published \
-             and received messages too"
-        ));
+        return Some("it is unknown how many deliveries to subscribers were lost, because a part of the run is missing, which published \
+             and received messages too".to_owned());
     }
     let cure = if fan_out.disconnected > 0 {
         let plural = if fan_out.disconnected == 1 { "" } else { "s" };
@@ -340,56 +274,56 @@ fn not_delivered(place: &str, record: &PhaseRecord) -> Option<String> {
     };
     (fan_out.lost + fan_out.undetermined > 0).then(|| {
         format!(
-            "{place}: {} of {} deliveries to subscribers were lost{unsure}. {cure}",
+            "{} of {} deliveries to subscribers were lost{unsure}. {cure}",
             format::count(fan_out.lost),
             format::count(fan_out.expected)
         )
     })
 }
 
-fn slow_subscribers(place: &str, record: &PhaseRecord) -> Option<String> {
+fn slow_subscribers(record: &PhaseRecord) -> Option<String> {
     let share = record.fan_out.as_ref()?.listener_cpu_s / record.elapsed_s;
     // In a part of a run without a publisher, the phase takes no time.
     (share > BUSY && share.is_finite()).then(|| {
         format!(
-            "{place}: cachebench's thread that receives the messages was {:.0} % busy, so delivery latencies include its delays. \
+            "cachebench's thread that receives the messages was {:.0} % busy, so delivery latencies include its delays. \
              Lower the rate, use fewer subscribers, or divide them among several processes with `--part 1/2 --meet redis://HOST:PORT`",
             share * 100.0
         )
     })
 }
 
-fn unanswered(place: &str, record: &PhaseRecord) -> Option<String> {
+fn unanswered(record: &PhaseRecord) -> Option<String> {
     let share = record.in_flight as f64 / record.due.max(1) as f64;
     let (open, due) = (record.in_flight, record.due);
     match record.offered_rate {
         Some(_) if share > OFF => Some(format!(
-            "{place}: {open} of {due} scheduled requests ({:.0} %) were not answered by the end of the phase, so their true \
+            "{open} of {due} scheduled requests ({:.0} %) were not answered by the end of the phase, so their true \
              latencies are longer than recorded. Lower the rate, raise `clients` or `pipeline`, or look for slow commands with \
              SLOWLOG GET",
             share * 100.0
         )),
         // A closed loop waits up to a second for the last replies. If some are still missing, the server hangs.
         None if open > 0 => Some(format!(
-            "{place}: {open} requests had no reply one second after the end of the phase. Look for slow commands with SLOWLOG GET, \
+            "{open} requests had no reply one second after the end of the phase. Look for slow commands with SLOWLOG GET, \
              and for blocking commands such as BLPOP in the workload; if there are none, check whether the server still replies",
         )),
         _ => None,
     }
 }
 
-fn not_as_written(place: &str, record: &PhaseRecord) -> Option<String> {
+fn not_as_written(record: &PhaseRecord) -> Option<String> {
     let verified = record.verified?;
     (verified.corrupt + verified.foreign > 0).then(|| {
         format!(
-            "{place}: of {} values read, {} were corrupt and {} belonged to another key. Check whether other clients write to the \
+            "of {} values read, {} were corrupt and {} belonged to another key. Check whether other clients write to the \
              keys of this workload; if not, the server returns wrong data",
             verified.values, verified.corrupt, verified.foreign
         )
     })
 }
 
-fn reconnected(place: &str, record: &PhaseRecord) -> Option<String> {
+fn reconnected(record: &PhaseRecord) -> Option<String> {
     let lost = |kind: &str| record.errors.get(kind).copied().unwrap_or_default();
     let cure = if lost("timeout") > 0 {
         "Look for slow commands with SLOWLOG GET, or allow more time for replies, as in `timeouts: { request: 30s }`"
@@ -398,7 +332,7 @@ fn reconnected(place: &str, record: &PhaseRecord) -> Option<String> {
     };
     (record.reconnects > 0).then(|| {
         format!(
-            "{place}: {} connections were lost and re-established. {} of their requests timed out, and {} got no reply because the \
+            "{} connections were lost and re-established. {} of their requests timed out, and {} got no reply because the \
              connection was closed; both count as errors. {cure}",
             record.reconnects,
             lost("timeout"),
@@ -432,7 +366,7 @@ pub(super) struct LruClockCheck<'a> {
 
 impl LruClockCheck<'_> {
     /// Returns all warnings about the server's clock.
-    pub(super) fn warnings(&self) -> Vec<String> {
+    pub(super) fn warnings(&self) -> Vec<Warning> {
         let policy = self.directive("maxmemory-policy").unwrap_or("noeviction");
         let lru = policy
             .ends_with("-lru")
@@ -442,7 +376,10 @@ impl LruClockCheck<'_> {
             .ends_with("-lfu")
             .then(|| self.minute_crossed(policy))
             .flatten();
-        [lru, lfu].into_iter().flatten().collect()
+        let found = [(Kind::CoarseLruClock, lru), (Kind::LfuDecay, lfu)].into_iter();
+        found
+            .filter_map(|(kind, text)| about_keys(kind, self.variant, text))
+            .collect()
     }
 
     fn few_ticks(&self, policy: &str) -> Option<String> {
@@ -463,9 +400,8 @@ impl LruClockCheck<'_> {
         };
         (self.evicted > 0 && ticks < TICKS_MIN).then(|| {
             format!(
-                "`{}`: {policy} compares the times of the last accesses with a resolution of {}, but keys without accesses were \
+                "{policy} compares the times of the last accesses with a resolution of {}, but keys without accesses were \
                  evicted after about {}. Most keys therefore had the same idle time, and eviction was almost random. {cure}",
-                self.variant,
                 format::seconds(resolution_ms / 1e3),
                 format::seconds(stay_s)
             )
@@ -479,10 +415,9 @@ impl LruClockCheck<'_> {
         let decays = decay_minutes > 0 && minutes >= decay_minutes;
         (decays && !self.is_virtual).then(|| {
             format!(
-                "`{}`: {policy} lowers the access counters of keys with time (see `lfu-decay-time`). This happened during the run, \
+                "{policy} lowers the access counters of keys with time (see `lfu-decay-time`). This happened during the run, \
                  so another run may keep other keys. Write `repeat: 5` to see how much the results vary, or turn this off with the \
-                 server directive `lfu-decay-time: 0`",
-                self.variant
+                 server directive `lfu-decay-time: 0`"
             )
         })
     }
@@ -498,7 +433,7 @@ impl LruClockCheck<'_> {
 
 /// Warns that the server did not track all accesses to its keys. Redis and Valkey do not update access times and
 /// counters while a child process saves the keys, because the changed memory would have to be copied.
-pub(super) fn saved(variant: &str, before: &[Info], after: &[Info]) -> Option<String> {
+pub(super) fn saved(before: &[Info], after: &[Info]) -> Option<String> {
     let is_saving = |info: &Info| {
         ["rdb_bgsave_in_progress", "aof_rewrite_in_progress"]
             .iter()
@@ -517,7 +452,7 @@ pub(super) fn saved(variant: &str, before: &[Info], after: &[Info]) -> Option<St
             && (is_saving(before) || is_saving(after) || differs("total_forks"))
     })?;
     Some(format!(
-        "`{variant}`: the server saved its keys during the run (BGSAVE, BGREWRITEAOF or a new replica). Meanwhile it did not track \
+        "the server saved its keys during the run (BGSAVE, BGREWRITEAOF or a new replica). Meanwhile it did not track \
          accesses, so {} may have evicted keys that were in use. Run the workload again when the server is not saving, or turn \
          saving off with `save \"\"` and `appendonly no` in the server's configuration",
         told.text("maxmemory_policy")
@@ -569,7 +504,6 @@ pub(super) fn missed_capacity(wanted: u64, found: Calibration) -> String {
 /// Warns if the number of keys in the full server differs from the wanted capacity. Samples after the last eviction are
 /// ignored, because the workload may delete keys later.
 pub(super) fn unexpected_key_count(
-    variant: &str,
     wanted: u64,
     tolerance: f64,
     samples: &[Sample],
@@ -582,7 +516,7 @@ pub(super) fn unexpected_key_count(
     let off = stayed.abs_diff(wanted) as f64 / wanted.max(1) as f64;
     (evicted_keys > 0 && off > tolerance.max(OFF)).then(|| {
         format!(
-            "`{variant}`: the server kept {} keys, but `capacity` asks for {} (±{}). The eviction policy may prefer small or large \
+            "the server kept {} keys, but `capacity` asks for {} (±{}). The eviction policy may prefer small or large \
              values, or connection buffers may use a large part of `maxmemory`. Choose a larger `capacity` or values of equal \
              size; or, to accept the difference, write `tolerance: {:.0}%` next to `keys`",
             format::count(stayed),
@@ -594,17 +528,17 @@ pub(super) fn unexpected_key_count(
 }
 
 /// Warns about keys whose survival is unknown, because their cluster nodes were down.
-pub(super) fn unread(variant: &str, survival: &SurvivalRecord) -> Vec<Warning> {
+pub(super) fn unread(variant: &str, survival: &SurvivalRecord) -> Option<Warning> {
     let SurvivalRecord {
         unread, written, ..
     } = survival;
     let text = format!(
-        "`{variant}`: {} of {} keys could not be looked up at the end, because their nodes were down; survival rates do not \
+        "{} of {} keys could not be looked up at the end, because their nodes were down; survival rates do not \
          include them. Add replicas, or make the last phase longer, so that the cluster can recover",
         format::count(*unread),
         format::count(unread + written),
     );
-    about_keys(variant, (*unread > 0).then_some(text).into_iter().collect())
+    about_keys(Kind::UnreadKeys, variant, (*unread > 0).then_some(text))
 }
 
 /// Lists what uses memory besides keys, such as connection buffers, in descending order of size.
@@ -624,7 +558,6 @@ fn besides(besides: MemoryOverhead) -> String {
 
 /// Warns if a large part of the memory limit is not available for keys.
 pub(super) fn little_memory_for_keys(
-    variant: &str,
     maxmemory_bytes: u64,
     found: MemoryOverhead,
 ) -> Option<String> {
@@ -632,7 +565,7 @@ pub(super) fn little_memory_for_keys(
     let share = total / maxmemory_bytes.max(1) as f64;
     (maxmemory_bytes > 0 && share > BESIDES).then(|| {
         format!(
-            "`{variant}`: {:.0} % of `maxmemory` ({}) is not available for keys: {}. To give this server as much room for keys as \
+            "{:.0} % of `maxmemory` ({}) is not available for keys: {}. To give this server as much room for keys as \
              one that does not need this memory, raise `maxmemory` by {}",
             share * 100.0,
             format::bytes(maxmemory_bytes as f64),
@@ -687,7 +620,7 @@ mod tests {
         };
         let warned = |seen: &[(u64, u64)]| {
             let samples: Vec<_> = seen.iter().copied().map(sample).collect();
-            unexpected_key_count("run", 2000, 0.05, &samples)
+            unexpected_key_count(2000, 0.05, &samples)
         };
         let filled = [(447, 0), (1765, 2235), (1985, 7209)];
         assert_eq!(warned(&filled), None);
@@ -762,7 +695,11 @@ mod tests {
     #[test]
     fn a_run_within_one_clock_tick_causes_a_warning_for_lru() {
         let lru = [directive("maxmemory-policy", "allkeys-lru")];
-        assert!(clocked(&lru, 1_500, (0, 1)).warnings()[0].contains("settle"));
+        assert!(
+            clocked(&lru, 1_500, (0, 1)).warnings()[0]
+                .text
+                .contains("settle")
+        );
         assert!(clocked(&lru, 2_500, (0, 2)).warnings().is_empty());
         let fine = [
             directive("maxmemory-policy", "allkeys-lru"),
@@ -775,7 +712,11 @@ mod tests {
             evicted: 10_000,
             ..clocked(&lru, 60_000, (0, 60))
         };
-        assert!(small.warnings()[0].contains("evicted after about 600 ms"));
+        assert!(
+            small.warnings()[0]
+                .text
+                .contains("evicted after about 600 ms")
+        );
         let exact = [directive("maxmemory-policy", "allkeys-lru-exact")];
         assert!(clocked(&exact, 100, (0, 0)).warnings().is_empty());
     }
@@ -787,7 +728,7 @@ mod tests {
                 "maxmemory_policy:{policy}\nevicted_keys:{evicted}\nrdb_bgsave_in_progress:{saving}\ntotal_forks:{forks}\n"
             ))
         };
-        let told = |before, after| saved("cell", &[before], &[after]);
+        let told = |before, after| saved(&[before], &[after]);
         let began = || info("allkeys-lru", 0, 0, 3);
         assert_eq!(told(began(), info("allkeys-lru", 9, 0, 3)), None);
         assert_eq!(told(began(), info("allkeys-lru", 0, 0, 4)), None);
@@ -804,7 +745,11 @@ mod tests {
     #[test]
     fn a_run_across_a_minute_causes_a_warning_for_lfu() {
         let lfu = [directive("maxmemory-policy", "volatile-lfu")];
-        assert!(clocked(&lfu, 5_000, (58, 62)).warnings()[0].contains("lfu-decay-time: 0"));
+        assert!(
+            clocked(&lfu, 5_000, (58, 62)).warnings()[0]
+                .text
+                .contains("lfu-decay-time: 0")
+        );
         assert!(clocked(&lfu, 5_000, (61, 66)).warnings().is_empty());
         let steady = [
             directive("maxmemory-policy", "allkeys-lfu"),

@@ -1,7 +1,7 @@
 //! Finds the keys that a repetition may have written by generating its requests again, so that only these must be deleted.
 
 use crate::load::targets::KeyNumbers;
-use crate::model::plan::{KeyChoice, KeyDistribution, Load, Operation, Plan};
+use crate::model::plan::{KeyChoice, KeyDistribution, Load, Operation};
 use crate::requests::phase::phase_traffic::PhaseTraffic;
 use crate::requests::phase::requested_keys::RegeneratedRequests;
 
@@ -11,7 +11,6 @@ const REQUESTS_PER_KEY_MAX: u64 = 4;
 /// Returns the keys that `phases` may have written. Each comes with the number of requests of each of its workers. The result is
 /// `None` if the requests cannot be generated again, or if that would take longer than deleting all keys.
 pub(super) fn written_keys<'a>(
-    plan: &Plan,
     phases: impl Iterator<Item = (PhaseTraffic<'a>, &'a [u64])>,
 ) -> Option<KeyNumbers> {
     let mut written = KeyNumbers::default();
@@ -27,9 +26,7 @@ pub(super) fn written_keys<'a>(
         if !is_regenerated(&traffic, taken) {
             return None;
         }
-        let cycle = plan.cycle(traffic.phase as usize);
-        let mut requests =
-            RegeneratedRequests::new(&traffic, taken).following(cycle.as_ref(), &traffic);
+        let mut requests = RegeneratedRequests::of(&traffic, taken);
         while let Some((key, _)) = requests.next() {
             if writes.get(requests.operation()) == Some(&true) {
                 written.insert(key);

@@ -13,7 +13,7 @@ impl RunningTarget {
     /// # Errors
     ///
     /// When the server cannot be reached, or is not an external one.
-    pub fn attach(plan: &Plan, interrupt: &StopFlag) -> Result<Self, TargetError> {
+    pub(crate) fn attach_to(plan: &Plan, interrupt: &StopFlag) -> Result<Self, TargetError> {
         let Target::Endpoint(endpoint) = &plan.target else {
             return Err(TargetError::NotAllowed(
                 "several parts can only measure a server that all of them reach: add --target redis://HOST:PORT".to_owned(),

@@ -15,13 +15,13 @@ use std::time::{Duration, Instant};
 use super::memory_overhead::{MemoryOverhead, counted_memory};
 use super::{Info, RunningTarget, TargetError};
 use crate::load::loadgen::{
-    Job, KeyHistory, Limits, LoadError, PlanDetails, StopFlag, TraceReplay, VirtualTime,
-    drive_with_details,
+    Job, KeyHistory, Limits, LoadError, StopFlag, TraceReplay, VirtualTime, drive,
 };
 use crate::model::plan::{
     Action, Capacity, Directive, Effect, KeyChoice, KeySpace, Load, Operation, PhaseEnd, Plan,
     Speed, Ttl, Variant,
 };
+use crate::requests::phase::own_data::OwnData;
 use crate::requests::phase::phase_traffic::PhaseTraffic;
 
 /// Maximum number of trials in the search for a `maxmemory` setting.
@@ -79,7 +79,7 @@ impl Calibration {
 
 /// The keys that the start of a trace writes.
 #[derive(Clone, Copy)]
-pub struct TraceKeys<'a> {
+pub(crate) struct TraceKeys<'a> {
     /// The phase of the workload that replays the trace.
     pub load: &'a Load,
     /// Number of different keys that a trial writes: all keys of the trace, or twice the wanted number.
@@ -97,7 +97,7 @@ pub struct TraceKeys<'a> {
 /// # Errors
 ///
 /// When a server cannot be started or written to, or when the user stops the run.
-pub fn calibrate(
+pub(crate) fn calibrate(
     plan: &Plan,
     wanted: u64,
     trace: Option<TraceKeys<'_>>,
@@ -277,7 +277,7 @@ impl Trial<'_> {
         directives.push(limit);
         let target = self.plan.target_of(self.plan.variants.first());
         let seed = self.plan.seed;
-        let server = RunningTarget::start(self.plan, &target, &directives, seed, self.interrupt)?;
+        let server = RunningTarget::launch(self.plan, &target, &directives, seed, self.interrupt)?;
         if !target.is_embedded() {
             self.send_each_command(&server)?;
         }
@@ -326,9 +326,27 @@ impl Trial<'_> {
         traffic: PhaseTraffic<'_>,
         virtual_time: Option<VirtualTime>,
     ) -> Result<bool, TargetError> {
+        // A trial only fills the server, so it draws plain keys, unless commands belong together in their phase.
+        let plain = Load {
+            options: Default::default(),
+            cycle: None,
+            ..traffic.load.clone()
+        };
+        let (traffic, data) = match traffic.load.has_sequences() {
+            true => (traffic, OwnData::of(self.plan).map_err(LoadError::Trace)?),
+            false => (
+                PhaseTraffic {
+                    load: &plain,
+                    key_traffic: None,
+                    ..traffic
+                },
+                Default::default(),
+            ),
+        };
         let mut job = Job {
             access: server.access(),
             traffic,
+            data,
             replay: None,
             library: None,
             limits: Limits::of(&self.plan.timeouts),
@@ -341,21 +359,7 @@ impl Trial<'_> {
             None => None,
         };
         job.replay = replaying.as_ref();
-        // Without the details of their phase, the commands of different transactions would be mixed. Other loads are the trial's own.
-        let phase = traffic.phase as usize;
-        let own = self.plan.phases.get(phase).and_then(|phase| phase.load());
-        let is_own = own.is_some_and(|own| own.operations == traffic.load.operations);
-        let details = match is_own && !self.plan.phase_options(phase).commands.is_empty() {
-            true => PlanDetails::of(self.plan)?,
-            false => PlanDetails::default(),
-        };
-        let driven = drive_with_details(
-            &job,
-            &details,
-            KeyHistory::default(),
-            self.interrupt,
-            &mut |_| (),
-        )?;
+        let driven = drive(&job, KeyHistory::default(), self.interrupt, &mut |_| ())?;
         match driven.fault {
             Some(fault) => Err(fault.into()),
             None if driven.interrupted => Err(LoadError::Cancelled.into()),
@@ -453,7 +457,7 @@ fn lasting(ttl: Ttl) -> Ttl {
 
 /// Returns the directives of the plan, followed by those of the variant, which take precedence.
 #[must_use]
-pub fn directives(plan: &Plan, variant: Option<&Variant>) -> Vec<Directive> {
+pub(crate) fn directives(plan: &Plan, variant: Option<&Variant>) -> Vec<Directive> {
     let own = variant
         .map(|variant| variant.directives.as_slice())
         .unwrap_or_default();

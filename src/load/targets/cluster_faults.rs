@@ -106,7 +106,7 @@ impl ClusterControl {
     /// # Errors
     ///
     /// A message if a node refuses the command, does not start or does not exist.
-    pub fn act(&self, deed: &ClusterAction, wait: &mut Wait<'_>) -> Result<(), String> {
+    pub(crate) fn perform(&self, deed: &ClusterAction, wait: &mut Wait<'_>) -> Result<(), String> {
         match deed {
             ClusterAction::Kill(node) => {
                 let index = self.index(*node)?;
@@ -132,10 +132,8 @@ impl ClusterControl {
                 wait(*length);
                 self.local_nodes()?.set_partition(&side, false)
             }
-            ClusterAction::MigrateSlots(slots) => match deed.resize() {
-                Some(resize) => self.resize(resize),
-                None => self.migrate(slots, wait),
-            },
+            ClusterAction::MigrateSlots(slots) => self.migrate(slots, wait),
+            ClusterAction::Resize(resize) => self.resize(*resize),
         }
     }
 

@@ -55,7 +55,7 @@ impl Clearing {
         };
         Self {
             way,
-            when: plan.clean_up(),
+            when: plan.clean_up,
             pattern: format!("{}*", literal(&plan.key_prefix())),
             lease: lease::key_of(plan),
             names: None,

@@ -229,7 +229,7 @@ fn invalid_directive(name: &str, value: &str, error: &ConfigError) -> String {
 /// # Errors
 ///
 /// A message if the directive is unknown, has no effect, or does not accept the value.
-pub fn try_directive(target: &Target, directive: &Directive) -> Result<(), String> {
+pub(crate) fn try_directive(target: &Target, directive: &Directive) -> Result<(), String> {
     directive_support(target, directive)?.map_or(Ok(()), Err)
 }
 

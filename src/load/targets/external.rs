@@ -261,7 +261,7 @@ pub(super) fn check_maxclients(
 /// # Errors
 ///
 /// When the server cannot be reached or refuses the connection.
-pub fn connect(endpoint: &Endpoint) -> Result<(Access, Control), TargetError> {
+pub(crate) fn connect(endpoint: &Endpoint) -> Result<(Access, Control), TargetError> {
     let reached = reach(endpoint, &Timeouts::default(), &StopFlag::new());
     let (access, control, _) = reached?;
     Ok((
@@ -279,7 +279,7 @@ pub(crate) fn connect_to_redis(
     endpoint: &Endpoint,
     what: &str,
 ) -> Result<(Access, Control), TargetError> {
-    if endpoint.deployment().wire.is_memcached() {
+    if endpoint.deployment.wire.is_memcached() {
         return Err(TargetError::NotAllowed(format!(
             "{what} needs commands that memcached does not have; write the address of a Redis server instead of {endpoint}"
         )));
@@ -316,7 +316,7 @@ pub(super) fn reach(
     interrupt: &StopFlag,
 ) -> Result<(Access, Control, Option<Layout>), TargetError> {
     let several = match (
-        endpoint.deployment().servers,
+        endpoint.deployment.servers.clone(),
         SentinelClient::of(endpoint, timeouts.connect),
     ) {
         (Servers::Sharded(sharding), _) => {
@@ -330,7 +330,7 @@ pub(super) fn reach(
         let layout = layout_of(&access, &[]);
         return Ok((access, control, Some(layout)));
     }
-    let address = endpoint.first_address();
+    let address = endpoint.address.clone();
     let (peer, host) = match &address {
         Address::Unix(path) => (Peer::Unix(path.clone()), ""),
         Address::Tcp { host, port } => (Peer::announced(host, *port), host.as_str()),
@@ -354,7 +354,7 @@ pub(super) fn reach(
             read_from: ReadFrom::Masters,
             library: None,
         }
-        .with_wire(endpoint.deployment().wire);
+        .with_wire(endpoint.deployment.wire);
         match Control::open(&access) {
             Ok(mut control) => {
                 let patience = timeouts.unreachable;

@@ -35,7 +35,7 @@ impl Room {
     /// # Errors
     ///
     /// When the server cannot be reached or does not reply.
-    pub fn after_flush(
+    pub(crate) fn once_flushed(
         endpoint: &Endpoint,
         timeouts: &Timeouts,
         interrupt: &StopFlag,

@@ -20,7 +20,7 @@ use crate::load::loadgen::cluster::Redirection;
 use crate::load::loadgen::resp::value::{FromReply, Value};
 use crate::load::loadgen::server_address::Peer;
 use crate::load::loadgen::{Access, LoadError, StopFlag};
-use crate::model::plan::{Choice, Endpoint, Plan};
+use crate::model::plan::{Endpoint, Plan};
 use crate::requests::workload::permission::{Footprint, footprint};
 
 /// Time between two renewals of a lease.
@@ -195,13 +195,13 @@ pub struct Reservation {
 /// # Errors
 ///
 /// When another run holds a lease, or when the server cannot be reached.
-pub fn reserve(plans: &[&Plan], interrupt: &StopFlag) -> Result<Reservation, TargetError> {
+pub(crate) fn reserve(plans: &[&Plan], interrupt: &StopFlag) -> Result<Reservation, TargetError> {
     let mut reservation = Reservation::default();
     let id = id();
     // A replica accepts no lease, and a run that only reads needs none.
     let plans = plans
         .iter()
-        .filter(|plan| !plan.has(Choice::OnReplica) && !plan.reads_existing_keys());
+        .filter(|plan| !plan.is_on_replica && !plan.reads_existing_keys());
     let servers = plans.flat_map(|plan| {
         let servers = plan.target.endpoint().map(Endpoint::each_server);
         servers

@@ -41,6 +41,8 @@ fn accepts(endpoint: &Endpoint, password: &str, timeouts: &Timeouts) -> Option<b
         // HELLO accepts any password if the default user has none.
         protocol: Protocol::Resp2,
         client_name: String::new(),
+        further_addresses: endpoint.further_addresses.clone(),
+        deployment: endpoint.deployment.clone(),
         ..Endpoint::at(endpoint.address.clone())
     };
     match reach(&attempt, timeouts, &StopFlag::default()) {

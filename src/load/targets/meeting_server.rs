@@ -27,11 +27,14 @@ impl LocalMeetingServer {
     /// Starts a server at the address of `endpoint`. Returns `None` if the address belongs to another machine, is in use, or
     /// needs a password or TLS.
     #[must_use]
-    pub fn start(endpoint: &Endpoint) -> Option<Self> {
+    pub(crate) fn launch(endpoint: &Endpoint) -> Option<Self> {
         let Address::Tcp { host, port } = &endpoint.address else {
             return None;
         };
-        if !endpoint.password.is_empty() || endpoint.tls != Tls::Off {
+        if endpoint.deployment != Default::default()
+            || !endpoint.password.is_empty()
+            || endpoint.tls != Tls::Off
+        {
             return None;
         }
         let mut addresses = (host.as_str(), *port).to_socket_addrs().ok()?;

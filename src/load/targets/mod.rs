@@ -62,8 +62,9 @@ use std::time::{Duration, Instant};
 
 pub use admin_connection::{Control, Info};
 pub use cluster_faults::{ClusterControl, Wait};
+pub use embedded::ServerSwitch;
 pub(crate) use embedded::directive_support;
-pub use embedded::{ServerSwitch, try_directive};
+pub(crate) use embedded::try_directive;
 pub use error::TargetError;
 pub(crate) use failover_watch::{Failover, FailoverWatch};
 pub use free_memory::Room;
@@ -72,7 +73,8 @@ pub(crate) use guard::Demand;
 pub use info_sampler::{Watch, Watched};
 pub(crate) use key_list::KeyList;
 pub(crate) use key_numbers::KeyNumbers;
-pub use lease::{Reservation, reserve};
+pub use lease::Reservation;
+pub(crate) use lease::reserve;
 pub use meeting_server::LocalMeetingServer;
 pub(crate) use removals::Removals;
 pub(crate) use replica_lag::ReplicaLag;
@@ -82,8 +84,8 @@ pub(crate) use restore_config::take_unrestored;
 use crate::load::loadgen::cluster::RedirectCounts;
 use crate::load::loadgen::{Access, Limits, StopFlag, VirtualTime, run_for_each_key};
 use crate::model::plan::{
-    Capacity, Choice, ClockKind, Directive, Endpoint, KeySpace, MEMORY_LIKE, Operation, Plan,
-    Servers, Target, clean_up::CleanUp,
+    Capacity, ClockKind, Directive, Endpoint, KeySpace, MEMORY_LIKE, Operation, Plan, Servers,
+    Target, clean_up::CleanUp,
 };
 use crate::model::recording::records::Server;
 use crate::requests::phase::encode::Encoder;
@@ -219,7 +221,7 @@ pub fn left_behind() -> Vec<String> {
 /// # Errors
 ///
 /// [`TargetError::NotAllowed`] if a permission is missing. The message says how to give it.
-pub fn permit(plan: &Plan) -> Result<(), TargetError> {
+pub(crate) fn permit(plan: &Plan) -> Result<(), TargetError> {
     match &plan.target {
         Target::Endpoint(endpoint) => external::permit(plan, endpoint),
         Target::Embedded { .. }
@@ -231,7 +233,7 @@ pub fn permit(plan: &Plan) -> Result<(), TargetError> {
 
 /// Returns the name of the target that is stored in the recording. It contains no password.
 #[must_use]
-pub fn name(target: &Target) -> String {
+pub(crate) fn name(target: &Target) -> String {
     target.name()
 }
 
@@ -242,7 +244,7 @@ impl RunningTarget {
     /// # Errors
     ///
     /// When the server does not start, cannot be reached or rejects a command.
-    pub fn start(
+    pub(crate) fn launch(
         plan: &Plan,
         target: &Target,
         directives: &[Directive],
@@ -295,7 +297,7 @@ impl RunningTarget {
             access,
             limits: Limits::of(&plan.timeouts),
             keys: plan.keys.clone(),
-            has_left: plan.has(Choice::OnReplica) || !shards.servers.is_empty(),
+            has_left: plan.is_on_replica || !shards.servers.is_empty(),
             written: None,
             _replica_updater: lookout,
             shards,
@@ -382,7 +384,7 @@ impl RunningTarget {
     /// # Errors
     ///
     /// When the server does not reply.
-    pub fn describe(&mut self, target: &Target) -> Result<Server, TargetError> {
+    pub(crate) fn identify(&mut self, target: &Target) -> Result<Server, TargetError> {
         let info = self.control.info()?;
         let (name, version) = product(&info);
         let clock = if self.has_virtual_clock() {
@@ -408,7 +410,7 @@ impl RunningTarget {
 
     /// Returns how the requests of a phase that starts now advance the server's virtual clock. `None` for a real clock.
     #[must_use]
-    pub fn virtual_time(&self, plan: &Plan) -> Option<VirtualTime> {
+    pub(crate) fn virtual_time_of(&self, plan: &Plan) -> Option<VirtualTime> {
         match &self.kind {
             Kind::Embedded(server) => Some(VirtualTime {
                 began_us: server.virtual_now_us()?,

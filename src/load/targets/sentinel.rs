@@ -44,7 +44,7 @@ pub(super) struct SentinelClient {
 impl SentinelClient {
     /// Returns `None` unless `endpoint` names Sentinels. They share the time limit `connect`.
     pub(super) fn of(endpoint: &Endpoint, connect: Duration) -> Option<Self> {
-        let Servers::Sentinel(sentinels) = endpoint.deployment().servers else {
+        let Servers::Sentinel(sentinels) = endpoint.deployment.servers.clone() else {
             return None;
         };
         let addresses = endpoint.addresses();
@@ -112,9 +112,8 @@ impl SentinelClient {
             ))
         };
         let server = Endpoint {
-            address,
             cluster: false,
-            ..self.endpoint.clone()
+            ..self.endpoint.only(address)
         };
         let (access, mut control) = match connect(&server, limit) {
             Err(

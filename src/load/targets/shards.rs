@@ -34,7 +34,7 @@ impl Shards {
         };
         for server in endpoint.each_server() {
             let own = plan.on_one_server(Target::Endpoint(server));
-            match RunningTarget::start(&own, &own.target, directives, 0, interrupt) {
+            match RunningTarget::launch(&own, &own.target, directives, 0, interrupt) {
                 Ok(server) => shards.servers.push(server),
                 Err(error) => {
                     shards.servers.iter_mut().for_each(RunningTarget::refuse);

@@ -81,13 +81,11 @@ fn endpoint(ports: &[u16]) -> Endpoint {
         host: HOST.to_owned(),
         port,
     };
-    let mut endpoint = Endpoint::at(address(0));
-    endpoint.change_listed(|listed| {
-        listed.addresses = ports.iter().copied().map(address).collect();
-        listed.deployment.servers = Servers::Sentinel(Sentinels {
-            name: NAME.to_owned(),
-            ..Sentinels::default()
-        });
+    let mut endpoint = Endpoint::at(address(ports.first().copied().unwrap_or(0)));
+    endpoint.further_addresses = ports.iter().skip(1).copied().map(address).collect();
+    endpoint.deployment.servers = Servers::Sentinel(Sentinels {
+        name: NAME.to_owned(),
+        ..Sentinels::default()
     });
     endpoint
 }

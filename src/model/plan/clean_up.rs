@@ -3,10 +3,6 @@
 use schemars::JsonSchema;
 use serde::Deserialize;
 
-use super::Plan;
-
-const KEPT_AS: &str = "clean_up";
-
 /// When the keys with the prefix of the workload are deleted from a server that was already running.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Deserialize, JsonSchema)]
 #[serde(rename = "clean_up", rename_all = "snake_case")]
@@ -18,22 +14,4 @@ pub(crate) enum CleanUp {
     After,
     /// The keys remain for later runs.
     Never,
-}
-
-impl Plan {
-    pub(crate) fn set_clean_up(&mut self, when: CleanUp) {
-        match when {
-            CleanUp::Always => {}
-            CleanUp::After => self.keep(KEPT_AS, "after"),
-            CleanUp::Never => self.keep(KEPT_AS, "never"),
-        }
-    }
-
-    pub(crate) fn clean_up(&self) -> CleanUp {
-        match self.kept(KEPT_AS).next() {
-            Some("after") => CleanUp::After,
-            Some("never") => CleanUp::Never,
-            _ => CleanUp::Always,
-        }
-    }
 }

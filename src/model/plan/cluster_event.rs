@@ -12,22 +12,21 @@ use serde::{Deserialize, Serialize};
 pub(crate) const SLOTS: u16 = 16_384;
 
 /// An action on a cluster at a given time in a phase.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-pub struct Event {
+#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+pub(crate) struct Event {
     /// The index of the phase in which the action starts. An action that is still in progress at the end of the phase
     /// ends with it.
-    pub phase: usize,
+    pub(crate) phase: usize,
     /// The time at which the action starts, counted from the start of the phase.
-    pub at: Duration,
+    pub(crate) at: Duration,
     /// The action, such as stopping a master.
-    pub deed: ClusterAction,
+    pub(crate) deed: ClusterAction,
 }
 
 /// An action on the nodes of a cluster.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-#[schemars(rename = "Deed")]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "snake_case")]
-pub enum ClusterAction {
+pub(crate) enum ClusterAction {
     /// Stops a node at once, as in a crash.
     Kill(ClusterNode),
     /// Starts a node again at the same address, without data.
@@ -48,8 +47,9 @@ pub enum ClusterAction {
         /// How long the partition lasts.
         length: Duration,
     },
-    /// Moves hash slots with their keys from one master to another. A move from master 0 adds a server, and one to master 0 removes it.
+    /// Moves hash slots with their keys from one master to another.
     MigrateSlots(SlotMove),
+    Resize(Resize),
 }
 
 /// Hash slots that move from one master to another.
@@ -76,16 +76,13 @@ pub enum ClusterNode {
     Replica(u32),
 }
 
-/// The action that adds a server to those that have keys, or removes one. [`ClusterAction`] gets no new variants, so it is kept as a move
-/// from or to master 0, which stands for all other servers.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+/// The action that adds a server to those that have keys, or removes one.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
 pub(crate) struct Resize {
     /// The number of the server, from 1.
     pub(crate) server: u32,
     pub(crate) adds: bool,
 }
-
-const OTHERS: ClusterNode = ClusterNode::Master(0);
 
 impl Resize {
     pub(crate) fn index(self) -> u16 {
@@ -107,34 +104,10 @@ impl Resize {
     }
 }
 
-impl From<Resize> for ClusterAction {
-    fn from(resize: Resize) -> Self {
-        let own = ClusterNode::Master(resize.server);
-        let (from, to) = if resize.adds {
-            (OTHERS, own)
-        } else {
-            (own, OTHERS)
-        };
-        Self::MigrateSlots(SlotMove {
-            from,
-            to,
-            slots: 0..0,
-            atomic: false,
-        })
-    }
-}
-
 impl ClusterAction {
     pub(crate) fn resize(&self) -> Option<Resize> {
-        let Self::MigrateSlots(SlotMove { from, to, .. }) = self else {
-            return None;
-        };
-        match (*from, *to) {
-            (OTHERS, ClusterNode::Master(server)) => Some(Resize { server, adds: true }),
-            (ClusterNode::Master(server), OTHERS) => Some(Resize {
-                server,
-                adds: false,
-            }),
+        match self {
+            Self::Resize(resize) => Some(*resize),
             _ => None,
         }
     }
@@ -142,20 +115,23 @@ impl ClusterAction {
     /// Whether the action lasts for some time, as a partition does. Other actions, such as stopping a node, are
     /// complete at once.
     #[must_use]
-    pub fn has_duration(&self) -> bool {
+    pub(crate) fn has_duration(&self) -> bool {
         match self {
             Self::Kill(_) | Self::Restart(_) | Self::Failover(_) => false,
-            Self::Pause { .. } | Self::Partition { .. } | Self::MigrateSlots(_) => true,
+            Self::Pause { .. }
+            | Self::Partition { .. }
+            | Self::MigrateSlots(_)
+            | Self::Resize(_) => true,
         }
     }
 
     /// Returns the nodes that the action stops or isolates from others.
     #[must_use]
-    pub fn stopped(&self) -> &[ClusterNode] {
+    pub(crate) fn stopped(&self) -> &[ClusterNode] {
         match self {
             Self::Kill(node) | Self::Pause { node, .. } => slice::from_ref(node),
             Self::Partition { nodes, .. } => nodes,
-            Self::Restart(_) | Self::Failover(_) | Self::MigrateSlots(_) => &[],
+            Self::Restart(_) | Self::Failover(_) | Self::MigrateSlots(_) | Self::Resize(_) => &[],
         }
     }
 }
@@ -171,14 +147,12 @@ impl fmt::Display for ClusterAction {
                 let names: Vec<String> = nodes.iter().map(ClusterNode::to_string).collect();
                 write!(f, "partition {}", names.join(", "))
             }
-            Self::MigrateSlots(slots) => match self.resize() {
-                Some(Resize { server, adds: true }) => write!(f, "add master {server}"),
-                Some(Resize {
-                    server,
-                    adds: false,
-                }) => write!(f, "remove master {server}"),
-                None => slots.fmt(f),
-            },
+            Self::MigrateSlots(slots) => slots.fmt(f),
+            Self::Resize(Resize { server, adds }) => write!(
+                f,
+                "{} master {server}",
+                if *adds { "add" } else { "remove" }
+            ),
         }
     }
 }

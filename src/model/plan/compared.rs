@@ -1,25 +1,15 @@
 //! Variants that differ in their load or their target, and therefore have plans of their own.
 //!
-//! The plan of the workload is that of its first variant. Its notes have what the others change in it, and [`Plan::of_variant`]
-//! puts their plans together. All these plans list all variants, so an index means the same in each.
+//! All these plans list all variants, so an index means the same in each.
 
-use std::borrow::Cow;
+use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
-use serde_json::Value;
 
-use super::{Plan, Target};
+use super::Plan;
 
 /// The text between the parts of a variant's label, as in `masters 3 / allkeys-lru`.
 pub(crate) const SEPARATOR: &str = " / ";
-
-/// The beginning of the keys of all notes about the comparison as a whole.
-const ALL: &str = "compare.";
-const DIMENSION: &str = "compare.setting";
-const POSITION: &str = "compare.variant";
-const CHANGES: &str = "compare.changes";
-/// A serialized plan has no password. [`Plan::masked`] removes these notes.
-const PASSWORD: &str = "compare.password";
 
 /// One entry of `compare`.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
@@ -100,11 +90,23 @@ impl Matrix {
     }
 }
 
+/// The plans of a workload that compares loads or targets.
+#[derive(Debug, Clone, PartialEq)]
+pub(crate) struct Compared {
+    pub(crate) matrix: Matrix,
+    /// The plans to which the positions of the matrix refer. None of them compares anything itself.
+    pub(crate) plans: Vec<Plan>,
+}
+
+static NO_MATRIX: Matrix = Matrix {
+    dimensions: Vec::new(),
+    positions: Vec::new(),
+};
+
 impl Plan {
     /// Combines the `plans` to which the positions of `matrix` refer. `None` without a plan.
-    pub(crate) fn of_matrix(matrix: &Matrix, plans: &[Self]) -> Option<Self> {
-        let first = plans.first()?;
-        let (mut whole, base) = (first.clone(), first.as_json());
+    pub(crate) fn of_matrix(matrix: Matrix, mut plans: Vec<Self>) -> Option<Self> {
+        let mut whole = plans.first()?.clone();
         let variants = whole.variants.iter_mut().zip(&matrix.positions);
         for (index, (variant, position)) in variants.enumerate() {
             if let Some(own) = plans
@@ -114,52 +116,38 @@ impl Plan {
                 variant.clone_from(own);
             }
         }
-        for dimension in &matrix.dimensions {
-            whole.keep_json(DIMENSION, dimension);
+        for own in &mut plans {
+            own.variants.clone_from(&whole.variants);
         }
-        for position in &matrix.positions {
-            whole.keep_json(POSITION, position);
-        }
-        for plan in plans {
-            whole.keep_json(CHANGES, &changes(&base, plan.as_json()));
-            whole.keep(
-                PASSWORD,
-                plan.target.endpoint().map_or("", |one| &one.password),
-            );
-        }
+        whole.compared = Some(Arc::new(Compared { matrix, plans }));
         Some(whole)
     }
 
     /// Whether `compare` has a setting of the load or the target.
     pub(crate) fn has_own_plans(&self) -> bool {
-        self.kept(CHANGES).next().is_some()
+        self.compared.is_some()
     }
 
-    pub(crate) fn matrix(&self) -> Matrix {
-        Matrix {
-            dimensions: self.kept_json(DIMENSION).collect(),
-            positions: self.kept_json(POSITION).collect(),
-        }
+    pub(crate) fn matrix(&self) -> &Matrix {
+        self.compared.as_ref().map_or(&NO_MATRIX, |one| &one.matrix)
     }
 
     /// The plan by which the variant with this index runs.
-    pub(crate) fn of_variant(&self, variant: usize) -> Cow<'_, Self> {
-        let position = self.kept(POSITION).nth(variant);
-        let position = position.and_then(|text| serde_json::from_str::<Position>(text).ok());
-        let own = position.and_then(|position| self.own_plan(position.plan));
-        own.map_or(Cow::Borrowed(self), Cow::Owned)
+    pub(crate) fn of_variant(&self, variant: usize) -> &Self {
+        let position = self.matrix().positions.get(variant);
+        position
+            .and_then(|position| self.own_plans().get(position.plan))
+            .unwrap_or(self)
     }
 
-    /// Like [`Self::of_variant`], for the variant with this label.
-    pub(crate) fn of_label(&self, label: &str) -> Cow<'_, Self> {
+    pub(crate) fn of_label(&self, label: &str) -> &Self {
         let index = self.variants.iter().position(|one| one.label == label);
-        index.map_or(Cow::Borrowed(self), |index| self.of_variant(index))
+        index.map_or(self, |index| self.of_variant(index))
     }
 
     /// The different plans of all variants. There is at least one.
-    pub(crate) fn own_plans(&self) -> Vec<Cow<'_, Self>> {
-        let own = |index| self.own_plan(index).map_or(Cow::Borrowed(self), Cow::Owned);
-        (0..self.kept(CHANGES).count().max(1)).map(own).collect()
+    pub(crate) fn own_plans(&self) -> &[Self] {
+        (self.compared.as_ref()).map_or(std::slice::from_ref(self), |one| &one.plans)
     }
 
     /// Applies `change` to the plan of every variant.
@@ -171,28 +159,11 @@ impl Plan {
         &mut self,
         mut change: impl FnMut(&mut Self) -> Result<(), E>,
     ) -> Result<(), E> {
-        if !self.has_own_plans() {
+        let Some(Compared { matrix, mut plans }) = self.compared.as_deref().cloned() else {
             return change(self);
-        }
-        let count = self.kept(CHANGES).count();
-        let own = |index| {
-            self.own_plan(index)
-                .unwrap_or_else(|| self.without_matrix())
         };
-        let mut plans: Vec<Self> = (0..count).map(own).collect();
         plans.iter_mut().try_for_each(change)?;
-        if let Some(mut whole) = Self::of_matrix(&self.matrix(), &plans) {
-            let is_written_again = |note: &&String| {
-                let mut keys = [DIMENSION, POSITION, CHANGES, PASSWORD].into_iter();
-                keys.any(|key| Self::is_note_about(note, key))
-            };
-            let of_all = self
-                .notes
-                .iter()
-                .filter(|note| Self::is_note_about(note, ALL));
-            whole
-                .notes
-                .extend(of_all.filter(|note| !is_written_again(note)).cloned());
+        if let Some(whole) = Self::of_matrix(matrix, plans) {
             *self = whole;
         }
         Ok(())
@@ -204,91 +175,5 @@ impl Plan {
             change(plan);
             Ok::<(), std::convert::Infallible>(())
         });
-    }
-
-    pub(super) fn forget_passwords_of_variants(&mut self) {
-        self.forget(PASSWORD);
-    }
-
-    /// `None` if there is no such plan, or if its note is damaged.
-    fn own_plan(&self, index: usize) -> Option<Self> {
-        let changes = serde_json::from_str(self.kept(CHANGES).nth(index)?).ok()?;
-        let base = self.without_matrix();
-        let mut json = base.as_json();
-        apply(&mut json, changes);
-        let mut plan: Self = serde_json::from_value(json).ok()?;
-        plan.variants = base.variants;
-        // JSON has no passwords.
-        if let (Some(own), Some(common)) = (&mut plan.application, base.application) {
-            own.origin = common.origin;
-        }
-        if let Target::Endpoint(endpoint) = &mut plan.target {
-            endpoint.password = self.kept(PASSWORD).nth(index).unwrap_or("").to_owned();
-        }
-        Some(plan)
-    }
-
-    fn without_matrix(&self) -> Self {
-        let mut plan = self.clone();
-        plan.forget(ALL);
-        plan
-    }
-
-    /// The variants are left out, because the whole plan has them.
-    fn as_json(&self) -> Value {
-        let plan = Self {
-            variants: Vec::new(),
-            ..self.clone()
-        };
-        serde_json::to_value(plan).unwrap_or_default()
-    }
-}
-
-/// What must change in `base` to give `other`, as a JSON Merge Patch (RFC 7386). Unlike there, a list that keeps its length is changed
-/// like an object whose keys are the indices.
-fn changes(base: &Value, other: Value) -> Value {
-    match (base, other) {
-        (Value::Object(base), Value::Object(other)) => {
-            let removed = base.keys().filter(|key| !other.contains_key(*key));
-            let mut all: serde_json::Map<_, _> =
-                removed.map(|key| (key.clone(), Value::Null)).collect();
-            for (key, value) in other {
-                if base.get(&key) != Some(&value) {
-                    let changed = changes(base.get(&key).unwrap_or(&Value::Null), value);
-                    all.insert(key, changed);
-                }
-            }
-            Value::Object(all)
-        }
-        (Value::Array(base), Value::Array(other)) if base.len() == other.len() => {
-            let pairs = base.iter().zip(other).enumerate();
-            let differing = pairs.filter(|(_, (before, now))| *before != now);
-            let changed =
-                differing.map(|(index, (before, now))| (index.to_string(), changes(before, now)));
-            Value::Object(changed.collect())
-        }
-        (_, other) => other,
-    }
-}
-
-fn apply(base: &mut Value, changes: Value) {
-    match (base, changes) {
-        (Value::Object(base), Value::Object(changes)) => {
-            for (key, change) in changes {
-                if change.is_null() {
-                    base.remove(&key);
-                } else {
-                    apply(base.entry(key).or_insert(Value::Null), change);
-                }
-            }
-        }
-        (Value::Array(base), Value::Object(changes)) => {
-            for (index, change) in changes {
-                if let Some(item) = index.parse().ok().and_then(|at: usize| base.get_mut(at)) {
-                    apply(item, change);
-                }
-            }
-        }
-        (base, other) => *base = other,
     }
 }

@@ -4,10 +4,7 @@ use std::ops::Range;
 
 use serde::{Deserialize, Serialize};
 
-use super::{KeyDistribution, Plan};
-
-/// The key under which a plan keeps the cycle of each phase that has one.
-const KEPT_AS: &str = "cycle";
+use super::KeyDistribution;
 
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub(crate) struct Cycle {
@@ -27,31 +24,4 @@ pub(crate) struct SeparateKeys {
     pub(crate) operations: Vec<usize>,
     pub(crate) keys: Range<u64>,
     pub(crate) order: KeyDistribution,
-}
-
-impl Plan {
-    pub(crate) fn keep_cycle(&mut self, phase: &str, cycle: &Cycle) {
-        self.keep(
-            KEPT_AS,
-            &serde_json::to_string(&(phase, cycle)).unwrap_or_default(),
-        );
-    }
-
-    /// The cycle of the phase with the index `phase`.
-    pub(crate) fn cycle(&self, phase: usize) -> Option<Cycle> {
-        let name = &self.phases.get(phase)?.name;
-        let mut cycles = self
-            .kept(KEPT_AS)
-            .filter_map(|text| serde_json::from_str::<(String, Cycle)>(text).ok());
-        cycles
-            .find(|(phase, _)| phase == name)
-            .map(|(_, cycle)| cycle)
-    }
-
-    /// For each phase its cycle, if it has one.
-    pub(crate) fn cycles(&self) -> Vec<Option<Cycle>> {
-        (0..self.phases.len())
-            .map(|phase| self.cycle(phase))
-            .collect()
-    }
 }

@@ -1,7 +1,4 @@
 //! What a target is beyond its variant of [`Target`](super::Target): the protocol of its servers, and how they share the keys.
-//!
-//! The public types get no new variants and fields. So an external target has its deployment in its address, see
-//! [`deployment_url`](super::deployment_url), and a target that cachebench starts has it in the notes of the plan.
 
 use std::fmt;
 

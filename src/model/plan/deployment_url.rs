@@ -1,8 +1,5 @@
 //! The addresses of external targets that are more than one Redis server: `redis://A,B,C`, `redis+sentinel://A,B/NAME` and
 //! `memcached://A,B`.
-//!
-//! [`Address`] can hold only one host. For these targets, its `host` holds their URL without the login, the database and the
-//! settings for TLS. Recordings contain this text.
 
 use std::fmt::Write as _;
 
@@ -70,13 +67,8 @@ impl Listed {
         }
     }
 
-    /// The address that an [`Endpoint`] has for these servers.
-    pub(crate) fn address(&self) -> Address {
-        let port = match self.addresses.first() {
-            Some(first) if self.deployment == Deployment::default() => return first.clone(),
-            Some(Address::Tcp { port, .. }) => *port,
-            Some(Address::Unix(_)) | None => 0,
-        };
+    /// The URL with the login on the Sentinels, but without that on the servers, the database and the settings for TLS.
+    pub(crate) fn bare_url(&self) -> String {
         let mut settings = self.settings();
         if let Servers::Sentinel(Sentinels { user, password, .. }) = &self.deployment.servers {
             let login = [("sentinel_username", user), ("sentinel_password", password)];
@@ -86,8 +78,7 @@ impl Listed {
                     format!("{name}={}", utf8_percent_encode(value, ENCODED))
                 }));
         }
-        let host = self.url(false, None, &settings);
-        Address::Tcp { host, port }
+        self.url(false, None, &settings)
     }
 
     /// The settings that differ from the defaults, without the login.
@@ -129,67 +120,52 @@ impl Listed {
 }
 
 impl Endpoint {
-    /// The servers that the address names.
-    pub(crate) fn listed(&self) -> Listed {
-        let url = match &self.address {
-            Address::Tcp { host, .. } => Url::split(host),
-            Address::Unix(_) => None,
-        };
-        match url.as_ref().map(Listed::of) {
-            Some(Ok((listed, _))) => listed,
-            Some(Err(_)) | None => Listed {
-                deployment: Deployment::default(),
-                addresses: vec![self.address.clone()],
-            },
-        }
+    /// Like [`Self::at`], for several servers or another protocol.
+    pub(crate) fn of_list(listed: Listed) -> Option<Self> {
+        let mut addresses = listed.addresses.into_iter();
+        let first = Self::at(addresses.next()?);
+        Some(Self {
+            further_addresses: addresses.collect(),
+            deployment: listed.deployment,
+            ..first
+        })
     }
 
-    pub(crate) fn deployment(&self) -> Deployment {
-        self.listed().deployment
+    pub(crate) fn listed(&self) -> Listed {
+        Listed {
+            deployment: self.deployment.clone(),
+            addresses: self.addresses(),
+        }
     }
 
     /// The addresses of the servers, or of the Sentinels.
     pub(crate) fn addresses(&self) -> Vec<Address> {
-        self.listed().addresses
+        [std::slice::from_ref(&self.address), &self.further_addresses].concat()
     }
 
-    /// The address of the only server, or the first of several.
-    pub(crate) fn first_address(&self) -> Address {
-        let first = self.addresses().into_iter().next();
-        first.unwrap_or_else(|| self.address.clone())
+    /// The one server at `address`, with the protocol and the login of this endpoint.
+    pub(crate) fn only(&self, address: Address) -> Self {
+        Self {
+            address,
+            further_addresses: Vec::new(),
+            deployment: Deployment {
+                wire: self.deployment.wire,
+                servers: Servers::Plain,
+            },
+            ..self.clone()
+        }
     }
 
     /// An endpoint for each of several sharded servers. Any other endpoint stays one.
     pub(crate) fn each_server(&self) -> Vec<Self> {
-        let Listed {
-            deployment,
-            addresses,
-        } = self.listed();
-        if !matches!(deployment.servers, Servers::Sharded(_)) {
-            return vec![self.clone()];
+        match self.deployment.servers {
+            Servers::Sharded(_) => self
+                .addresses()
+                .into_iter()
+                .map(|address| self.only(address))
+                .collect(),
+            _ => vec![self.clone()],
         }
-        let server = |address| {
-            let deployment = Deployment {
-                servers: Servers::Plain,
-                ..deployment.clone()
-            };
-            let listed = Listed {
-                deployment,
-                addresses: vec![address],
-            };
-            Self {
-                address: listed.address(),
-                ..self.clone()
-            }
-        };
-        addresses.into_iter().map(server).collect()
-    }
-
-    /// Changes the servers that the address names.
-    pub(crate) fn change_listed(&mut self, change: impl FnOnce(&mut Listed)) {
-        let mut listed = self.listed();
-        change(&mut listed);
-        self.address = listed.address();
     }
 
     /// The URL of servers with TCP addresses, without the login.

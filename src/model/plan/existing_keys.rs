@@ -2,11 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 
-use super::{Action, PhaseEnd, Plan, text_bytes};
-
-const KEPT_AS: &str = "keys.existing";
-/// The key under which a running plan has the names that were found. Recordings do not contain them.
-const FOUND: &str = "keys.found";
+use super::{Action, PhaseEnd, Plan};
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
@@ -27,18 +23,8 @@ pub(crate) struct KeySearch {
 }
 
 impl Plan {
-    pub(crate) fn keep_existing_keys(&mut self, keys: &ExistingKeys) {
-        self.keep(KEPT_AS, &serde_json::to_string(keys).unwrap_or_default());
-    }
-
-    /// It is none if the keys belong to the run.
-    pub(crate) fn existing_keys(&self) -> Option<ExistingKeys> {
-        self.kept(KEPT_AS)
-            .find_map(|text| serde_json::from_str(text).ok())
-    }
-
     pub(crate) fn reads_existing_keys(&self) -> bool {
-        self.kept(KEPT_AS).next().is_some()
+        self.existing_keys.is_some()
     }
 
     /// Makes `names`, which `search` has found, the keys of the plan. The error is the name of a phase that needs more keys.
@@ -63,30 +49,7 @@ impl Plan {
                 load.until = PhaseEnd::Count(load.keys.end - load.keys.start);
             }
         }
-        let text = |name: &Vec<u8>| {
-            let mut text = String::with_capacity(name.len());
-            name.iter()
-                .for_each(|byte| text_bytes::push_byte(&mut text, *byte));
-            text
-        };
-        let texts: Vec<String> = names.iter().map(text).collect();
-        self.keep(FOUND, &serde_json::to_string(&texts).unwrap_or_default());
+        self.found_keys = Some(names.into());
         Ok(())
-    }
-
-    /// The names from [`Self::use_found_keys`].
-    pub(crate) fn found_keys(&self) -> Option<Vec<Vec<u8>>> {
-        let texts: Vec<String> = serde_json::from_str(self.kept(FOUND).next()?).ok()?;
-        Some(
-            texts
-                .iter()
-                .map(|text| text_bytes::bytes(text).into_owned())
-                .collect(),
-        )
-    }
-
-    /// Removes these names, which may tell something about the users of the server.
-    pub(super) fn forget_found_keys(&mut self) {
-        self.forget(FOUND);
     }
 }

@@ -7,10 +7,7 @@ use std::ops::Range;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use super::{KeyDistribution, Plan, Ttl};
-
-/// The key under which a plan keeps the traffic.
-const KEPT_AS: &str = "traffic";
+use super::{KeyDistribution, Ttl};
 
 /// The traffic of all key spaces.
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
@@ -214,17 +211,5 @@ impl KeyTraffic {
     pub(crate) fn requests_before(&self, phase: usize) -> Option<u64> {
         let found = self.phases.iter().find(|(index, _)| *index == phase);
         found.map(|(_, before)| *before)
-    }
-}
-
-impl Plan {
-    pub(crate) fn keep_key_traffic(&mut self, traffic: &KeyTraffic) {
-        self.keep(KEPT_AS, &serde_json::to_string(traffic).unwrap_or_default());
-    }
-
-    /// The traffic of the key spaces. It is none unless the workload has a phase of the kind `traffic`.
-    pub(crate) fn key_traffic(&self) -> Option<KeyTraffic> {
-        self.kept(KEPT_AS)
-            .find_map(|text| serde_json::from_str(text).ok())
     }
 }

@@ -1,5 +1,7 @@
 //! The phases of a workload: the requests that each phase sends, their keys, their number and their rate.
 
+use serde_json::{Value, json};
+use std::ffi::OsStr;
 use std::ops::Range;
 use std::path::PathBuf;
 use std::time::Duration;
@@ -9,24 +11,112 @@ use serde::{Deserialize, Serialize};
 
 use super::client::LostReplies;
 use super::keys::{KeySpace, Space, Values};
+use super::masked::mask_arguments;
 use super::operation::{Effect, Operation};
+use super::search::Search;
+use super::{Cycle, PhaseOptions, TimeNotation};
 
 /// One step of a workload, which sends requests or pauses.
-#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
-pub struct Phase {
+#[derive(Debug, Clone, PartialEq)]
+pub(crate) struct Phase {
     /// The name of the phase in expectations and plots, which is unique in the workload.
-    pub name: String,
+    pub(crate) name: String,
     /// Whether the phase starts together with the phase before it, as in `parallel`, and not after it.
-    #[serde(default)]
-    pub beside: bool,
+    pub(crate) beside: bool,
     /// The requests that the phase sends, or the length of its pause.
-    pub action: Action,
+    pub(crate) action: Action,
+    /// Whether the answer of a report leaves the phase out.
+    pub(crate) is_warm_up: bool,
+    /// Whether it is a `flood` with a name from the workload, instead of the usual one.
+    pub(crate) is_named_flood: bool,
+    pub(crate) search: Option<Search>,
 }
 
 impl Phase {
+    pub(crate) fn new(name: String, beside: bool, action: Action) -> Self {
+        Self {
+            name,
+            beside,
+            action,
+            is_warm_up: false,
+            is_named_flood: false,
+            search: None,
+        }
+    }
+
+    /// The phase's share of [`Plan::workload`](super::Plan::workload), which names the objective of a search itself.
+    pub(super) fn workload(&self) -> Value {
+        let Self {
+            name,
+            beside,
+            action,
+            is_warm_up: _,
+            is_named_flood: _,
+            search: _,
+        } = self;
+        json!({ "name": name, "beside": beside, "action": action })
+    }
+
+    pub(super) fn forget_machine(&mut self) {
+        let Self {
+            action,
+            name: _,
+            beside: _,
+            is_warm_up: _,
+            is_named_flood: _,
+            search: _,
+        } = self;
+        if let Action::Load(Load {
+            recorded: Some(trace),
+            ..
+        }) = action
+            && trace.content.is_some()
+        {
+            trace.files.clear();
+        }
+    }
+
+    pub(super) fn mask(&mut self) {
+        let Self {
+            action,
+            name: _,
+            beside: _,
+            is_warm_up: _,
+            is_named_flood: _,
+            search: _,
+        } = self;
+        #[rustfmt::skip]
+        let Action::Load(Load {
+            operations,
+            keys: _, order: _, scattered: _, until: _, clients: _, pipeline: _, pace: _, ttl: _, read_from: _, lost_replies: _,
+            recorded: _, fan_out: _, options: _, cycle: _,
+        }) = action else { return };
+        operations.iter_mut().for_each(mask_arguments);
+    }
+
+    /// A pause has the defaults.
+    pub(crate) fn options(&self) -> &PhaseOptions {
+        static NONE: PhaseOptions = PhaseOptions {
+            reconnect_every: None,
+            commands: Vec::new(),
+        };
+        self.load().map_or(&NONE, |load| &load.options)
+    }
+
+    pub(crate) fn is_flood(&self) -> bool {
+        self.is_named_flood || self.name.starts_with("flood")
+    }
+
+    pub(crate) fn load_mut(&mut self) -> Option<&mut Load> {
+        match &mut self.action {
+            Action::Load(load) => Some(load),
+            Action::Pause(_) => None,
+        }
+    }
+
     /// The settings of the requests that the phase sends. The result is none for a pause.
     #[must_use]
-    pub fn load(&self) -> Option<&Load> {
+    pub(crate) fn load(&self) -> Option<&Load> {
         match &self.action {
             Action::Load(load) => Some(load),
             Action::Pause(_) => None,
@@ -35,15 +125,16 @@ impl Phase {
 
     /// Whether the phase publishes messages to subscribers.
     #[must_use]
-    pub fn publishes(&self) -> bool {
+    pub(crate) fn publishes(&self) -> bool {
         self.load().is_some_and(|load| load.fan_out.is_some())
     }
 }
 
 /// What a phase does: it sends requests, or it pauses.
-#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
+#[derive(Debug, Clone, PartialEq, Serialize)]
 #[serde(rename_all = "snake_case")]
-pub enum Action {
+#[expect(clippy::large_enum_variant, reason = "nearly all phases are loads")]
+pub(crate) enum Action {
     /// The phase sends requests.
     Load(Load),
     /// The phase sends nothing for this time. On a virtual clock, the clock advances at once.
@@ -51,43 +142,39 @@ pub enum Action {
 }
 
 /// The requests of a phase.
-#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
-pub struct Load {
+#[derive(Debug, Clone, PartialEq, Serialize)]
+pub(crate) struct Load {
     /// The operations of the phase. The shares of those that are chosen at random add up to 1. The others have the
     /// share 0, because they follow another operation or come from a trace.
-    #[serde(deserialize_with = "super::old_versions::operations")]
-    pub operations: Vec<Operation>,
+    pub(crate) operations: Vec<Operation>,
     /// The numbers of the keys that requests use.
-    pub keys: Range<u64>,
+    pub(crate) keys: Range<u64>,
     /// The distribution of requests over the range in `keys`.
-    pub order: KeyDistribution,
+    pub(crate) order: KeyDistribution,
     /// Whether a permutation spreads the popular keys over the range, so that they are not neighbours. Phases with the
     /// same range use the same permutation.
-    #[serde(default)]
-    pub scattered: bool,
+    pub(crate) scattered: bool,
     /// When the phase ends: after a number of requests, after a time, or both.
-    pub until: PhaseEnd,
+    pub(crate) until: PhaseEnd,
     /// The number of connections that send requests.
-    pub clients: u32,
+    pub(crate) clients: u32,
     /// The maximum number of requests in flight per connection.
-    pub pipeline: u32,
+    pub(crate) pipeline: u32,
     /// When requests are sent: at a given rate, or after earlier replies.
-    pub pace: Rate,
+    pub(crate) pace: Rate,
     /// The time to live of written keys, for the operations that set one.
-    pub ttl: Ttl,
+    pub(crate) ttl: Ttl,
     /// The cluster nodes that receive read-only commands.
-    #[serde(default)]
-    pub read_from: ReadFrom,
+    pub(crate) read_from: ReadFrom,
     /// Which replies get lost, as if the network failed after the server had executed the request.
-    #[serde(default)]
-    pub lost_replies: LostReplies,
+    pub(crate) lost_replies: LostReplies,
     /// The trace that the phase replays. It then determines the requests, and `keys`, `order` and `pace` have no
     /// effect.
-    #[serde(default)]
-    pub recorded: Option<Box<RecordedTrace>>,
+    pub(crate) recorded: Option<Box<RecordedTrace>>,
     /// The channels and subscribers of a phase that publishes messages.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub fan_out: Option<Box<FanOut>>,
+    pub(crate) fan_out: Option<Box<FanOut>>,
+    pub(crate) options: PhaseOptions,
+    pub(crate) cycle: Option<Cycle>,
 }
 
 /// The channels, messages and subscribers of a phase that publishes. The channels replace the keys of its load.
@@ -130,7 +217,7 @@ impl FanOut {
 impl Load {
     /// A load that requests each of `keys` once in order, over one connection that waits for each reply.
     #[must_use]
-    pub fn of(operations: Vec<Operation>, keys: Range<u64>) -> Self {
+    pub(crate) fn of(operations: Vec<Operation>, keys: Range<u64>) -> Self {
         Self {
             operations,
             until: PhaseEnd::Count(keys.end.saturating_sub(keys.start)),
@@ -145,33 +232,35 @@ impl Load {
             lost_replies: LostReplies::None,
             recorded: None,
             fan_out: None,
+            options: PhaseOptions::default(),
+            cycle: None,
         }
     }
 
     /// Whether an operation of the load creates or changes keys.
     #[must_use]
-    pub fn writes(&self) -> bool {
+    pub(crate) fn writes(&self) -> bool {
         let mut effects = self.operations.iter().map(|operation| operation.effect);
         effects.any(|effect| effect == Effect::Write)
     }
 
     /// Whether the load contains an operation that reads keys, so that its replies count as hits or misses.
     #[must_use]
-    pub fn reads(&self) -> bool {
+    pub(crate) fn reads(&self) -> bool {
         let mut operations = self.operations.iter();
         operations.any(|operation| operation.effect.may_miss() || operation.lookups().is_some())
     }
 
     /// Whether the load reads whole values that cachebench generated, so that they can be verified.
     #[must_use]
-    pub fn reads_values(&self) -> bool {
+    pub(crate) fn reads_values(&self) -> bool {
         self.recorded.is_none() && self.operations.iter().any(Operation::reads_value)
     }
 
     /// The key spaces from which the load chooses by weight before it draws a key. The result is empty unless the load
     /// draws from all keys at random.
     #[must_use]
-    pub fn weighted_spaces<'a>(&self, keys: &'a KeySpace) -> &'a [Space] {
+    pub(crate) fn weighted_spaces<'a>(&self, keys: &'a KeySpace) -> &'a [Space] {
         if self.order != KeyDistribution::Sequential && self.keys == (0..keys.count) {
             &keys.spaces
         } else {
@@ -181,7 +270,7 @@ impl Load {
 
     /// Whether requests have scheduled times and are sent without waiting for earlier replies (open loop).
     #[must_use]
-    pub fn is_open_loop(&self) -> bool {
+    pub(crate) fn is_open_loop(&self) -> bool {
         match &self.recorded {
             Some(recorded) => recorded.speed != Speed::Unpaced,
             None => self.pace != Rate::Closed,
@@ -203,20 +292,34 @@ pub enum ReadFrom {
 }
 
 /// A trace that a phase replays.
-#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
-#[schemars(rename = "TraceSource")]
-pub struct RecordedTrace {
-    /// The path of the trace file.
-    pub file: PathBuf,
+#[derive(Debug, Clone, PartialEq, Serialize)]
+pub(crate) struct RecordedTrace {
+    /// The path of the trace file, or those of several logs that are merged by their times. `-` is the standard input.
+    pub(crate) files: Vec<PathBuf>,
     /// The format of the trace file.
-    pub format: TraceFormat,
+    pub(crate) format: TraceFormat,
     /// How fast the trace is replayed.
-    pub speed: Speed,
+    pub(crate) speed: Speed,
     /// The text that is put before every key of the trace.
-    pub prefix: String,
+    pub(crate) prefix: String,
     /// The size and hash of the trace file. They are absent in a plan that was not run.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub content: Option<TraceContent>,
+    pub(crate) content: Option<TraceContent>,
+}
+
+impl RecordedTrace {
+    /// The paths for a message.
+    pub(crate) fn name(&self) -> String {
+        let paths = self.files.iter().map(|file| file.display().to_string());
+        paths.collect::<Vec<_>>().join(" + ")
+    }
+
+    /// The name of the last file without its folder.
+    pub(crate) fn file_name(&self) -> &OsStr {
+        self.files
+            .last()
+            .and_then(|file| file.file_name())
+            .unwrap_or_default()
+    }
 }
 
 /// The size and hash of a trace file, by which two runs of the same trace are recognized.
@@ -229,9 +332,9 @@ pub struct TraceContent {
 }
 
 /// The format of a trace file.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "snake_case")]
-pub enum TraceFormat {
+pub(crate) enum TraceFormat {
     /// libCacheSim's oracleGeneral: little-endian records of 24 bytes with the time (u32, seconds), the object ID
     /// (u64), the size (u32, bytes) and the next access (i64).
     OracleGeneral,
@@ -253,7 +356,7 @@ pub enum TraceFormat {
 impl TraceFormat {
     /// Whether the format can record the time of each request.
     #[must_use]
-    pub fn has_times(&self) -> bool {
+    pub(crate) fn has_times(&self) -> bool {
         match self {
             Self::OracleGeneral | Self::Lcs | Self::Twitter | Self::Kvcache | Self::Monitor => true,
             Self::Csv(columns) => columns.time.is_some(),
@@ -264,44 +367,24 @@ impl TraceFormat {
 
 /// The columns of a CSV trace. Each is given by its name in the first line or by its number, counted from 1. Only the
 /// key column is required.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-pub struct TraceColumns {
+#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+pub(crate) struct TraceColumns {
     /// The column with the key.
-    pub key: String,
+    pub(crate) key: String,
     /// The column with the time of the request: a number, which may have decimals, or a date.
-    pub time: Option<String>,
+    pub(crate) time: Option<String>,
     /// The column with the size of the value in bytes.
-    pub size: Option<String>,
+    pub(crate) size: Option<String>,
     /// The column with the operation, which is named as in Redis or memcached.
-    pub operation: Option<String>,
+    pub(crate) operation: Option<String>,
     /// The column with the time to live in seconds. The value 0 and an empty field mean that the key does not expire.
-    pub ttl: Option<String>,
+    pub(crate) ttl: Option<String>,
     /// The column that says how many times the request was made.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub count: Option<String>,
+    pub(crate) count: Option<String>,
     /// The unit of the time column. If it is absent, it is derived from the first time.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub time_unit: Option<TimeUnit>,
+    pub(crate) time_unit: Option<TimeNotation>,
     /// The meaning of words in the operation column. Lines whose word has no operation are skipped.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub operations: Vec<(String, Option<TraceOperation>)>,
-}
-
-/// The unit of the times in a CSV trace.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-#[serde(rename = "time_unit", rename_all = "snake_case")]
-pub enum TimeUnit {
-    /// The times are in seconds.
-    S,
-    /// The times are in milliseconds.
-    Ms,
-    /// The times are in microseconds.
-    Us,
-    /// The times are in nanoseconds.
-    Ns,
-    /// The times are in units of 100 ns, as in Windows and .NET.
-    #[serde(rename = "100ns")]
-    Ticks,
+    pub(crate) operations: Vec<(String, Option<TraceOperation>)>,
 }
 
 /// The operation of a request in a trace.

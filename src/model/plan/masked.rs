@@ -1,7 +1,7 @@
-//! The plan as it is shown and stored: without the passwords that directives and commands can contain.
+//! Finds the passwords in the parts of a plan, such as directives and commands.
 
 use super::{
-    Action, Argument, ArgumentPart, Database, Directive, Operation, Plan, Servers, Target,
+    Application, Argument, ArgumentPart, Database, Directive, Operation, Plan, Servers, Target,
 };
 use crate::support::mask;
 
@@ -9,43 +9,6 @@ use crate::support::mask;
 const WITH_PASSWORDS: [&str; 6] = ["ACL", "AUTH", "CONFIG", "HELLO", "MIGRATE", "SENTINEL"];
 
 impl Plan {
-    /// The plan without passwords. It can no longer be run.
-    #[must_use]
-    pub(crate) fn masked(mut self) -> Self {
-        if self.has_own_plans() {
-            self.change_all(|plan| *plan = plan.clone().masked());
-            self.forget_passwords_of_variants();
-            return self;
-        }
-        let of_variants = self.variants.iter_mut().flat_map(|one| &mut one.directives);
-        for Directive { name, value } in of_variants.chain(&mut self.directives) {
-            *value = mask::directive(name, value);
-        }
-        let of_variants = self
-            .variants
-            .iter_mut()
-            .flat_map(|one| &mut one.application);
-        for application in of_variants.chain(&mut self.application) {
-            if let Database::Postgres { url, .. } = &mut application.origin.database {
-                *url = mask::excerpt(url);
-            }
-        }
-        if let Target::Endpoint(endpoint) = &mut self.target {
-            endpoint.change_listed(|listed| {
-                if let Servers::Sentinel(sentinels) = &mut listed.deployment.servers {
-                    sentinels.password.clear();
-                }
-            });
-        }
-        self.forget_found_keys();
-        for phase in &mut self.phases {
-            if let Action::Load(load) = &mut phase.action {
-                load.operations.iter_mut().for_each(mask_arguments);
-            }
-        }
-        self
-    }
-
     /// Has the passwords of the plan masked in all messages from now on.
     pub(crate) fn remember_passwords(&self) {
         let of_variants = self.variants.iter().flat_map(|one| &one.directives);
@@ -54,7 +17,7 @@ impl Plan {
         }
         if let Target::Endpoint(endpoint) = &self.target {
             mask::remember(&endpoint.password);
-            if let Servers::Sentinel(sentinels) = endpoint.deployment().servers {
+            if let Servers::Sentinel(sentinels) = &endpoint.deployment.servers {
                 mask::remember(&sentinels.password);
             }
         }
@@ -86,12 +49,35 @@ fn words_with_passwords(operation: &Operation) -> Vec<String> {
     operation.words.iter().map(text).collect()
 }
 
-fn mask_arguments(operation: &mut Operation) {
+pub(super) fn mask_arguments(operation: &mut Operation) {
     let words = words_with_passwords(operation);
     let pairs = words.iter().zip(mask::arguments(&words));
     for (argument, (word, masked)) in operation.words.iter_mut().zip(pairs) {
         if !word.is_empty() && *word != masked {
             *argument = Argument::One(vec![ArgumentPart::Text(masked)]);
         }
+    }
+}
+
+pub(super) fn mask_directives(directives: &mut [Directive]) {
+    for Directive { name, value } in directives {
+        *value = mask::directive(name, value);
+    }
+}
+
+pub(super) fn mask_application(application: &mut Option<Box<Application>>) {
+    if let Some(Database::Postgres { url, .. }) =
+        application.as_mut().map(|one| &mut one.origin.database)
+    {
+        *url = mask::excerpt(url);
+    }
+}
+
+/// The password of the server itself stays, because no stored form has it.
+pub(super) fn mask_target(target: &mut Target) {
+    if let Target::Endpoint(endpoint) = target
+        && let Servers::Sentinel(sentinels) = &mut endpoint.deployment.servers
+    {
+        sentinels.password.clear();
     }
 }

@@ -1,10 +1,9 @@
 //! The plan of a run: a workload with all defaults filled in, all names resolved and all quantities converted.
 //!
-//! The load generator, the targets and the reports all work from a [`Plan`]. Every recording contains the plan of its
-//! run, so the plan can be serialized, and plans in old recordings must stay readable.
+//! The load generator, the targets and the reports all work from a [`Plan`]. `stored/plan/` has the form in
+//! which a recording contains it.
 
 mod application;
-mod choice;
 pub(crate) mod clean_up;
 mod client;
 mod cluster_event;
@@ -20,16 +19,16 @@ mod masked;
 pub(crate) mod memcached_options;
 mod memcached_request;
 pub(crate) mod metric;
-mod old_versions;
 mod operation;
 mod phase_options;
 mod scaling;
 pub(crate) mod search;
 pub(crate) mod servers;
+mod settings;
 mod survival_csv;
 mod target;
 pub(crate) mod text_bytes;
-mod trace_source;
+mod time_notation;
 mod value_options;
 
 use std::ops::Range;
@@ -42,10 +41,9 @@ pub use application::{
     Application, ApplicationAction, ApplicationEvent, Balance, CachePlace, Database, LocalCache,
     LocalCapacity, OnWrite, Origin,
 };
-pub(crate) use choice::Choice;
 pub use client::{Client, ClientLibrary, LostReplies, Resend, Resubscribe, Resubscriptions};
-pub use cluster_event::{ClusterAction, ClusterNode, Event, SlotMove};
-pub(crate) use cluster_event::{Resize, SLOTS};
+pub(crate) use cluster_event::{ClusterAction, Event, Resize, SLOTS};
+pub use cluster_event::{ClusterNode, SlotMove};
 pub(crate) use cycle::{Cycle, SeparateKeys};
 pub(crate) use deployment::{
     Deployment, Hashing, KeyHash, SENTINEL_DIRECTIVES, Sentinels, Servers, Sharding, Wire,
@@ -58,14 +56,15 @@ pub(crate) use key_traffic::{
 pub use keys::{
     Contents, GeneratedValues, HistogramBucket, KeySpace, SizeDistribution, Space, Template, Values,
 };
+pub(crate) use load::{Action, Load, Phase, RecordedTrace, TraceColumns, TraceFormat};
 pub use load::{
-    Action, FanOut, KeyDistribution, Load, Phase, PhaseEnd, PopularityShare, Rate, RateStep,
-    ReadFrom, RecordedTrace, Speed, Subscription, TimeUnit, TraceColumns, TraceContent,
-    TraceFormat, TraceOperation, Ttl,
+    FanOut, KeyDistribution, PhaseEnd, PopularityShare, Rate, RateStep, ReadFrom, Speed,
+    Subscription, TraceContent, TraceOperation, Ttl,
 };
 pub(crate) use memcached_request::{
     Expiry, MEMCACHED_OPERATIONS, MemcachedRequest, Store, StoreMode,
 };
+use metric::AnyMetric;
 pub use metric::{Better, Measure, Metric, Unit};
 pub(crate) use operation::parts;
 pub use operation::{
@@ -73,83 +72,33 @@ pub use operation::{
 };
 pub(crate) use phase_options::{CommandOptions, PhaseOptions, TransactionCommand, chain};
 pub(crate) use scaling::Scaling;
+pub(crate) use settings::{Plan, RateSource};
 pub(crate) use survival_csv::SurvivalCsv;
 pub(crate) use target::MEMORY_LIKE;
 pub use target::{
-    Address, Authority, ClockKind, Directive, Endpoint, Identity, Protocol, Target, Tls,
-    TlsSettings, Verification,
+    Address, Authority, ClockKind, Directive, Identity, Protocol, Tls, TlsSettings, Verification,
 };
-pub(crate) use trace_source::TimeNotation;
+pub(crate) use target::{Endpoint, Target};
+pub(crate) use time_notation::TimeNotation;
 pub(crate) use value_options::{NewEachWrite, Split, ValueFile, ValueOptions};
 
-/// Everything that a run needs to know about its workload.
-#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
-pub struct Plan {
-    /// The short name of the workload, which appears in file names and titles.
-    pub name: String,
-    /// The question that the workload answers, in one sentence, or an empty text.
-    pub question: String,
-    /// The seed of all random choices in a run.
-    pub seed: u64,
-    /// The server that receives the load.
-    pub target: Target,
-    /// The number of requests after which the virtual clock advances by one second, if no rate and no trace give the
-    /// times of the requests. It is absent if the clock is real. In recordings without it, the virtual clock stood
-    /// still during a phase.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub nominal_rate: Option<f64>,
-    /// Time limits for connecting, for a reply, and for a server that sends no replies at all.
-    #[serde(default)]
-    pub timeouts: Timeouts,
-    /// The number of threads of the load generator.
-    #[serde(default)]
-    pub threads: Threads,
-    /// The clients that send the requests. It is absent for the load generator's own clients.
-    #[serde(default, skip_serializing_if = "Client::is_plain")]
-    pub client: Client,
-    /// The application servers that answer the requests of all phases. It is absent if the requests go to the cache
-    /// itself.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub application: Option<Box<Application>>,
-    /// The server directives that apply to all variants. A variant can override them.
-    pub directives: Vec<Directive>,
-    /// The memory limit of the server.
-    pub capacity: Capacity,
-    /// How much the number of keys that fit into the server may differ from the number in `capacity`, as a share of
-    /// that number. A run with a larger difference is refused.
-    #[serde(default)]
-    pub capacity_tolerance: f64,
-    /// The keys of the workload.
-    pub keys: KeySpace,
-    /// The values that are stored under the keys.
-    pub values: Values,
-    /// The pause between phases. It takes no real time on a virtual clock.
-    pub settle: Duration,
-    /// The phases in the order of the workload file.
-    pub phases: Vec<Phase>,
-    /// The actions on cluster nodes during the run, in order of phase and time.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub events: Vec<Event>,
-    /// Whether all acknowledged writes are read again after the last phase, to find lost ones.
-    #[serde(default)]
-    pub read_back: bool,
-    /// Whether the run checks which keys are still present after the last phase.
-    pub survival: Survival,
-    /// All variants of the `compare` matrix; there is at least one. Each variant starts with an empty server.
-    #[serde(rename = "cells")]
-    pub variants: Vec<Variant>,
-    /// The number of repetitions of each variant. Repetitions of different variants alternate.
-    pub repeat: u32,
-    /// The conditions that the results of the run must meet.
-    pub expect: Vec<Expectation>,
-    /// Warnings about settings of the workload file that have no effect, one sentence each. They also say whether the
-    /// user has given `nominal_rate` or the permission `evict`. If `compare` varies the load or the target, this plan is that of the
-    /// first variant, and the notes have what each other variant changes in it, and the server of each target.
-    #[serde(default)]
-    pub notes: Vec<String>,
-}
-
 impl Plan {
+    pub(crate) fn has_given_rate(&self) -> bool {
+        self.rate_source != RateSource::Assumed
+    }
+
+    pub(crate) fn phase(&self, name: &str) -> Option<&Phase> {
+        self.phases.iter().find(|phase| phase.name == name)
+    }
+
+    pub(crate) fn is_warm_up(&self, phase: &str) -> bool {
+        self.phase(phase).is_some_and(|phase| phase.is_warm_up)
+    }
+
+    pub(crate) fn answer_metrics(&self) -> impl Iterator<Item = AnyMetric> {
+        self.answer.iter().map(|(_, metric)| *metric)
+    }
+
     /// Returns the commands of the workload whose effects are not read back, such as `HSET`.
     pub(crate) fn commands_not_read_back(&self) -> Vec<String> {
         let unchecked = self.operations().filter(|one| {
@@ -167,7 +116,7 @@ impl Plan {
 
     /// The keys and values that `load` uses. For a phase that publishes, they are the channels and the messages.
     #[must_use]
-    pub fn keys_and_values<'a>(&'a self, load: &'a Load) -> (&'a KeySpace, &'a Values) {
+    pub(crate) fn keys_and_values<'a>(&'a self, load: &'a Load) -> (&'a KeySpace, &'a Values) {
         match &load.fan_out {
             Some(fan_out) => (&fan_out.channels, &fan_out.messages),
             None => (&self.keys, &self.values),
@@ -177,7 +126,7 @@ impl Plan {
     /// Whether the phases insert the keys in the order of their numbers. Random draws and misses insert them in another
     /// order.
     #[must_use]
-    pub fn inserts_in_order(&self) -> bool {
+    pub(crate) fn inserts_in_order(&self) -> bool {
         let loads = self.loads().filter(|load| load.writes());
         let mut inserted_end = 0;
         for load in loads {
@@ -193,18 +142,18 @@ impl Plan {
     }
 
     /// The [`Load`] of each phase. Pauses are left out.
-    pub fn loads(&self) -> impl Iterator<Item = &Load> {
+    pub(crate) fn loads(&self) -> impl Iterator<Item = &Load> {
         self.phases.iter().filter_map(Phase::load)
     }
 
     /// The operations of all phases.
-    pub fn operations(&self) -> impl Iterator<Item = &Operation> {
+    pub(crate) fn operations(&self) -> impl Iterator<Item = &Operation> {
         self.loads().flat_map(|load| &load.operations)
     }
 
     /// Whether any phase may send reads to replicas.
     #[must_use]
-    pub fn reads_from_replicas(&self) -> bool {
+    pub(crate) fn reads_from_replicas(&self) -> bool {
         let mut loads = self.loads();
         loads.any(|load| load.read_from != ReadFrom::Masters)
     }
@@ -212,7 +161,7 @@ impl Plan {
     /// The minimum duration of one repetition: the sum of all phases that end after a fixed time. Of phases that run in
     /// parallel, only the first counts.
     #[must_use]
-    pub fn min_duration(&self) -> Duration {
+    pub(crate) fn min_duration(&self) -> Duration {
         let in_turn = self.phases.iter().filter(|phase| !phase.beside);
         in_turn
             .map(|phase| match &phase.action {
@@ -228,7 +177,7 @@ impl Plan {
 
     /// Whether the run changes the configuration of the server.
     #[must_use]
-    pub fn sets_directives(&self) -> bool {
+    pub(crate) fn sets_directives(&self) -> bool {
         self.capacity != Capacity::AsConfigured
             || !self.directives.is_empty()
             || self
@@ -239,7 +188,7 @@ impl Plan {
 
     /// The target of a variant, which may have its own number of masters and replicas.
     #[must_use]
-    pub fn target_of(&self, variant: Option<&Variant>) -> Target {
+    pub(crate) fn target_of(&self, variant: Option<&Variant>) -> Target {
         let mut target = self.target.clone();
         if let Some(application) = self.application_of(variant) {
             target = application.cache_target(target);
@@ -255,13 +204,16 @@ impl Plan {
 
     /// The clients that send the requests in a variant.
     #[must_use]
-    pub fn client_of<'a>(&'a self, variant: &'a Variant) -> &'a Client {
+    pub(crate) fn client_of<'a>(&'a self, variant: &'a Variant) -> &'a Client {
         variant.client.as_ref().unwrap_or(&self.client)
     }
 
     /// The application in a variant. It is none if the requests go to the cache itself.
     #[must_use]
-    pub fn application_of<'a>(&'a self, variant: Option<&'a Variant>) -> Option<&'a Application> {
+    pub(crate) fn application_of<'a>(
+        &'a self,
+        variant: Option<&'a Variant>,
+    ) -> Option<&'a Application> {
         let own = variant.and_then(|variant| variant.application.as_deref());
         own.or(self.application.as_deref())
     }
@@ -269,7 +221,7 @@ impl Plan {
     /// The maximum number of connections that are open at the same time. Subscribers count, and so do all phases that
     /// run in parallel.
     #[must_use]
-    pub fn max_clients(&self) -> u64 {
+    pub(crate) fn max_clients(&self) -> u64 {
         let variants = self.variants.iter();
         let applications = variants.filter_map(|variant| self.application_of(Some(variant)));
         if let Some(servers) = applications.map(|one| one.servers).max() {
@@ -385,29 +337,39 @@ pub struct Variant {
 }
 
 /// A condition that the results must meet, such as `mix.hit_ratio > 90%`.
-#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
-pub struct Expectation {
+#[derive(Debug, Clone, PartialEq)]
+pub(crate) struct Expectation {
     /// The condition as the user wrote it.
-    pub text: String,
+    pub(crate) text: String,
     /// The variants that must meet the condition, as indices into [`Plan::variants`].
-    #[serde(rename = "cells")]
-    pub variants: Vec<usize>,
-    /// The left side of the condition, such as `mix.hit_ratio`.
-    pub left: Operand,
+    pub(crate) variants: Vec<usize>,
+    /// Such as `mix.hit_ratio` and `90%`.
+    pub(crate) sides: [Side; 2],
     /// The operator between the two sides of the condition, such as `<`.
-    pub comparison: Comparison,
-    /// The right side of the condition, such as `90%`.
-    pub right: Operand,
+    pub(crate) comparison: Comparison,
 }
 
-/// One side of an expectation: a number or a measured value.
-#[derive(Debug, Clone, Copy, PartialEq, Serialize, Deserialize, JsonSchema)]
-#[serde(rename_all = "snake_case")]
-pub enum Operand {
+impl Expectation {
+    pub(crate) fn metrics(&self) -> impl Iterator<Item = AnyMetric> + use<> {
+        self.sides.into_iter().filter_map(Side::metric)
+    }
+}
+
+/// One side of an expectation.
+#[derive(Debug, Clone, Copy, PartialEq)]
+pub(crate) enum Side {
     /// A constant in the base unit: seconds, bytes, a ratio from 0 to 1, a count, or a number per second.
     Number(f64),
-    /// A measured value, such as the hit ratio of a phase.
-    Metric(Metric),
+    Metric(AnyMetric),
+}
+
+impl Side {
+    pub(crate) fn metric(self) -> Option<AnyMetric> {
+        match self {
+            Self::Number(_) => None,
+            Self::Metric(metric) => Some(metric),
+        }
+    }
 }
 
 /// The comparison operator of an expectation.

@@ -1,15 +1,11 @@
-//! Settings of a phase for which [`Load`] and [`Operation`] have no fields: commands that are sent together, transactions, cursors
-//! and reconnecting.
+//! How the commands of a phase use their connection: commands that are sent together, transactions, cursors and reconnecting.
 //!
 //! Each command of a sequence is an operation of its own, which follows the one before it. So all code that looks at operations, such
 //! as the permissions for external servers, sees every command.
 
 use serde::{Deserialize, Serialize};
 
-use super::{Load, Operation, Plan};
-
-/// The key under which a plan keeps the options of each phase that has some.
-const KEPT_AS: &str = "phase";
+use super::{Load, Operation};
 
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
@@ -91,33 +87,14 @@ pub(crate) fn chain<'a>(
 }
 
 impl Load {
+    /// Whether a request can have several commands, or a cursor.
+    pub(crate) fn has_sequences(&self) -> bool {
+        !self.options.commands.is_empty()
+    }
+
     /// Whether the load sends EXEC itself, and not as a part of a trace.
     pub(crate) fn has_transactions(&self) -> bool {
         let mut commands = self.operations.iter().map(TransactionCommand::of);
         self.recorded.is_none() && commands.any(|one| one == Some(TransactionCommand::Exec))
-    }
-}
-
-impl Plan {
-    pub(crate) fn keep_phase_options(&mut self, phase: &str, options: &PhaseOptions) {
-        if *options != PhaseOptions::default() {
-            let text = serde_json::to_string(&(phase, options)).unwrap_or_default();
-            self.keep(KEPT_AS, &text);
-        }
-    }
-
-    /// The options of the phase with the index `phase`.
-    pub(crate) fn phase_options(&self, phase: usize) -> PhaseOptions {
-        let name = self.phases.get(phase).map(|phase| phase.name.as_str());
-        let of_phase = |text| {
-            let (phase, options): (String, _) = serde_json::from_str(text).ok()?;
-            (Some(phase.as_str()) == name).then_some(options)
-        };
-        self.kept(KEPT_AS).find_map(of_phase).unwrap_or_default()
-    }
-
-    /// The options of each phase.
-    pub(crate) fn all_phase_options(&self) -> impl Iterator<Item = PhaseOptions> {
-        (0..self.phases.len()).map(|phase| self.phase_options(phase))
     }
 }

@@ -5,9 +5,6 @@ use std::time::Duration;
 
 use super::{Action, Operation, PhaseEnd, Plan, Ttl};
 
-const KEYS: &str = "capacity.keys";
-const UP_TO: &str = "capacity.up_to";
-
 /// What `capacity` with `scale: true` asks for.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct Scaling {
@@ -18,19 +15,6 @@ pub(crate) struct Scaling {
 }
 
 impl Plan {
-    pub(crate) fn set_scaling(&mut self, scaling: Scaling) {
-        self.keep(KEYS, &scaling.keys.to_string());
-        self.keep(UP_TO, &scaling.up_to_bytes.to_string());
-    }
-
-    pub(crate) fn scaling(&self) -> Option<Scaling> {
-        let number = |key| self.kept(key).find_map(|text| text.parse().ok());
-        Some(Scaling {
-            keys: number(KEYS)?,
-            up_to_bytes: number(UP_TO)?,
-        })
-    }
-
     /// Multiplies the number of keys, all ranges of keys and the numbers of requests by `factor`.
     pub(crate) fn scale(&mut self, factor: f64) {
         let scaled = |number: u64| (number as f64 * factor).round() as u64;

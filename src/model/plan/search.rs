@@ -6,8 +6,6 @@ use serde::{Deserialize, Serialize};
 
 use super::Plan;
 
-const SEARCH: &str = "rate.highest";
-
 /// The settings of a search for the highest rate. The phase itself stores the first rate and the length of the last trial.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub(crate) struct Search {
@@ -32,16 +30,12 @@ impl Search {
 }
 
 impl Plan {
-    pub(crate) fn add_search(&mut self, search: &Search) {
-        self.keep_json(SEARCH, search);
-    }
-
-    pub(crate) fn searches(&self) -> impl Iterator<Item = Search> {
-        self.kept_json(SEARCH)
+    pub(crate) fn searches(&self) -> impl Iterator<Item = &Search> {
+        self.phases.iter().filter_map(|phase| phase.search.as_ref())
     }
 
     /// The search of the phase with this name.
-    pub(crate) fn search(&self, phase: &str) -> Option<Search> {
-        self.searches().find(|search| search.phase == phase)
+    pub(crate) fn search(&self, phase: &str) -> Option<&Search> {
+        self.phase(phase)?.search.as_ref()
     }
 }

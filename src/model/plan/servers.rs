@@ -2,22 +2,15 @@
 
 use super::{Capacity, ClockKind, Deployment, Plan, Resize, Servers, Target, memcached_options};
 
-/// The key under which a plan keeps the deployment of a target that cachebench starts.
-const KEPT_AS: &str = "deployment";
-
 impl Plan {
-    /// Keeps the deployment of a target that cachebench starts.
-    pub(crate) fn keep_deployment(&mut self, deployment: &Deployment) {
-        if *deployment != Deployment::default() {
-            self.keep_json(KEPT_AS, deployment);
-        }
-    }
-
     /// The protocol and the arrangement of the target's servers.
     pub(crate) fn deployment(&self) -> Deployment {
-        let mut deployment: Deployment = self.kept_json(KEPT_AS).next().unwrap_or_default();
+        let mut deployment = Deployment {
+            servers: self.servers.clone(),
+            ..Deployment::default()
+        };
         match &self.target {
-            Target::Endpoint(endpoint) => return endpoint.deployment(),
+            Target::Endpoint(endpoint) => return endpoint.deployment.clone(),
             Target::Spawn { program } | Target::SpawnCluster { program, .. } => {
                 if memcached_options::is_program(program) {
                     deployment.wire = memcached_options::wire_of(&self.directives);
@@ -119,8 +112,10 @@ impl Plan {
 
     /// The plan for `target`, which is one of the sharded servers, with its share of the capacity.
     pub(crate) fn on_one_server(&self, target: Target) -> Self {
-        let mut plan = Self {
+        Self {
             target,
+            servers: Servers::Plain,
+            compared: None,
             events: Vec::new(),
             capacity: match self.capacity {
                 Capacity::AsConfigured => Capacity::AsConfigured,
@@ -128,13 +123,6 @@ impl Plan {
                 Capacity::Bytes(bytes) => Capacity::Bytes(bytes / self.shards_at_start()),
             },
             ..self.clone()
-        };
-        let deployment = Deployment {
-            servers: Servers::Plain,
-            ..self.deployment()
-        };
-        plan.forget(KEPT_AS);
-        plan.keep_deployment(&deployment);
-        plan
+        }
     }
 }

@@ -1,5 +1,6 @@
 //! The server that a workload drives: embedded, started from a program, or at an address that the user gives.
 
+use super::Deployment;
 use std::fmt;
 use std::path::PathBuf;
 
@@ -7,9 +8,9 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 /// The server that a workload drives.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-#[serde(rename_all = "snake_case")]
-pub enum Target {
+#[derive(Debug, Clone, PartialEq, Eq)]
+#[expect(clippy::large_enum_variant, reason = "a plan has one target")]
+pub(crate) enum Target {
     /// The embedded server, which runs in the cachebench process on a free loopback port.
     Embedded {
         /// The clock that TTLs, idle times and the LRU clock of the server follow.
@@ -101,7 +102,7 @@ impl Target {
 
     /// Whether the target is a cluster, whose nodes share the keys.
     #[must_use]
-    pub fn is_cluster(&self) -> bool {
+    pub(crate) fn is_cluster(&self) -> bool {
         match self {
             Self::EmbeddedCluster { .. } | Self::SpawnCluster { .. } => true,
             Self::Endpoint(endpoint) => endpoint.cluster,
@@ -112,7 +113,7 @@ impl Target {
     /// The numbers of masters, and of replicas per master, of a cluster that cachebench starts. The result is none for
     /// any other target.
     #[must_use]
-    pub fn cluster_size(&self) -> Option<(u32, u32)> {
+    pub(crate) fn cluster_size(&self) -> Option<(u32, u32)> {
         match self {
             Self::EmbeddedCluster { masters, replicas }
             | Self::SpawnCluster {
@@ -125,7 +126,7 @@ impl Target {
     /// A cluster with these numbers of masters, and of replicas per master. It has the servers of this target, if cachebench
     /// starts them. Other targets stay as they are.
     #[must_use]
-    pub fn into_cluster(self, masters: u32, replicas: u32) -> Self {
+    pub(crate) fn into_cluster(self, masters: u32, replicas: u32) -> Self {
         match self {
             Self::Embedded { .. } | Self::EmbeddedCluster { .. } => {
                 Self::EmbeddedCluster { masters, replicas }
@@ -141,7 +142,7 @@ impl Target {
 
     /// Whether the target is the embedded server or a cluster of embedded servers.
     #[must_use]
-    pub fn is_embedded(&self) -> bool {
+    pub(crate) fn is_embedded(&self) -> bool {
         matches!(self, Self::Embedded { .. } | Self::EmbeddedCluster { .. })
     }
 }
@@ -168,43 +169,44 @@ impl ClockKind {
 }
 
 /// A running server: its address, how to connect to it, and what cachebench may do there.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-pub struct Endpoint {
-    /// The address of the server. For a list of servers, for Sentinels and for memcached, its host is their URL.
-    pub address: Address,
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) struct Endpoint {
+    /// The address of the server, or the first of several servers or Sentinels.
+    pub(crate) address: Address,
+    pub(crate) further_addresses: Vec<Address>,
+    pub(crate) deployment: Deployment,
     /// The ACL user with which connections log in. An empty name stands for the default user.
-    pub user: String,
+    pub(crate) user: String,
     /// The password of the server, or an empty text. It is never written to a recording.
-    #[serde(skip)]
-    pub password: String,
+    pub(crate) password: String,
     /// The environment variable that holds the password of the server, or an empty text.
-    pub password_env: String,
+    pub(crate) password_env: String,
     /// The number of the database that connections select.
-    pub database: u32,
+    pub(crate) database: u32,
     /// Whether connections use TLS.
-    pub tls: Tls,
+    pub(crate) tls: Tls,
     /// The version of the Redis protocol that connections use.
-    pub protocol: Protocol,
+    pub(crate) protocol: Protocol,
     /// The name that CLIENT LIST shows for every connection. An empty text sets no name.
-    pub client_name: String,
+    pub(crate) client_name: String,
     /// Whether cachebench may send FLUSHALL and FLUSHDB.
-    pub allow_flush: bool,
+    pub(crate) allow_flush: bool,
     /// Whether cachebench may send CONFIG SET.
-    pub allow_config: bool,
+    pub(crate) allow_config: bool,
     /// Whether cachebench may move hash slots and trigger failovers.
-    #[serde(default)]
-    pub allow_cluster: bool,
+    pub(crate) allow_cluster: bool,
     /// Whether the address belongs to a node of a cluster. The load then goes to all nodes of that cluster.
-    #[serde(default)]
-    pub cluster: bool,
+    pub(crate) cluster: bool,
 }
 
 impl Endpoint {
     /// A server at `address` without a password, TLS or any permission.
     #[must_use]
-    pub fn at(address: Address) -> Self {
+    pub(crate) fn at(address: Address) -> Self {
         Self {
             address,
+            further_addresses: Vec::new(),
+            deployment: Deployment::default(),
             user: String::new(),
             password: String::new(),
             password_env: String::new(),

@@ -1,14 +1,10 @@
-//! Settings of values for which [`Values`](super::Values) has no fields: values that change with each write, and values from files.
+//! Values that change with each write, and values from files.
 
 use std::ops::Range;
 use std::path::PathBuf;
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
-
-use super::Plan;
-
-const KEPT_AS: &str = "values.options";
 
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
@@ -58,19 +54,5 @@ impl ValueOptions {
     /// The file with the value of the key that has this number.
     pub(crate) fn file_of(&self, key: u64) -> Option<&ValueFile> {
         self.files.iter().find(|file| file.keys.contains(&key))
-    }
-}
-
-impl Plan {
-    pub(crate) fn keep_value_options(&mut self, options: &ValueOptions) {
-        self.forget(KEPT_AS);
-        if *options != ValueOptions::default() {
-            self.keep(KEPT_AS, &serde_json::to_string(options).unwrap_or_default());
-        }
-    }
-
-    pub(crate) fn value_options(&self) -> ValueOptions {
-        let parsed = |text| serde_json::from_str(text).ok();
-        self.kept(KEPT_AS).find_map(parsed).unwrap_or_default()
     }
 }

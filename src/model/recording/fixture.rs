@@ -9,6 +9,7 @@ use hdrhistogram::Histogram;
 use super::application::{ApplicationRecord, ApplicationServer, CacheMemory, OriginInterval};
 use super::packed_columns::{pack_bits, pack_numbers};
 use super::records::*;
+use crate::model::plan::Side;
 use crate::model::plan::*;
 
 /// A random number generator with a fixed sequence (Knuth's MMIX constants), so that plots in tests never change.
@@ -346,6 +347,9 @@ pub(crate) fn ramp() -> Recording {
         length: Duration::from_secs(30),
     };
     recording.plan.phases = vec![Phase {
+        is_named_flood: false,
+        is_warm_up: false,
+        search: None,
         name: "mix".to_owned(),
         beside: false,
         action: Action::Load(Load {
@@ -381,7 +385,7 @@ pub(crate) fn hostile() -> Recording {
     let mut recording = lru_flood();
     recording.plan.name = NAME.repeat(3);
     recording.plan.question = NAME.repeat(30);
-    recording.warnings.push(NAME.to_owned());
+    recording.warnings.push(NAME.to_owned().into());
     recording.server.name = NAME.to_owned();
     recording.command.push(NAME.to_owned());
     for variant in &mut recording.variants {
@@ -439,7 +443,7 @@ fn recording(plan: Plan, variants: Vec<VariantRecord>, expectations: Vec<Verdict
         variants,
         expectations,
         warnings: Vec::new(),
-        doubts: Vec::new(),
+        servers: Vec::new(),
         parts: Vec::new(),
         merged: Vec::new(),
     }
@@ -496,8 +500,8 @@ fn flood_plan(variants: &[VariantRecord]) -> Plan {
             })
             .collect(),
         repeat: 3,
-        notes: Vec::new(),
         expect: flood_expectations(),
+        ..crate::requests::workload::parse("{ keys: { count: 1 }, phases: [ save: {} ] }").unwrap()
     }
 }
 
@@ -507,30 +511,29 @@ fn flood_expectations() -> Vec<Expectation> {
             "survival.read > survival.unread",
             Metric::GroupSurvival(0),
             Comparison::Greater,
-            Operand::Metric(Metric::GroupSurvival(1)),
+            Side::Metric(Metric::GroupSurvival(1).into()),
         ),
         expectation(
             "flood.errors == 0",
             Metric::Phase(2, Measure::Errors),
             Comparison::Equal,
-            Operand::Number(0.0),
+            Side::Number(0.0),
         ),
         expectation(
             "mix.hit_ratio >= 90%",
             Metric::Phase(1, Measure::HitRatio),
             Comparison::AtLeast,
-            Operand::Number(0.9),
+            Side::Number(0.9),
         ),
     ]
 }
 
-fn expectation(text: &str, left: Metric, comparison: Comparison, right: Operand) -> Expectation {
+fn expectation(text: &str, left: Metric, comparison: Comparison, right: Side) -> Expectation {
     Expectation {
         text: text.to_owned(),
         variants: vec![0],
-        left: Operand::Metric(left),
+        sides: [Side::Metric(left.into()), right],
         comparison,
-        right,
     }
 }
 
@@ -638,6 +641,7 @@ fn phase(
         cluster: None,
         server_cpu_s: Some(elapsed_s * 0.5),
         drawn: None,
+        ..PhaseRecord::default()
     }
 }
 

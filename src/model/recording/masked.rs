@@ -1,7 +1,8 @@
 //! Takes passwords and control characters out of a recording. All result files and reports are made from recordings, so
 //! this is done once: when a run ends, and for passwords also when a file is read, which an older version may have written.
 
-use super::records::{Outcome, Recording};
+use super::records::{Outcome, PhaseRecord, Recording, Repetition};
+use super::warning::Warning;
 use crate::support::mask;
 
 impl Recording {
@@ -20,13 +21,20 @@ impl Recording {
     }
 
     #[must_use]
-    pub(super) fn without_passwords(mut self) -> Self {
-        self.plan = self.plan.masked();
-        let merged = self.merged.iter_mut().map(|one| &mut one.command);
-        for command in merged.chain([&mut self.command]) {
+    pub(crate) fn without_passwords(mut self) -> Self {
+        #[rustfmt::skip]
+        let Self {
+            plan, command, merged, variants,
+            // `change_servers` and `messages` have these.
+            server: _, servers: _, outcome: _, warnings: _,
+            schema: _, cachebench: _, started_at: _, machine: _, parts: _, expectations: _,
+        } = &mut self;
+        *plan = plan.clone().masked();
+        let merged = merged.iter_mut().map(|one| &mut one.command);
+        for command in merged.chain([command]) {
             *command = mask::arguments(command);
         }
-        for directive in self.variants.iter_mut().flat_map(|one| &mut one.directives) {
+        for directive in variants.iter_mut().flat_map(|one| &mut one.directives) {
             directive.value = mask::directive(&directive.name, &directive.value);
         }
         self.change_servers(|server| {
@@ -43,12 +51,36 @@ impl Recording {
             .variants
             .iter_mut()
             .flat_map(|one| &mut one.repetitions);
-        let events = repetitions.flat_map(|one| &mut one.events);
-        let failures = events.filter_map(|event| event.failure.as_mut());
+        let failures = repetitions.flat_map(messages_of_repetition);
         let why = match &mut self.outcome {
             Outcome::Failed(why) => Some(why),
             Outcome::Complete | Outcome::Interrupted => None,
         };
-        failures.chain(&mut self.warnings).chain(why)
+        failures
+            .chain(self.warnings.iter_mut().flat_map(Warning::texts))
+            .chain(why)
     }
+}
+
+fn messages_of_repetition(repetition: &mut Repetition) -> impl Iterator<Item = &mut String> {
+    #[rustfmt::skip]
+    let Repetition {
+        phases, events,
+        started_s: _, maxmemory_bytes: _, capacity_keys: _, timeline: _, cluster: _, samples: _, survival: _, read_back: _,
+    } = repetition;
+    let failures = events.iter_mut().filter_map(|event| event.failure.as_mut());
+    failures.chain(phases.iter_mut().filter_map(message_of_phase))
+}
+
+fn message_of_phase(phase: &mut PhaseRecord) -> Option<&mut String> {
+    #[rustfmt::skip]
+    let PhaseRecord {
+        unspecific_error,
+        name: _, started_s: _, elapsed_s: _, operations: _, operations_by_kind: _, latency_by_kind: _, connect: _, tls_handshake: _,
+        errors: _, due: _, in_flight: _, hits: _, misses: _, reads_by_space: _, bytes: _, value_bytes: _, transactions: _, search: _,
+        missing_fields: _, left_out: _, moved_keys: _, replica_lag: _, verified: _, fan_out: _, application: _, applied: _,
+        offered_rate: _, throughput: _, latency: _, service_time: _, lateness: _, queued: _, client_threads: _, client_cpu_s: _,
+        client_spin_s: _, client_delayed_s: _, reconnects: _, cluster: _, server_cpu_s: _, drawn: _,
+    } = phase;
+    unspecific_error.as_mut()
 }

@@ -197,12 +197,13 @@ impl<'a> Scope<'a> {
     ) -> Option<Times> {
         match measure.topic() {
             Topic::Delivery => self.deliveries(repetitions),
-            Topic::Connect => {
-                Times::merged(self.phases(repetitions).filter_map(PhaseRecord::connect))
-            }
+            Topic::Connect => Times::merged(
+                self.phases(repetitions)
+                    .filter_map(|phase| phase.connect.as_ref()),
+            ),
             Topic::TlsHandshake => Times::merged(
                 self.phases(repetitions)
-                    .filter_map(PhaseRecord::tls_handshake),
+                    .filter_map(|phase| phase.tls_handshake.as_ref()),
             ),
             _ => self.latencies(repetitions),
         }
@@ -212,7 +213,7 @@ impl<'a> Scope<'a> {
         match self.operation {
             None => Some(&phase.latency),
             // A phase with a single operation does not store its latency twice.
-            Some(name) if phase.timed_operations().next().is_none() => {
+            Some(name) if phase.latency_by_kind.is_empty() => {
                 let has_it = self.phase.is_some() || phase.operations_by_kind.contains_key(name);
                 has_it.then_some(&phase.latency)
             }
@@ -253,7 +254,7 @@ fn of_requests(scope: Scope<'_>, measure: PhaseMeasure, repetition: &Repetition)
     match measure {
         PhaseMeasure::Operations => sum(&|phase| Some(scope.replies(phase))),
         PhaseMeasure::Throughput => throughput(&phases),
-        PhaseMeasure::HighestRate => single()?.search()?.highest_rate,
+        PhaseMeasure::HighestRate => single()?.search.as_ref()?.highest_rate,
         PhaseMeasure::CpuPerRequest => cpu_per_request(&phases),
         PhaseMeasure::Errors => sum(&|phase| Some(phase.failed())),
         PhaseMeasure::ErrorRate => {
@@ -263,10 +264,10 @@ fn of_requests(scope: Scope<'_>, measure: PhaseMeasure, repetition: &Repetition)
         PhaseMeasure::Unanswered => sum(&|phase| Some(phase.unanswered())),
         PhaseMeasure::Hits => Some(hits()? as f64),
         PhaseMeasure::Misses => Some(misses()? as f64),
-        PhaseMeasure::MissingFields => sum(&|phase| Some(phase.missing_fields())),
+        PhaseMeasure::MissingFields => sum(&|phase| Some(phase.missing_fields)),
         PhaseMeasure::LeftOut => {
-            let all = sum(&|phase| Some(phase.left_out()?.1)).filter(|all| *all > 0.0)?;
-            Some(sum(&|phase| Some(phase.left_out()?.0))? / all)
+            let all = sum(&|phase| Some(phase.left_out?.all)).filter(|all| *all > 0.0)?;
+            Some(sum(&|phase| Some(phase.left_out?.some))? / all)
         }
         PhaseMeasure::HitRatio => {
             let (hits, misses) = (hits()?, misses()?);
@@ -313,26 +314,23 @@ fn of_totals(measure: PhaseMeasure, phases: &[&PhaseRecord]) -> Option<f64> {
         Some(counts.reduce(u64::saturating_add)? as f64)
     };
     let divided = |part: f64, whole: f64| (whole > 0.0).then(|| part / whole);
-    let sent = || sum(|phase| Some(phase.bytes()?.sent));
-    let received = || sum(|phase| Some(phase.bytes()?.received));
-    let transactions = || sum(|phase| Some(phase.transactions()?.count));
-    let aborts = || sum(|phase| Some(phase.transactions()?.aborts));
+    let sent = || sum(|phase| Some(phase.bytes?.sent));
+    let received = || sum(|phase| Some(phase.bytes?.received));
+    let transactions = || sum(|phase| Some(phase.transactions?.count));
+    let aborts = || sum(|phase| Some(phase.transactions?.aborts));
     match measure {
         PhaseMeasure::BytesSent => sent(),
         PhaseMeasure::BytesReceived => received(),
         PhaseMeasure::BytesSentPerSecond => divided(sent()?, elapsed_s(phases)),
         PhaseMeasure::BytesReceivedPerSecond => divided(received()?, elapsed_s(phases)),
         PhaseMeasure::ByteMissRatio => {
-            let missed = sum(|phase| Some(phase.value_bytes()?.misses))?;
-            divided(
-                missed,
-                missed + sum(|phase| Some(phase.value_bytes()?.hits))?,
-            )
+            let missed = sum(|phase| Some(phase.value_bytes?.misses))?;
+            divided(missed, missed + sum(|phase| Some(phase.value_bytes?.hits))?)
         }
         PhaseMeasure::Transactions => transactions(),
         PhaseMeasure::Aborts => aborts(),
         PhaseMeasure::AbortRatio => divided(aborts()?, transactions()?),
-        PhaseMeasure::Connections => sum(|phase| Some(phase.connect()?.count)),
+        PhaseMeasure::Connections => sum(|phase| Some(phase.connect.as_ref()?.count)),
         _ => None,
     }
 }
@@ -343,9 +341,9 @@ fn of_nodes(measure: PhaseMeasure, phase: &PhaseRecord) -> Option<f64> {
         PhaseMeasure::BusiestNodeRate => {
             Some(phase.operations as f64 / phase.cluster.as_ref()?.most_cpu_s()?)
         }
-        PhaseMeasure::MovedKeys => phase.moved_share(),
-        PhaseMeasure::ReplicaLagMean => Some(phase.replica_lag_s()?.0),
-        PhaseMeasure::ReplicaLagMax => Some(phase.replica_lag_s()?.1),
+        PhaseMeasure::MovedKeys => phase.moved_keys?.share(),
+        PhaseMeasure::ReplicaLagMean => Some(phase.replica_lag?.mean.as_secs_f64()),
+        PhaseMeasure::ReplicaLagMax => Some(phase.replica_lag?.longest.as_secs_f64()),
         _ => None,
     }
 }

@@ -33,16 +33,6 @@ pub(crate) struct Provenance {
     pub(crate) branch: Option<String>,
 }
 
-/// The results of a run.
-#[derive(Debug, Serialize, JsonSchema)]
-#[schemars(rename = "Recording")]
-pub(crate) struct RecordingFile<'a> {
-    #[serde(flatten)]
-    pub(crate) recording: &'a Recording,
-    #[serde(flatten)]
-    pub(crate) provenance: &'a Provenance,
-}
-
 /// Whether `text` can be the hash of a commit.
 pub(crate) fn is_commit(text: &str) -> bool {
     COMMIT_DIGITS.contains(&text.len()) && text.bytes().all(|byte| byte.is_ascii_hexdigit())

@@ -7,7 +7,9 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::application::ApplicationRecord;
-use super::later_fields::{CountFields, TimeFields};
+use super::counts::{Bytes, Lag, Portion, Transactions};
+use super::search::SearchRecord;
+use super::warning::Warning;
 pub(crate) use crate::model::plan::metric::FigureKind;
 use crate::model::plan::{Directive, KeySpace, Plan};
 
@@ -15,79 +17,36 @@ use crate::model::plan::{Directive, KeySpace, Plan};
 pub const SCHEMA: &str = "cachebench.recording/1";
 
 /// The results of a run.
-#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
-pub struct Recording {
+#[derive(Debug, Clone, PartialEq)]
+pub(crate) struct Recording {
     /// The version of the data model: `cachebench.recording/1`.
-    pub schema: String,
+    pub(crate) schema: String,
     /// The version of cachebench that wrote the recording.
-    pub cachebench: String,
+    pub(crate) cachebench: String,
     /// When the run started (RFC 3339, UTC).
-    pub started_at: String,
+    pub(crate) started_at: String,
     /// The command line of the run, without passwords.
-    pub command: Vec<String>,
+    pub(crate) command: Vec<String>,
     /// How the run ended.
-    pub outcome: Outcome,
+    pub(crate) outcome: Outcome,
     /// The workload, including all default values.
-    pub plan: Plan,
-    /// The server under test.
-    pub server: Server,
+    pub(crate) plan: Plan,
+    /// The server under test, or the first of several.
+    pub(crate) server: Server,
+    /// The server of each compared target; `None` for one that the run has not reached. Empty if the run compares no targets.
+    pub(crate) servers: Vec<Option<Server>>,
     /// The machine that ran the load generator.
-    pub machine: Machine,
+    pub(crate) machine: Machine,
     /// The parts of a run that several processes have run together; empty if one process ran it alone.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub parts: Vec<PartRecord>,
+    pub(crate) parts: Vec<PartRecord>,
     /// The recordings that `cachebench merge` has added up to this one; empty for the recording of a run.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub merged: Vec<MergedRecord>,
+    pub(crate) merged: Vec<MergedRecord>,
     /// The results of each variant, in the order of the plan.
-    #[serde(rename = "cells")]
-    pub variants: Vec<VariantRecord>,
+    pub(crate) variants: Vec<VariantRecord>,
     /// The results of the workload's expectations, one per expectation and variant.
-    pub expectations: Vec<Verdict>,
+    pub(crate) expectations: Vec<Verdict>,
     /// Warnings that limit how far the results can be trusted, each with advice.
-    pub warnings: Vec<String>,
-    /// The metrics that each warning concerns. A warning without an entry here concerns all metrics.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub doubts: Vec<Doubt>,
-}
-
-/// The metrics that a warning makes unreliable, for example the latencies of one phase.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-pub struct Doubt {
-    /// The index of the warning in the recording's list `warnings`, counted from 0.
-    pub warning: usize,
-    /// The label of the variant that the warning concerns; absent if it concerns all variants.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[serde(rename = "cell")]
-    pub variant: Option<String>,
-    /// The name of the phase that the warning concerns; absent if it concerns all phases, or metrics that belong to no
-    /// phase.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub phase: Option<String>,
-    /// The kinds of metrics that the warning makes unreliable.
-    pub figures: Vec<FigureKind>,
-}
-
-impl Recording {
-    /// Returns the indices of the warnings that concern this kind of metric in a variant and, if given, in a phase.
-    #[must_use]
-    pub fn warnings_about(
-        &self,
-        variant: &str,
-        phase: Option<&str>,
-        kind: FigureKind,
-    ) -> Vec<usize> {
-        let is_about = |doubt: &Doubt| {
-            doubt.variant.as_deref().is_none_or(|one| one == variant)
-                && (doubt.phase.is_none() || phase.is_none() || doubt.phase.as_deref() == phase)
-                && doubt.figures.contains(&kind)
-        };
-        let spoils = |warning: &usize| {
-            let mut doubts = self.doubts.iter().filter(|one| one.warning == *warning);
-            doubts.clone().next().is_none() || doubts.any(is_about)
-        };
-        (0..self.warnings.len()).filter(spoils).collect()
-    }
+    pub(crate) warnings: Vec<Warning>,
 }
 
 /// How a run ended.
@@ -186,19 +145,19 @@ pub struct MergedRecord {
 
 /// The results of a variant, with all its repetitions.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
-pub struct VariantRecord {
+pub(crate) struct VariantRecord {
     /// The label of the variant, as in the plan.
-    pub label: String,
+    pub(crate) label: String,
     /// The directives in which this variant differs from the others.
-    pub directives: Vec<Directive>,
+    pub(crate) directives: Vec<Directive>,
     /// The results of each repetition of the variant.
-    pub repetitions: Vec<Repetition>,
+    pub(crate) repetitions: Vec<Repetition>,
 }
 
 impl VariantRecord {
     /// Returns the hits and misses of all phases and repetitions together.
     #[must_use]
-    pub fn reads(&self) -> Reads {
+    pub(crate) fn reads(&self) -> Reads {
         let phases = self.repetitions.iter().flat_map(|one| &one.phases);
         phases.fold(Reads::default(), |sum, phase| Reads {
             hits: sum.hits.saturating_add(phase.hits),
@@ -208,7 +167,7 @@ impl VariantRecord {
 
     /// Returns why there is no time for the recovery in the phase with the name `phase`.
     #[must_use]
-    pub fn why_no_recovery(&self, phase: &str) -> &'static str {
+    pub(crate) fn why_no_recovery(&self, phase: &str) -> &'static str {
         let is_any = |has: fn(&Repetition, &PhaseRecord) -> bool| {
             self.repetitions.iter().any(|repetition| {
                 let mut phases = repetition.phases.iter().filter(|one| one.name == phase);
@@ -227,33 +186,33 @@ impl VariantRecord {
 
 /// The results of one repetition of a variant.
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
-pub struct Repetition {
+pub(crate) struct Repetition {
     /// When the repetition started, in seconds of real time since the start of the run. This shows the order in which
     /// variants were measured.
-    pub started_s: f64,
+    pub(crate) started_s: f64,
     /// The `maxmemory` setting in bytes; 0 without a limit.
-    pub maxmemory_bytes: u64,
+    pub(crate) maxmemory_bytes: u64,
     /// The number of keys for which a simulated cache had room; absent for a server and for a size in bytes.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub capacity_keys: Option<u64>,
+    pub(crate) capacity_keys: Option<u64>,
     /// The results of each phase that was started.
-    pub phases: Vec<PhaseRecord>,
+    pub(crate) phases: Vec<PhaseRecord>,
     /// Counters per time interval, such as replies and hits, phase by phase. The intervals of parallel phases overlap.
-    pub timeline: Vec<Interval>,
+    pub(crate) timeline: Vec<Interval>,
     /// Events in a cluster, such as failovers, in time order.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub events: Vec<EventRecord>,
+    pub(crate) events: Vec<EventRecord>,
     /// The distribution of requests over nodes and hash slots; absent without a cluster.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub cluster: Option<ClusterLoad>,
+    pub(crate) cluster: Option<ClusterLoad>,
     /// Samples of the server's INFO in time order.
-    pub samples: Vec<Sample>,
+    pub(crate) samples: Vec<Sample>,
     /// The keys that were present after the last phase; absent if they were not looked up.
-    pub survival: Option<SurvivalRecord>,
+    pub(crate) survival: Option<SurvivalRecord>,
     /// The result of reading back all acknowledged writes at the end of the repetition; absent if this was not
     /// requested.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub read_back: Option<ReadBackRecord>,
+    pub(crate) read_back: Option<ReadBackRecord>,
 }
 
 impl Repetition {
@@ -261,7 +220,7 @@ impl Repetition {
     /// event stopped a master to which the phase sent no requests, and for published messages, which belong to no hash slot and therefore
     /// to no master.
     #[must_use]
-    pub fn recovery_in(&self, phase: &PhaseRecord) -> Option<LongestRecovery> {
+    pub(crate) fn recovery_in(&self, phase: &PhaseRecord) -> Option<LongestRecovery> {
         let events: Vec<&EventRecord> = self.events_in(phase).collect();
         let is_unnoticed = |event: &&EventRecord| self.is_unnoticed(event, phase);
         if events.is_empty() || events.iter().any(is_unnoticed) {
@@ -306,7 +265,7 @@ impl Repetition {
     /// Returns the number of keys whose last acknowledged write was lost, and of acknowledged increments that are missing in counters and
     /// lists. `None` if neither was checked.
     #[must_use]
-    pub fn lost_writes(&self) -> Option<u64> {
+    pub(crate) fn lost_writes(&self) -> Option<u64> {
         let found = self.read_back.as_ref()?;
         let counted = self.phases.iter().filter_map(|phase| phase.applied);
         (found.keys > 0 || counted.clone().next().is_some()).then_some(())?;
@@ -375,101 +334,127 @@ pub struct RecoveryRecord {
 
 /// The results of one phase in one repetition.
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
-pub struct PhaseRecord {
+pub(crate) struct PhaseRecord {
     /// The name of the phase, as in the plan.
-    pub name: String,
+    pub(crate) name: String,
     /// When the phase started, in seconds of real time since the start of the repetition.
-    pub started_s: f64,
+    pub(crate) started_s: f64,
     /// How long the phase took, in seconds of real time.
-    pub elapsed_s: f64,
+    pub(crate) elapsed_s: f64,
     /// Number of replies, including error replies and the writes that follow a miss.
-    pub operations: u64,
+    pub(crate) operations: u64,
     /// Number of replies by operation (`get`, `set`, …).
-    pub operations_by_kind: BTreeMap<String, u64>,
+    pub(crate) operations_by_kind: BTreeMap<String, u64>,
     /// Latency by operation (`get`, `set`, …), measured like the phase's `latency`; empty if the phase has only one
-    /// operation. Names in parentheses stand for other times.
-    #[serde(
-        flatten,
-        serialize_with = "TimeFields::write",
-        deserialize_with = "TimeFields::read"
-    )]
-    #[schemars(with = "TimeFields")]
-    pub latency_by_kind: BTreeMap<String, Latency>,
+    /// operation.
+    #[serde(default)]
+    pub(crate) latency_by_kind: BTreeMap<String, Latency>,
+    /// The time until a new connection was ready, with TLS and the login; absent without `reconnect_every`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) connect: Option<Latency>,
+    /// The part of `connect` that the TLS handshake took; absent without TLS.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) tls_handshake: Option<Latency>,
     /// Errors by kind: the error code of the reply (`OOM`, `ERR`, …), `timeout` or `disconnected`. In a cluster also
     /// `node_lost`, `node_unreachable` and `request_timeout`, which `operations` includes like error replies.
-    pub errors: BTreeMap<String, u64>,
+    pub(crate) errors: BTreeMap<String, u64>,
     /// The full text of the first error with the general code `ERR`, or of the first error of the database; absent if there
     /// was none.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub unspecific_error: Option<String>,
+    pub(crate) unspecific_error: Option<String>,
     /// Number of scheduled requests, including the writes that follow a miss. This is the sum of `operations`,
     /// `in_flight`, and the errors `timeout` and `disconnected`.
-    pub due: u64,
+    pub(crate) due: u64,
     /// Scheduled or sent requests without a reply at the end of the phase. Their age at that time is included in
     /// `latency`.
-    pub in_flight: u64,
+    pub(crate) in_flight: u64,
     /// Number of reads that found their key.
-    pub hits: u64,
+    pub(crate) hits: u64,
     /// Number of reads that did not find their key.
-    pub misses: u64,
-    /// Hits and misses by key space; none if there is only one key space. Names in parentheses stand for other counts.
-    #[serde(
-        flatten,
-        serialize_with = "CountFields::write",
-        deserialize_with = "CountFields::read"
-    )]
-    #[schemars(with = "CountFields")]
-    pub reads_by_space: BTreeMap<String, Reads>,
+    pub(crate) misses: u64,
+    /// Hits and misses by key space; none if there is only one key space. In a file, the misses of the entry `(fields)` are the fields and
+    /// members that reads did not find in keys that exist. Those of `(log)` are the commands of a replayed log that were left out, and
+    /// its hits the others.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub(crate) reads_by_space: BTreeMap<String, Reads>,
+    /// The bytes that were sent and received; absent if they were not counted.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) bytes: Option<Bytes>,
+    /// The sizes of the values that reads found (`hits`) and did not find (`misses`), in bytes; absent if they are unknown.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) value_bytes: Option<Reads>,
+    /// The replies to EXEC; absent if the phase has no transactions.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) transactions: Option<Transactions>,
+    /// The search for the highest rate; absent if the phase has none.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) search: Option<SearchRecord>,
+    // A file has the next four as entries of `reads_by_space`.
+    /// Number of fields and members that reads did not find in keys that exist.
+    #[serde(default, skip_serializing_if = "is_zero")]
+    #[schemars(skip)]
+    pub(crate) missing_fields: u64,
+    /// The commands of a replayed log that were left out; none for other phases.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(skip)]
+    pub(crate) left_out: Option<Portion>,
+    /// The keys that events gave to another server; none if the phase had no such event.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(skip)]
+    pub(crate) moved_keys: Option<Portion>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(skip)]
+    pub(crate) replica_lag: Option<Lag>,
     /// The result of checking read values against their checksums; absent if values were not verified.
     #[serde(default)]
-    pub verified: Option<Verified>,
+    pub(crate) verified: Option<Verified>,
     /// The delivery of messages sent with PUBLISH; absent if the phase sent no messages.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub fan_out: Option<FanOutRecord>,
+    pub(crate) fan_out: Option<FanOutRecord>,
     /// What the application and its database did; absent if the phase sent its requests to the cache itself.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub application: Option<ApplicationRecord>,
+    pub(crate) application: Option<ApplicationRecord>,
     /// How often the server applied the phase's increments and list appends, compared with their replies; absent if this was not
     /// checked.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub applied: Option<AppliedRecord>,
+    pub(crate) applied: Option<AppliedRecord>,
     /// The number of scheduled requests per second, as a mean if the rate changes; absent for a closed loop.
-    pub offered_rate: Option<f64>,
+    pub(crate) offered_rate: Option<f64>,
     /// Number of replies per second.
-    pub throughput: f64,
+    pub(crate) throughput: f64,
     /// Latency, measured from the scheduled time in an open loop and from the send in a closed loop.
-    pub latency: Latency,
+    pub(crate) latency: Latency,
     /// Latency from the send in an open loop; absent for a closed loop, where `latency` has the same meaning.
-    pub service_time: Option<Latency>,
+    pub(crate) service_time: Option<Latency>,
     /// Delay between the scheduled time and the send, if a connection was free; absent for a closed loop. The time that
     /// a request waited for a free connection is only included in `latency`.
-    pub lateness: Option<Latency>,
+    pub(crate) lateness: Option<Latency>,
     /// Number of requests that had to wait for a free connection.
     #[serde(default)]
-    pub queued: u64,
+    pub(crate) queued: u64,
     /// Number of threads of the load generator; 0 in recordings without this field.
     #[serde(default)]
-    pub client_threads: u64,
+    pub(crate) client_threads: u64,
     /// CPU time of the load generator's threads in seconds.
-    pub client_cpu_s: f64,
+    pub(crate) client_cpu_s: f64,
     /// CPU time in seconds that the load generator's threads spent in a busy-wait for the next scheduled request. It is
     /// part of `client_cpu_s`.
-    pub client_spin_s: f64,
+    pub(crate) client_spin_s: f64,
     /// Time in seconds in which the load generator's threads were ready, but other threads used their cores; 0 if
     /// unknown.
     #[serde(default)]
-    pub client_delayed_s: f64,
+    pub(crate) client_delayed_s: f64,
     /// Number of lost connections that were established again. Their unanswered requests are included in `errors`.
     #[serde(default)]
-    pub reconnects: u64,
+    pub(crate) reconnects: u64,
     /// Redirections and requests per node; absent without a cluster and for parallel phases.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub cluster: Option<ClusterRecord>,
+    pub(crate) cluster: Option<ClusterRecord>,
     /// CPU time of the server in seconds, if known; absent for parallel phases.
-    pub server_cpu_s: Option<f64>,
+    pub(crate) server_cpu_s: Option<f64>,
     /// How requests were distributed over keys; absent for a pause and for an incomplete phase.
     #[serde(default)]
-    pub drawn: Option<Drawn>,
+    pub(crate) drawn: Option<Drawn>,
 }
 
 /// How often the server applied requests such as INCR and RPUSH, compared with their replies. If several phases use a key, the numbers in
@@ -522,73 +507,14 @@ const WITHOUT_REPLY: [&str; 5] = [
     "request_timeout",
 ];
 
-/// Entries of `reads_by_space` for counts that came after the fields of [`PhaseRecord`] were fixed. No key space can have these names.
-const FIELDS: &str = "(fields)";
-const LOG: &str = "(log)";
-const MOVED: &str = "(moved keys)";
-const LAG: &str = "(replica lag in microseconds)";
+fn is_zero(count: &u64) -> bool {
+    *count == 0
+}
 
 impl PhaseRecord {
-    /// Returns the number of fields and members that reads did not find in keys that exist.
-    pub(crate) fn missing_fields(&self) -> u64 {
-        self.reads_by_space
-            .get(FIELDS)
-            .map_or(0, |reads| reads.misses)
-    }
-
-    pub(crate) fn set_missing_fields(&mut self, misses: u64) {
-        if misses > 0 {
-            let reads = Reads { hits: 0, misses };
-            self.reads_by_space.insert(FIELDS.to_owned(), reads);
-        }
-    }
-
-    /// Returns how many commands of a replayed log were left out, and how many it has; `None` for other phases.
-    pub(crate) fn left_out(&self) -> Option<(u64, u64)> {
-        let log = self.reads_by_space.get(LOG)?;
-        Some((log.misses, log.hits.saturating_add(log.misses)))
-    }
-
-    pub(crate) fn set_left_out(&mut self, counts: Option<(u64, u64)>) {
-        if let Some((misses, all)) = counts {
-            let hits = all.saturating_sub(misses);
-            (self.reads_by_space).insert(LOG.to_owned(), Reads { hits, misses });
-        }
-    }
-
-    /// Returns the share of the keys that events gave to another server; `None` if the phase had no such event.
-    pub(crate) fn moved_share(&self) -> Option<f64> {
-        self.reads_by_space.get(MOVED)?.hit_ratio()
-    }
-
-    pub(crate) fn set_moved_keys(&mut self, (hits, all): (u64, u64)) {
-        let misses = all.saturating_sub(hits);
-        (self.reads_by_space).insert(MOVED.to_owned(), Reads { hits, misses });
-    }
-
-    /// Returns the mean and the longest lag of the replicas in seconds, if it was measured.
-    pub(crate) fn replica_lag_s(&self) -> Option<(f64, f64)> {
-        let lag = self.reads_by_space.get(LAG)?;
-        Some((lag.hits as f64 / 1e6, lag.misses as f64 / 1e6))
-    }
-
-    pub(crate) fn set_replica_lag(
-        &mut self,
-        (mean, longest): (std::time::Duration, std::time::Duration),
-    ) {
-        let (hits, misses) = (mean.as_micros() as u64, longest.as_micros() as u64);
-        (self.reads_by_space).insert(LAG.to_owned(), Reads { hits, misses });
-    }
-
-    /// Returns the names of the key spaces that were counted separately.
-    pub(crate) fn spaces(&self) -> impl Iterator<Item = &String> {
-        let names = self.reads_by_space.keys();
-        names.filter(|name| !name.starts_with('('))
-    }
-
     /// Returns the number of failed requests, with or without an error reply.
     #[must_use]
-    pub fn failed(&self) -> u64 {
+    pub(crate) fn failed(&self) -> u64 {
         let errors = self.errors.values().copied();
         errors.fold(self.in_flight, u64::saturating_add)
     }
@@ -602,7 +528,7 @@ impl PhaseRecord {
     /// Returns the number of requests without a reply: timeouts, lost connections, and requests in flight at the end of
     /// the phase.
     #[must_use]
-    pub fn unanswered(&self) -> u64 {
+    pub(crate) fn unanswered(&self) -> u64 {
         let lost = WITHOUT_REPLY
             .iter()
             .filter_map(|kind| self.errors.get(*kind));

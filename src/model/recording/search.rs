@@ -3,11 +3,7 @@
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use super::records::{PhaseRecord, Reads, VariantRecord};
-
-/// Programs build [`PhaseRecord`] with struct literals. So in memory, a search is an entry of its `reads_by_space`, whose name is this
-/// text and the search as JSON.
-const ENTRY: &str = "(search)";
+use super::records::VariantRecord;
 
 /// A search for the highest rate within an objective. The other results of its phase are those of the trial that confirmed this rate, or
 /// of the one with the lowest rate if there is none. Rates are scheduled requests per second, without those that follow a reply.
@@ -89,31 +85,6 @@ impl Limit {
     }
 }
 
-impl PhaseRecord {
-    pub(crate) fn search(&self) -> Option<SearchRecord> {
-        self.reads_by_space
-            .keys()
-            .find_map(|name| SearchRecord::of_entry(name))
-    }
-
-    pub(crate) fn set_search(&mut self, search: Option<&SearchRecord>) {
-        self.reads_by_space
-            .retain(|name, _| !name.starts_with(ENTRY));
-        self.reads_by_space.extend(search.map(SearchRecord::entry));
-    }
-}
-
-impl SearchRecord {
-    pub(super) fn entry(&self) -> (String, Reads) {
-        let json = serde_json::to_string(self).unwrap_or_default();
-        (format!("{ENTRY}{json}"), Reads::default())
-    }
-
-    pub(super) fn of_entry(name: &str) -> Option<Self> {
-        serde_json::from_str(name.strip_prefix(ENTRY)?).ok()
-    }
-}
-
 /// The results of the searches of one phase in all repetitions of a variant. Rates are scheduled requests per second.
 #[derive(Debug, Clone, PartialEq, Serialize, JsonSchema)]
 pub(crate) struct Found {
@@ -153,7 +124,7 @@ impl Found {
                 missed_rate,
                 limit: Some(limit),
                 ..
-            }) = phase.search()
+            }) = phase.search.clone()
             else {
                 continue;
             };

@@ -1,38 +1,24 @@
-//! The servers of a run that compares targets. [`Recording::server`] is the first one, and the notes of the plan have all.
+//! The servers of a run that compares targets.
 
 use std::borrow::Cow;
 
 use super::records::{Recording, Server};
 use crate::model::plan::compared::Dimension;
 
-const SERVER: &str = "compare.server";
-
 impl Recording {
-    /// Stores the server of each compared target; `None` for one that the run has not reached.
-    pub(crate) fn set_servers(&mut self, servers: &[Option<Server>]) {
-        self.plan.forget(SERVER);
-        for server in servers {
-            self.plan.keep_json(SERVER, server);
-        }
-    }
-
     pub(super) fn change_servers(&mut self, change: impl Fn(&mut Server)) {
-        let mut servers: Vec<Option<Server>> = self.plan.kept_json(SERVER).collect();
-        servers
-            .iter_mut()
-            .flatten()
+        (self.servers.iter_mut().flatten())
             .chain([&mut self.server])
             .for_each(change);
-        self.set_servers(&servers);
     }
 
     /// The servers that were measured, each with its label in `compare`. Empty if the run compares no targets.
     pub(crate) fn compared_servers(&self) -> Vec<(String, Server)> {
-        let dimensions = self.plan.matrix().dimensions.into_iter();
+        let dimensions = self.plan.matrix().dimensions.iter();
         let labels = dimensions
             .filter(|one| one.name == Dimension::TARGET)
-            .flat_map(|one| one.labels);
-        let servers = labels.zip(self.plan.kept_json::<Option<Server>>(SERVER));
+            .flat_map(|one| one.labels.iter().cloned());
+        let servers = labels.zip(self.servers.iter().cloned());
         servers
             .filter_map(|(label, server)| Some((label, server?)))
             .collect()
@@ -52,18 +38,17 @@ impl Recording {
     }
 
     /// The server of the variant with this label.
-    pub(crate) fn server_of(&self, label: &str) -> Cow<'_, Server> {
+    pub(crate) fn server_of(&self, label: &str) -> &Server {
         let own = || {
-            self.plan.kept(SERVER).next()?;
             let variant = self
                 .plan
                 .variants
                 .iter()
                 .position(|one| one.label == label)?;
             let target = self.plan.matrix().value(variant, Dimension::TARGET)?;
-            self.plan.kept_json::<Option<Server>>(SERVER).nth(target)?
+            self.servers.get(target)?.as_ref()
         };
-        own().map_or(Cow::Borrowed(&self.server), Cow::Owned)
+        own().unwrap_or(&self.server)
     }
 
     /// A recording without results whose plan and server are those of the variant with this index. If all variants have the same, it
@@ -82,15 +67,15 @@ impl Recording {
             started_at: self.started_at.clone(),
             command: self.command.clone(),
             outcome: self.outcome.clone(),
-            plan: self.plan.of_label(&record.label).into_owned(),
-            server: self.server_of(&record.label).into_owned(),
+            plan: self.plan.of_label(&record.label).clone(),
+            server: self.server_of(&record.label).clone(),
+            servers: Vec::new(),
             machine: self.machine.clone(),
             parts: self.parts.clone(),
             merged: self.merged.clone(),
             variants: Vec::new(),
             expectations: Vec::new(),
             warnings: Vec::new(),
-            doubts: Vec::new(),
         })
     }
 }

@@ -94,7 +94,7 @@ impl Recording {
             Comparison::Greater | Comparison::AtLeast => false,
             Comparison::Equal | Comparison::NotEqual => return None,
         };
-        let [on_left, on_right] = expectation.sides(&self.plan).map(|side| side.metric());
+        let [on_left, on_right] = expectation.sides.map(|side| side.metric());
         let explains = |metric: Option<AnyMetric>, value, limit, wants_less| {
             metric.and_then(|metric| self.explains(variant, metric, (value, limit), wants_less))
                 == Some(true)

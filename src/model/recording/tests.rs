@@ -4,13 +4,13 @@ use std::fs;
 use std::path::Path;
 
 use super::fixture;
-use super::read::{ReadError, SIZE_MAX_BYTES, parse, read};
 use super::records::{
     ClusterLoad, ClusterSlice, EventRecord, LongestRecovery, Outcome, PhaseRecord, Recording,
     RecoveryRecord, Repetition, SCHEMA, SlotsRecord,
 };
-use super::write::{folder_for, save, write_recording};
 use crate::output::tables::write_tables;
+use crate::stored::read::{ReadError, SIZE_MAX_BYTES, parse, read};
+use crate::stored::write::{folder_for, save, write_recording};
 
 fn text(recording: &Recording) -> String {
     serde_json::to_string(recording).unwrap()
@@ -42,7 +42,7 @@ fn recordings_are_read_as_written() {
 
 #[test]
 fn written_recordings_match_the_schema() {
-    let schema = serde_json::to_value(super::schema()).unwrap();
+    let schema = serde_json::to_value(crate::stored::recording::schema()).unwrap();
     assert_eq!(schema["$schema"], "http://json-schema.org/draft-07/schema#");
     let validator = jsonschema::validator_for(&schema).unwrap();
     for recording in [

@@ -7,6 +7,7 @@ use super::labels;
 use super::labels::{Entry, Swatch};
 use super::panel::{Panel, draw_x_axis_name};
 use super::survival_curve::draw_panel_name;
+use super::svg::Svg;
 use super::theme;
 use super::theme::Ink;
 use crate::model::stats::format;
@@ -25,12 +26,12 @@ const RADIUS: f64 = 2.2;
 ///
 /// # Errors
 /// When the SVG cannot be written, which would be a bug.
-pub fn draw(contest: &Contested) -> Result<Option<String>, PlotError> {
+pub(crate) fn draw(contest: &Contested) -> Result<Option<Svg>, PlotError> {
     draw_all(&AbResult::from(contest))
 }
 
 /// Like [`draw`], for all metrics.
-pub(crate) fn draw_all(result: &AbResult) -> Result<Option<String>, PlotError> {
+pub(crate) fn draw_all(result: &AbResult) -> Result<Option<Svg>, PlotError> {
     let (contest, pairs) = (&result.contested, &result.samples);
     if pairs.len() < 2 || shown(result).next().is_none() {
         return Ok(None);

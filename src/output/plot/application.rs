@@ -1,6 +1,7 @@
 //! Plots what the users of an application and its database see over time.
 
 use super::canvas::PlotError;
+use super::svg::Svg;
 use super::time_axis::LoadTime;
 use super::time_rows;
 use super::time_rows::{Period, Range, Row, Subject, short};
@@ -17,7 +18,7 @@ const WINDOW_S: f64 = 0.25;
 const CUT: f64 = 4.0;
 
 /// Draws the plot. Returns `None` if the requests did not go to an application.
-pub(super) fn draw(recording: &Recording) -> Result<Option<String>, PlotError> {
+pub(super) fn draw(recording: &Recording) -> Result<Option<Svg>, PlotError> {
     let Some(application) = &recording.plan.application else {
         return Ok(None);
     };

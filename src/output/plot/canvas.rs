@@ -4,6 +4,7 @@
 //! for a phone, because a picture that is only scaled down cannot be read.
 
 use super::readings::{Line, Point, Readings, Spot};
+use super::svg::Svg;
 use super::theme::Ink;
 use super::{svg, text_width, theme};
 
@@ -155,7 +156,7 @@ pub(super) enum Shape {
 }
 
 /// Draws a plot as an SVG document. `lay_out` adds the shapes from the height 0 on, and returns the height at which they end.
-pub(super) fn draw(title: &str, how_to_read: &str, lay_out: impl Fn(&mut Canvas) -> f64) -> String {
+pub(super) fn draw(title: &str, how_to_read: &str, lay_out: impl Fn(&mut Canvas) -> f64) -> Svg {
     let [wide, narrow] = [false, true].map(|is_narrow| {
         let mut canvas = Canvas::new(is_narrow);
         canvas.height = lay_out(&mut canvas).ceil();

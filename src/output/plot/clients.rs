@@ -5,6 +5,7 @@ use super::canvas::{self, Align, Canvas, PlotError, Rect, Stroke, Text};
 use super::labels;
 use super::labels::{Entry, Swatch};
 use super::panel::{Panel, draw_x_axis_name};
+use super::svg::Svg;
 use super::text_width;
 use super::theme;
 use super::theme::Ink;
@@ -38,7 +39,7 @@ struct Row<'a> {
 ///
 /// # Errors
 /// When the SVG cannot be written, which would be a bug.
-pub(super) fn draw(recording: &Recording) -> Result<Option<String>, PlotError> {
+pub(super) fn draw(recording: &Recording) -> Result<Option<Svg>, PlotError> {
     let plan = &recording.plan;
     let mut clients = plan.variants.iter().map(|variant| plan.client_of(variant));
     let Some(event) = plan

@@ -2,10 +2,11 @@
 
 use super::canvas::PlotError;
 use super::latency_percentiles::draw_times;
+use super::svg::Svg;
 use crate::model::recording::records::Recording;
 
 /// Draws the plot. Returns `None` if no message was delivered.
-pub(super) fn draw(recording: &Recording) -> Result<Option<String>, PlotError> {
+pub(super) fn draw(recording: &Recording) -> Result<Option<Svg>, PlotError> {
     let how_to_read = format!(
         "{}: the time until a subscriber received a message. Lost deliveries are not part of the curves.",
         recording.plan.name

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use super::canvas::PlotError;
+use super::svg::Svg;
 use super::time_rows;
 use super::time_rows::{Range, Row, Subject, short};
 use super::timeline::intervals;
@@ -15,7 +16,7 @@ const KINDS_MAX: usize = 5;
 ///
 /// # Errors
 /// When the SVG cannot be written, which would be a bug.
-pub(super) fn draw(recording: &Recording) -> Result<Option<String>, PlotError> {
+pub(super) fn draw(recording: &Recording) -> Result<Option<Svg>, PlotError> {
     let kinds = by_frequency(recording);
     let (own, others) = match kinds.len() <= KINDS_MAX + 1 {
         true => (kinds.as_slice(), &[][..]),

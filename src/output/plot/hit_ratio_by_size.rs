@@ -5,6 +5,7 @@ use super::canvas::{self, Canvas, PlotError, Stroke};
 use super::labels;
 use super::labels::Entry;
 use super::panel::{Panel, draw_x_axis_name, draw_y_axis_name};
+use super::svg::Svg;
 use super::theme;
 use super::theme::Ink;
 use crate::model::recording::records::{Recording, VariantRecord};
@@ -27,7 +28,7 @@ type Dot = (Ink, (f64, f64));
 ///
 /// # Errors
 /// When the SVG cannot be written, which would be a bug.
-pub(super) fn draw(recording: &Recording) -> Result<Option<String>, PlotError> {
+pub(super) fn draw(recording: &Recording) -> Result<Option<Svg>, PlotError> {
     // With different loads or targets, a line for each policy would mix them. `variant_curves` shows these.
     if recording.plan.has_own_plans() {
         return Ok(None);

@@ -10,6 +10,7 @@ use super::labels::Entry;
 use super::latency_percentiles::latency_axis;
 use super::mean_and_band::Curve;
 use super::panel::{Panel, draw_x_axis_name, draw_y_axis_name};
+use super::svg::Svg;
 use super::theme;
 use super::theme::Ink;
 use crate::model::plan::{Action, Plan, Rate, RateStep};
@@ -78,12 +79,12 @@ struct Line<'a> {
 ///
 /// # Errors
 /// When the SVG cannot be written, which would be a bug.
-pub(super) fn draw(recording: &Recording) -> Result<Option<String>, PlotError> {
+pub(super) fn draw(recording: &Recording) -> Result<Option<Svg>, PlotError> {
     let variants = recording.variants.iter().take(theme::SERIES).enumerate();
     let lines: Vec<Line<'_>> = variants
         .filter_map(|(index, variant)| {
             line(
-                &recording.plan.of_label(&variant.label),
+                recording.plan.of_label(&variant.label),
                 variant,
                 Ink::Series(index),
             )

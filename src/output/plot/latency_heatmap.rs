@@ -8,6 +8,7 @@ use super::labels;
 use super::labels::{Entry, Swatch};
 use super::latency_percentiles::latency_axis;
 use super::panel::{Panel, draw_x_axis_name, draw_y_axis_name};
+use super::svg::Svg;
 use super::theme::Ink;
 use super::time_axis::LoadTime;
 use super::time_rows::{draw_bands, key_of_phases, time_axis};
@@ -52,7 +53,7 @@ struct TimeSlice {
 ///
 /// # Errors
 /// When the SVG cannot be written, which would be a bug.
-pub(super) fn draw(recording: &Recording) -> Result<Option<String>, PlotError> {
+pub(super) fn draw(recording: &Recording) -> Result<Option<Svg>, PlotError> {
     let slices = SLICES / recording.variants.len().clamp(1, 3);
     let variants = recording.variants.iter();
     let heats: Vec<Heat<'_>> = variants

@@ -14,6 +14,7 @@ use super::labels::Entry;
 use super::mean_and_band::Curve;
 use super::panel::{Panel, draw_x_axis_name, draw_y_axis_name};
 use super::survival_curve::{draw_panel_name, fit_panel_names};
+use super::svg::Svg;
 use super::theme;
 use super::theme::Ink;
 use crate::model::recording::records::{Latency, PhaseRecord, Recording, VariantRecord};
@@ -38,7 +39,7 @@ struct Lines<'a> {
 pub(super) type Times = fn(&PhaseRecord) -> Option<&Latency>;
 
 /// Draws the plot. Returns `None` if no request was answered.
-pub fn draw(recording: &Recording) -> Result<Option<String>, PlotError> {
+pub(crate) fn draw(recording: &Recording) -> Result<Option<Svg>, PlotError> {
     let how_to_read = how_to_read(recording);
     Ok(draw_times(
         recording,
@@ -53,7 +54,7 @@ pub(super) fn draw_times(
     title: &str,
     how_to_read: &str,
     times: Times,
-) -> Option<String> {
+) -> Option<Svg> {
     let names = phase_names(recording);
     let variants = || recording.variants.iter();
     let mut panels: Vec<Lines<'_>> = if recording.variants.len() <= theme::SERIES {

@@ -1,6 +1,7 @@
 //! Plots the server's memory and its number of keys over time.
 
 use super::canvas::PlotError;
+use super::svg::Svg;
 use super::time_axis::LoadTime;
 use super::time_rows;
 use super::time_rows::{Period, Range, Row, Subject, between, short};
@@ -8,7 +9,7 @@ use crate::model::recording::records::{Recording, Repetition, Sample, VariantRec
 use crate::model::stats::format;
 
 /// Draws the plot. Returns `None` if the recording has no samples of the server's INFO.
-pub fn draw(recording: &Recording) -> Result<Option<String>, PlotError> {
+pub(crate) fn draw(recording: &Recording) -> Result<Option<Svg>, PlotError> {
     time_rows::draw(
         recording,
         &Subject {

@@ -33,7 +33,7 @@ pub(crate) mod survival_by_insertion;
 pub(crate) mod survival_by_last_access;
 mod survival_by_popularity;
 mod survival_curve;
-mod svg;
+pub(crate) mod svg;
 #[cfg(test)]
 pub(crate) mod svg_checks;
 #[cfg(test)]
@@ -50,22 +50,22 @@ mod variant_differences;
 mod variant_rows;
 
 pub use canvas::PlotError;
-pub(crate) use svg::{Parts, for_file, height};
+pub(crate) use svg::Svg;
 pub(crate) use theme::style_sheet;
 
 use crate::model::recording::records::Recording;
 
 /// A finished plot.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Plot {
+pub(crate) struct Plot {
     /// The file name of the plot without its extension, for example `timeline`.
-    pub name: &'static str,
+    pub(crate) name: &'static str,
     /// The plot as an SVG document.
-    pub svg: String,
+    pub(crate) svg: Svg,
 }
 
 /// Draws a plot, or returns `None` if the recording has no data for it.
-type Draw = fn(&Recording) -> Result<Option<String>, PlotError>;
+type Draw = fn(&Recording) -> Result<Option<Svg>, PlotError>;
 
 /// All plots in the order in which a report shows them.
 const PLOTS: [(&str, Draw); 18] = [
@@ -93,7 +93,7 @@ const PLOTS: [(&str, Draw); 18] = [
 ///
 /// # Errors
 /// When an SVG cannot be written, which would be a bug.
-pub fn all(recording: &Recording) -> Result<Vec<Plot>, PlotError> {
+pub(crate) fn all(recording: &Recording) -> Result<Vec<Plot>, PlotError> {
     let mut plots = Vec::new();
     for (name, draw) in PLOTS {
         if let Some(svg) = draw(recording)? {

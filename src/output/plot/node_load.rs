@@ -9,6 +9,7 @@ use super::panel::{Panel, draw_x_axis_name, draw_y_axis_name};
 use super::readings::Point;
 use super::slot_owners;
 use super::slot_owners::Period;
+use super::svg::Svg;
 use super::text_width;
 use super::theme;
 use super::theme::Ink;
@@ -49,7 +50,7 @@ struct Block<'a> {
 ///
 /// # Errors
 /// When the SVG cannot be written, which would be a bug.
-pub(super) fn draw(recording: &Recording) -> Result<Option<String>, PlotError> {
+pub(super) fn draw(recording: &Recording) -> Result<Option<Svg>, PlotError> {
     let variants = recording
         .variants
         .iter()

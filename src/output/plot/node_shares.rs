@@ -5,6 +5,7 @@ use super::canvas::{self, Align, Canvas, PlotError, Rect, Stroke, Text};
 use super::grid::Grid;
 use super::labels::{self, Entry, Swatch};
 use super::panel::{Panel, draw_x_axis_name, draw_y_axis_name};
+use super::svg::Svg;
 use super::text_width;
 use super::theme::{self, Ink};
 use crate::model::recording::records::{PhaseRecord, Recording, VariantRecord};
@@ -20,7 +21,7 @@ struct Shares<'a> {
 }
 
 /// Draws the plot. Returns `None` if the requests did not go to several nodes.
-pub(super) fn draw(recording: &Recording) -> Result<Option<String>, PlotError> {
+pub(super) fn draw(recording: &Recording) -> Result<Option<Svg>, PlotError> {
     let (mut panels, which): (Vec<Shares<'_>>, _) = match recording.variants.as_slice() {
         [variant] => (phases(recording, variant).collect(), ""),
         several => {

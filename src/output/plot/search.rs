@@ -5,6 +5,7 @@ use super::canvas::{self, Align, Canvas, PlotError, Rect, Stroke, Text};
 use super::labels::{self, Entry};
 use super::latency_percentiles::latency_axis;
 use super::panel::{Panel, draw_x_axis_name, draw_y_axis_name};
+use super::svg::Svg;
 use super::theme::{self, Ink};
 use crate::model::recording::records::Recording;
 use crate::model::recording::search::{Purpose, SearchRecord, Trial};
@@ -27,11 +28,11 @@ struct Series {
 ///
 /// # Errors
 /// When the SVG cannot be written, which would be a bug.
-pub(super) fn draw(recording: &Recording) -> Result<Option<String>, PlotError> {
+pub(super) fn draw(recording: &Recording) -> Result<Option<Svg>, PlotError> {
     let variants = recording.variants.iter().take(theme::SERIES).enumerate();
     let all = variants.filter_map(|(index, variant)| {
         let mut phases = variant.repetitions.first()?.phases.iter().rev();
-        let mut search = phases.find_map(|phase| phase.search())?;
+        let mut search = phases.find_map(|phase| phase.search.clone())?;
         search.trials.retain(|one| one.rate > 0.0);
         let (name, ink) = (variant.label.clone(), Ink::Series(index));
         (!search.trials.is_empty()).then_some(Series { name, ink, search })

@@ -11,6 +11,7 @@ use super::labels::{Entry, Swatch};
 use super::panel::{Panel, draw_x_axis_name, draw_y_axis_name};
 use super::slot_owners;
 use super::slot_owners::SlotRange;
+use super::svg::Svg;
 use super::text_width;
 use super::theme;
 use super::theme::Ink;
@@ -74,7 +75,7 @@ struct Field {
 ///
 /// # Errors
 /// When the SVG cannot be written, which would be a bug.
-pub(super) fn draw(recording: &Recording) -> Result<Option<String>, PlotError> {
+pub(super) fn draw(recording: &Recording) -> Result<Option<Svg>, PlotError> {
     let variants = recording.variants.iter();
     let heats: Vec<Heat<'_>> = variants
         .filter_map(|variant| heat(recording, variant))

@@ -7,6 +7,7 @@ use super::labels;
 use super::labels::{Entry, Swatch};
 use super::mean_and_band::{Share, shares};
 use super::panel::{Panel, draw_x_axis_name, draw_y_axis_name};
+use super::svg::Svg;
 use super::text_width;
 use super::theme;
 use super::theme::Ink;
@@ -21,7 +22,7 @@ const EVICTED: Ink = Ink::Shade(4);
 const WHISKER_ROOM: f64 = 5.0;
 
 /// Draws the plot. Returns `None` if no key is missing.
-pub fn draw(recording: &Recording) -> Result<Option<String>, PlotError> {
+pub(crate) fn draw(recording: &Recording) -> Result<Option<Svg>, PlotError> {
     let variants: Vec<(&VariantRecord, Vec<Share>)> = recording
         .variants
         .iter()

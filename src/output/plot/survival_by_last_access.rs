@@ -4,12 +4,13 @@ use super::canvas::PlotError;
 use super::repetitions::repeats;
 use super::survival_curve;
 use super::survival_curve::Subject;
+use super::svg::Svg;
 use crate::model::plan::Capacity;
 use crate::model::recording::records::Recording;
 use crate::model::stats::{Summary, format};
 
 /// Draws the plot. Returns `None` if no key is missing.
-pub fn draw(recording: &Recording) -> Result<Option<String>, PlotError> {
+pub(crate) fn draw(recording: &Recording) -> Result<Option<Svg>, PlotError> {
     survival_curve::draw(
         recording,
         &Subject {

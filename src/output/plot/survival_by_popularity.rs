@@ -4,13 +4,14 @@ use super::canvas::PlotError;
 use super::repetitions::repeats;
 use super::survival_curve;
 use super::survival_curve::Subject;
+use super::svg::Svg;
 use crate::model::recording::records::Recording;
 
 /// Draws the plot. Returns `None` if no key is missing.
 ///
 /// # Errors
 /// When the SVG cannot be written, which would be a bug.
-pub(super) fn draw(recording: &Recording) -> Result<Option<String>, PlotError> {
+pub(super) fn draw(recording: &Recording) -> Result<Option<Svg>, PlotError> {
     survival_curve::draw(
         recording,
         &Subject {

@@ -9,6 +9,7 @@ use super::labels::Entry;
 use super::mean_and_band::{Curve, shares};
 use super::panel::{Panel, draw_x_axis_name, draw_y_axis_name};
 use super::readings::Point;
+use super::svg::Svg;
 use super::text_width;
 use super::theme;
 use super::theme::Ink;
@@ -38,7 +39,7 @@ struct Line<'a> {
 }
 
 /// Draws the plot. Returns `None` if no key is missing.
-pub(super) fn draw(recording: &Recording, subject: &Subject) -> Result<Option<String>, PlotError> {
+pub(super) fn draw(recording: &Recording, subject: &Subject) -> Result<Option<Svg>, PlotError> {
     let variants = recording.variants.iter();
     let lines: Vec<Line<'_>> = variants
         .filter_map(|variant| line(variant, Ink::of_variant(recording, variant), subject))

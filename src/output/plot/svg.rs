@@ -1,23 +1,20 @@
-//! Writes a plot as an SVG document, and takes such a document apart for a page or a file.
-//!
-//! The document shows a heading and the wide layout. It also carries the narrow layout with the values for the pointer, hidden, so
-//! that whoever has the text of a plot can put it on a page.
+//! Writes a plot as an SVG document with a heading, a wide layout, and a hidden narrow one with the values for the pointer.
 
 use std::fmt::Write as _;
+use std::ops::Range;
 
 use super::canvas::{Align, Canvas, Shape, Text};
 use super::theme::Ink;
 use super::{text_width, theme};
 
 /// Coordinates are whole tenths of a pixel, which are short and quick to write.
-const UNITS_PER_PIXEL: f64 = 10.0;
+pub(crate) const UNITS_PER_PIXEL: f64 = 10.0;
 
-// Texts are escaped, so these occur only where they are written below.
-const WIDE: &str = "<svg class=\"wide\"";
-const NARROW: &str = "<svg class=\"narrow\"";
-const END: &str = "</svg>\n";
+pub(crate) const WIDE: &str = "<svg class=\"wide\"";
+pub(crate) const NARROW: &str = "<svg class=\"narrow\"";
+pub(crate) const END: &str = "</svg>\n";
 
-pub(super) fn document(title: &str, how_to_read: &str, wide: &Canvas, narrow: &Canvas) -> String {
+pub(super) fn document(title: &str, how_to_read: &str, wide: &Canvas, narrow: &Canvas) -> Svg {
     let room = wide.right() - wide.left();
     let lines = text_width::wrap(how_to_read, theme::BODY, room, 4);
     // The heading is above the height 0.
@@ -33,6 +30,7 @@ pub(super) fn document(title: &str, how_to_read: &str, wide: &Canvas, narrow: &C
         theme::style_sheet(),
         Ink::Paper.colour(),
     );
+    let texts = [title, how_to_read].map(escape);
     let title = text_width::truncate(title, theme::TITLE, room);
     let title = Text::new(wide.left(), 24.0 - above, title, theme::TITLE, Ink::Text);
     write_text(&mut svg, &title);
@@ -43,13 +41,24 @@ pub(super) fn document(title: &str, how_to_read: &str, wide: &Canvas, narrow: &C
             &Text::new(wide.left(), y, line, theme::BODY, Ink::Muted),
         );
     }
+    let wide_at = svg.len();
     svg += WIDE;
     write_layout(&mut svg, wide);
-    let _ = write!(svg, "{END}{NARROW} display=\"none\"");
+    svg += END;
+    let narrow_at = svg.len();
+    let _ = write!(svg, "{NARROW} display=\"none\"");
     write_layout(&mut svg, narrow);
     let readings = serde_json::to_string(&wide.readings).unwrap_or_default();
-    let _ = write!(svg, "<metadata>{}</metadata>{END}{END}", escape(&readings));
-    svg
+    let _ = write!(svg, "<metadata>{}</metadata>{END}", escape(&readings));
+    let [title, how_to_read] = texts;
+    Svg {
+        layouts: wide_at..svg.len(),
+        narrow_at: Some(narrow_at),
+        height: Some(wide.height as u32),
+        document: svg + END,
+        title,
+        how_to_read,
+    }
 }
 
 fn write_layout(svg: &mut String, canvas: &Canvas) {
@@ -164,42 +173,45 @@ fn escape(text: &str) -> String {
         .replace(char::is_control, " ")
 }
 
-/// The parts of a plot that a page needs. All are markup, in which the texts are escaped.
-pub(crate) struct Parts<'a> {
-    pub(crate) title: &'a str,
-    pub(crate) how_to_read: &'a str,
-    /// The document up to its layouts. With the wide one and an end tag, it is a file.
-    pub(crate) head: &'a str,
-    /// Two `svg` elements, of the classes `wide` and `narrow`. A picture that was not drawn here is its own only layout.
-    pub(crate) layouts: &'a str,
+/// A drawn plot. All its texts are markup.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) struct Svg {
+    pub(crate) document: String,
+    pub(crate) title: String,
+    pub(crate) how_to_read: String,
+    /// Where the document has its two `svg` elements, of the classes `wide` and `narrow`. A picture of a program is its own only layout.
+    pub(crate) layouts: Range<usize>,
+    pub(crate) narrow_at: Option<usize>,
+    /// That of the wide layout, in pixels.
+    pub(crate) height: Option<u32>,
 }
 
-impl<'a> Parts<'a> {
-    pub(crate) fn of(svg: &'a str) -> Self {
-        let (head, layouts) = match (svg.find(WIDE), svg.strip_suffix(END)) {
-            (Some(at), Some(open)) => open.split_at_checked(at).unwrap_or_default(),
-            _ => ("", svg),
-        };
-        let between = |start: &str, end: &str| Some(svg.split_once(start)?.1.split_once(end)?.0);
-        Self {
-            title: between("<title>", "</title>").unwrap_or_default(),
-            how_to_read: between("<desc>", "</desc>").unwrap_or_default(),
-            head,
-            layouts,
-        }
+impl Svg {
+    /// The document up to its layouts. With the wide one and an end tag, it is a file.
+    pub(crate) fn head(&self) -> &str {
+        &self.document[..self.layouts.start]
+    }
+
+    pub(crate) fn layouts(&self) -> &str {
+        &self.document[self.layouts.clone()]
+    }
+
+    /// The document without the parts that only a page needs.
+    pub(crate) fn for_file(&self) -> String {
+        self.narrow_at.map_or_else(
+            || self.document.clone(),
+            |at| format!("{}{END}", &self.document[..at]),
+        )
     }
 }
 
-/// Returns the height in pixels of the wide layout.
-pub(crate) fn height(svg: &str) -> Option<f64> {
-    let (_, rest) = svg.split_once(WIDE)?.1.split_once("height=\"")?;
-    Some(rest.split_once('"')?.0.parse::<f64>().ok()? / UNITS_PER_PIXEL)
-}
+#[cfg(test)]
+impl std::ops::Deref for Svg {
+    type Target = str;
 
-/// Returns the document without the parts that only a page needs.
-pub(crate) fn for_file(svg: &str) -> String {
-    svg.split_once(NARROW)
-        .map_or_else(|| svg.to_owned(), |(visible, _)| format!("{visible}{END}"))
+    fn deref(&self) -> &str {
+        &self.document
+    }
 }
 
 /// Returns the narrow layout as an element.

@@ -106,8 +106,8 @@ fn bounds(text: &Element) -> (f64, f64, f64, f64) {
 }
 
 /// Checks both layouts of a plot, and that its values for the pointer fit the zones of both.
-pub(super) fn check_layouts(name: &str, whole: &str) {
-    let file = svg::for_file(whole);
+pub(super) fn check_layouts(name: &str, whole: &svg::Svg) {
+    let file = whole.for_file();
     let mut zones = Vec::new();
     for (layout, svg) in [("wide", file.as_str()), ("narrow", svg::narrow(whole))] {
         let (name, elements) = (format!("{name}, {layout}"), elements(svg));

@@ -110,10 +110,8 @@ fn every_recording_gets_its_plots() {
 #[test]
 fn svg_files_stay_small() {
     for Drawn { name, plot, .. } in DRAWN.iter() {
-        if plot.name == "slot_heat" {
-            let size = super::for_file(&plot.svg).len();
-            assert!(size < 100_000, "{name}: {size} bytes");
-        }
+        let size = plot.svg.for_file().len();
+        assert!(size < 100_000, "{name}, {}: {size} bytes", plot.name);
     }
 }
 
@@ -157,7 +155,7 @@ fn a_variant_has_its_colour_in_every_plot() {
             variant.repetitions.truncate(usize::from(index == kept));
         }
         for plot in all(&recording).unwrap() {
-            let drawn = super::Parts::of(&plot.svg).layouts;
+            let drawn = plot.svg.layouts();
             let series = (0..super::theme::SERIES)
                 .filter(|series| drawn.contains(Ink::Series(*series).colour()));
             assert_eq!(series.collect::<Vec<_>>(), [kept], "{}", plot.name);

@@ -8,6 +8,7 @@ use super::labels::{self, Entry, Swatch};
 use super::mean_and_band::Curve;
 use super::panel::{Panel, draw_x_axis_name};
 use super::repetitions::repeats;
+use super::svg::Svg;
 use super::text_width;
 use super::theme;
 use super::theme::Ink;
@@ -90,7 +91,7 @@ const HEAD: f64 = 20.0;
 const POINTS: usize = 360;
 
 /// Draws the plot. Returns `None` if the recording has no data for it.
-pub(super) fn draw(recording: &Recording, subject: &Subject) -> Result<Option<String>, PlotError> {
+pub(super) fn draw(recording: &Recording, subject: &Subject) -> Result<Option<Svg>, PlotError> {
     let columns = columns(recording, subject);
     let rows = subject.rows.iter().enumerate();
     let rows: Vec<_> = rows

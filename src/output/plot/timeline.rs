@@ -1,6 +1,7 @@
 //! Plots throughput, errors, hit ratio, latency and evictions over time.
 
 use super::canvas::PlotError;
+use super::svg::Svg;
 use super::time_axis::LoadTime;
 use super::time_rows;
 use super::time_rows::{Period, Range, Row, Subject, short};
@@ -11,7 +12,7 @@ use crate::model::stats::format;
 const PERIOD_MIN: f64 = 1e-9;
 
 /// Draws the plot. Returns `None` if no phase took any time.
-pub fn draw(recording: &Recording) -> Result<Option<String>, PlotError> {
+pub(crate) fn draw(recording: &Recording) -> Result<Option<Svg>, PlotError> {
     time_rows::draw(
         recording,
         &Subject {

@@ -6,6 +6,7 @@ use super::canvas::{self, Align, Canvas, Rect, Stroke, Text};
 use super::labels::{self, Entry, Swatch};
 use super::panel::{Panel, draw_x_axis_name};
 use super::readings::Point;
+use super::svg::Svg;
 use super::theme;
 use super::theme::Ink;
 use crate::model::stats::change_points::ChangePoint;
@@ -32,7 +33,10 @@ pub struct Trend<'a> {
 ///
 /// # Errors
 /// When the SVG cannot be written, which would be a bug.
-pub fn draw(trend: &Trend<'_>, say: impl Fn(f64) -> String) -> Result<Option<String>, PlotError> {
+pub(crate) fn draw(
+    trend: &Trend<'_>,
+    say: impl Fn(f64) -> String,
+) -> Result<Option<Svg>, PlotError> {
     let values = trend.values;
     if values.len() < 2 {
         return Ok(None);
@@ -163,7 +167,7 @@ mod tests {
         let svg = draw(&trend, |value| format!("{value:.0}"))
             .unwrap()
             .unwrap();
-        assert!(svg.contains("101 → 151"), "{svg}");
+        assert!(svg.contains("101 → 151"), "{svg:?}");
         let single = Trend {
             values: &values[..1],
             changes: &[],

@@ -7,6 +7,7 @@ use crate::model::plan::Unit;
 use crate::model::recording::metric::Selector;
 use crate::model::recording::records::Recording;
 use crate::model::stats::Summary;
+use crate::output::plot::svg::Svg;
 
 const PANELS_MAX: usize = 3;
 /// Width in pixels of the value behind the longest bar.
@@ -20,7 +21,7 @@ struct Bars<'a> {
 }
 
 /// Draws the first of the named `metrics` in which the variants differ. Returns `None` if there is none.
-pub(crate) fn draw(recording: &Recording, metrics: &[(String, Selector<'_>)]) -> Option<String> {
+pub(crate) fn draw(recording: &Recording, metrics: &[(String, Selector<'_>)]) -> Option<Svg> {
     let panels = metrics.iter().map(|(name, selector)| Bars {
         name,
         unit: selector.definition().unit,

@@ -12,6 +12,7 @@ use crate::model::plan::{Unit, compared::Dimension, compared::Matrix};
 use crate::model::recording::metric::Selector;
 use crate::model::recording::records::{Recording, VariantRecord};
 use crate::model::stats::format;
+use crate::output::plot::svg::Svg;
 
 const PANELS_MAX: usize = 3;
 const HEAD: f64 = 24.0;
@@ -35,7 +36,7 @@ struct Curves<'a> {
 }
 
 /// Draws the first of the named `metrics` in which the variants differ. Returns `None` if `compare` has no numbers.
-pub(crate) fn draw(recording: &Recording, metrics: &[(String, Selector<'_>)]) -> Option<String> {
+pub(crate) fn draw(recording: &Recording, metrics: &[(String, Selector<'_>)]) -> Option<Svg> {
     let matrix = recording.plan.matrix();
     let numeric = matrix.dimensions.iter().filter(|one| one.numbers.len() > 1);
     let across = numeric
@@ -53,7 +54,7 @@ pub(crate) fn draw(recording: &Recording, metrics: &[(String, Selector<'_>)]) ->
     let metrics: Vec<_> = metrics.iter().filter(differs).take(PANELS_MAX).collect();
     metrics.first()?;
     let (x, places, scale) = axis(across);
-    let mut lines = lines(recording, &matrix, across, &places);
+    let mut lines = lines(recording, matrix, across, &places);
     let left_out = match lines.len().saturating_sub(theme::SERIES) {
         0 => String::new(),
         count => format!(

@@ -4,6 +4,7 @@ use super::axis::Axis;
 use super::canvas::{self, Canvas, PlotError, Rect, Stroke};
 use super::labels;
 use super::panel::Panel;
+use super::svg::Svg;
 use super::theme;
 use super::theme::Ink;
 use super::variant_rows::VariantRows;
@@ -61,7 +62,7 @@ struct Shown<'a> {
 ///
 /// # Errors
 /// When the SVG cannot be written, which would be a bug.
-pub(super) fn draw(recording: &Recording) -> Result<Option<String>, PlotError> {
+pub(super) fn draw(recording: &Recording) -> Result<Option<Svg>, PlotError> {
     let plan = &recording.plan;
     let compares_clients = plan.variants.iter().any(|variant| variant.client.is_some());
     // Failures make the rates and latencies of clients meaningless; another plot shows their differences.

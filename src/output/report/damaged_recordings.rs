@@ -83,16 +83,16 @@ fn with(original: &Value, names: &[&str], number: &Value) -> Option<Recording> {
 
 /// Creates every kind of report from `recording`, also in comparison with the intact recording `whole`.
 fn read_everything(recording: &Recording, whole: &Recording) {
-    let figures = Figures::of(recording);
+    let figures = Figures::new(recording);
     let plots = plot::all(recording).unwrap();
     assert!(!html::page(recording, &figures, &plots).is_empty());
     assert!(!text::summary(recording, &figures, 80).is_empty());
     for (first, other) in [(recording, whole), (whole, recording)] {
         let both = [first, other].map(|one| ("a name".to_owned(), one.clone()));
-        let figures = ComparisonFigures::of(&both);
+        let figures = ComparisonFigures::new(&both);
         assert!(!comparison::text::summary(&figures, 80).is_empty());
         comparison::overlays(&both).unwrap();
-        let figures = GateFigures::of(&Parts {
+        let figures = GateFigures::new(&Parts {
             recording: Some(other),
             baseline: Some(first),
             exact: &exact::decide(first, other, &[]),
@@ -105,9 +105,9 @@ fn read_everything(recording: &Recording, whole: &Recording) {
             text: "throughput",
             variant: 0,
         };
-        let figures = TrendFigures::of(&both, &question).unwrap();
+        let figures = TrendFigures::new(&both, &question).unwrap();
         assert!(!trend::summary(&figures, 80).is_empty());
-        figures.svg().unwrap();
+        figures.plot().unwrap();
     }
 }
 

@@ -3,7 +3,8 @@
 use super::document::{Check, Mark, Section, Text, literal};
 use super::figures::{ExpectationFigures, Figures};
 use super::unit::Unit;
-use crate::model::plan::{Comparison, Expectation, Metric, Operand, Plan};
+use crate::model::plan::metric::{AnyMetric, Topic};
+use crate::model::plan::{Comparison, Expectation};
 use crate::model::recording::merge::leaves_out;
 use crate::model::recording::records::{Recording, Verdict};
 use crate::verdicts::gate::expectations::holds;
@@ -73,7 +74,7 @@ fn observed(recording: &Recording, verdict: &Verdict, expectation: Option<&Expec
         return format!("not measured, {why}");
     };
     let (unit, comparison) = expectation.map_or((Unit::Count, "compared with"), |one| {
-        (unit(one, &recording.plan), symbol(one.comparison))
+        (unit(one), symbol(one.comparison))
     });
     if let Some(share) = expectation.and_then(|one| missed_by_failures(recording, verdict, one)) {
         return format!(
@@ -117,9 +118,7 @@ fn why_not_measured(
     verdict: &Verdict,
     expectation: Option<&Expectation>,
 ) -> String {
-    let mut metrics = expectation
-        .iter()
-        .flat_map(|one| one.metrics(&recording.plan));
+    let mut metrics = expectation.iter().flat_map(|one| one.metrics());
     if !recording.merged.is_empty() && metrics.any(leaves_out) {
         return "because `cachebench merge` cannot compute it from several recordings; see the report of each run".to_owned();
     }
@@ -135,9 +134,8 @@ fn why_not_measured(
 
 /// Returns the index of the phase if `expectation` is about the metric `recovery` of a phase.
 fn phase_of_recovery(expectation: &Expectation) -> Option<usize> {
-    let sides = [expectation.left, expectation.right];
-    sides.into_iter().find_map(|side| match side {
-        Operand::Metric(Metric::Phase(phase, measure)) if measure.is_recovery() => Some(phase),
+    expectation.metrics().find_map(|metric| match metric {
+        AnyMetric::Phase(phase, _, measure) if measure.topic() == Topic::Recovery => Some(phase),
         _ => None,
     })
 }
@@ -154,8 +152,8 @@ fn symbol(comparison: Comparison) -> &'static str {
 }
 
 /// Returns the unit of the metric in the expectation. A constant on the other side has the same unit.
-fn unit(expectation: &Expectation, plan: &Plan) -> Unit {
-    let metric = expectation.metrics(plan).next();
+fn unit(expectation: &Expectation) -> Unit {
+    let metric = expectation.metrics().next();
     metric.map_or(Unit::Count, |metric| metric.definition().unit)
 }
 

@@ -325,7 +325,9 @@ fn errors_by_kind<'a>(phases: impl Iterator<Item = &'a PhaseRecord>) -> BTreeMap
 /// Returns the results for each operation in the phases of `scope`.
 fn kinds(variant: &VariantRecord, scope: Scope<'_>) -> Vec<KindFigures> {
     let phases = scope.phases(&variant.repetitions);
-    let names: BTreeSet<&String> = phases.flat_map(|phase| phase.timed_operations()).collect();
+    let names: BTreeSet<&String> = phases
+        .flat_map(|phase| phase.latency_by_kind.keys())
+        .collect();
     let kind = |name: &String| {
         let scope = scope.operation(name);
         KindFigures {
@@ -340,7 +342,9 @@ fn kinds(variant: &VariantRecord, scope: Scope<'_>) -> Vec<KindFigures> {
 /// Returns the results for each key space in the phases of `scope`.
 fn spaces(variant: &VariantRecord, scope: Scope<'_>) -> Vec<SpaceFigures> {
     let phases = scope.phases(&variant.repetitions);
-    let names: BTreeSet<&String> = phases.flat_map(|phase| phase.spaces()).collect();
+    let names: BTreeSet<&String> = phases
+        .flat_map(|phase| phase.reads_by_space.keys())
+        .collect();
     let space = |name: &String| {
         let metric = |measure| scope.space(name).metric(measure);
         let count = |measure, one: &Repetition| metric(measure).of_repetition(one);

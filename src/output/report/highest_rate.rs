@@ -62,7 +62,11 @@ fn trials(recording: &Recording) -> Vec<TrialRow<'_>> {
     for variant in &recording.variants {
         for (repetition, record) in (1..).zip(&variant.repetitions) {
             for phase in &record.phases {
-                let trials = phase.search().into_iter().flat_map(|search| search.trials);
+                let trials = phase
+                    .search
+                    .clone()
+                    .into_iter()
+                    .flat_map(|search| search.trials);
                 rows.extend(trials.map(|trial| TrialRow {
                     variant: &variant.label,
                     phase: &phase.name,

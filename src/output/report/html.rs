@@ -7,6 +7,6 @@ use crate::output::plot::Plot;
 
 /// Returns the HTML page of `recording` with its `figures` and `plots`.
 #[must_use]
-pub fn page(recording: &Recording, figures: &Figures, plots: &[Plot]) -> String {
+pub(crate) fn page(recording: &Recording, figures: &Figures, plots: &[Plot]) -> String {
     html::render(&super::describe(recording, figures, Some(plots)))
 }

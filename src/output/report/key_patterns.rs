@@ -7,9 +7,9 @@ use std::path::{Path, PathBuf};
 use super::document::{Block, Cell, Column, Document, Notice, Section, TableOf, Text, Tone};
 use super::document::{detail, either, html, literal, prose};
 use super::{PAGE_FILE, ReportError};
-use crate::model::recording::write::write_file;
 use crate::model::stats::format;
 use crate::prediction::usage::table::{KeyTable, NamedKey, PatternRow};
+use crate::stored::write::write_file;
 use crate::verdicts::gate::traces::counted;
 
 /// The terminal shows so many patterns, and pages fold the others.

@@ -153,7 +153,10 @@ impl Plots {
     pub(super) fn of(plots: &[Plot], topic: Topic) -> Self {
         let names = [&[CURVES], telling(topic)].concat();
         let rank = |plot: &Plot| {
-            let fits = plot::height(&plot.svg).is_none_or(|height| height <= HEIGHT_MAX);
+            let fits = plot
+                .svg
+                .height
+                .is_none_or(|height| f64::from(height) <= HEIGHT_MAX);
             names
                 .iter()
                 .position(|name| *name == plot.name)

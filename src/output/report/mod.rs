@@ -54,11 +54,10 @@ use std::path::{Path, PathBuf};
 use self::document::{Document, Notice, Section, Text, Tone, detail};
 use self::headline::Topic;
 use crate::model::recording::records::{Outcome, Recording};
-use crate::model::recording::write::{WriteError, write_file};
-use crate::output::plot;
 use crate::output::plot::{Plot, PlotError};
 use crate::output::tables::write_tables_with_progress;
 use crate::prediction::usage::table::KeyTable;
+use crate::stored::write::{WriteError, write_file};
 
 pub use figures::Figures;
 
@@ -176,7 +175,7 @@ pub enum ReportError {
 ///
 /// # Errors
 /// When a file cannot be written. Files written before that are kept.
-pub fn write(recording: &Recording, folder: &Path) -> Result<Vec<PathBuf>, ReportError> {
+pub(crate) fn write(recording: &Recording, folder: &Path) -> Result<Vec<PathBuf>, ReportError> {
     write_with_progress(recording, &[], folder, &mut |_| {})
 }
 
@@ -192,10 +191,10 @@ pub(crate) fn write_with_progress(
     for plot in &plots {
         let path = folder.join("plots").join(format!("{}.svg", plot.name));
         files.push(write_file(&path, |out| {
-            out.write_all(plot::for_file(&plot.svg).as_bytes())
+            out.write_all(plot.svg.for_file().as_bytes())
         })?);
     }
-    let page = describe(recording, &Figures::of(recording), Some(&plots));
+    let page = describe(recording, &Figures::new(recording), Some(&plots));
     let page = document::html::render(&key_patterns::added_to(page, tables));
     files.push(write_file(&folder.join(PAGE_FILE), |out| {
         out.write_all(page.as_bytes())

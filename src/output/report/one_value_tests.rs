@@ -11,7 +11,7 @@ use super::comparison::ComparisonFigures;
 use super::metric_values::WithMetrics;
 use super::trend::{Question, TrendFigures};
 use crate::model::plan::metric::{AnyMetric, Part, PhaseMeasure, RunMeasure};
-use crate::model::plan::{Comparison, Expectation, Operand, Plan};
+use crate::model::plan::{Comparison, Expectation, Plan, Side};
 use crate::model::recording::application::{ApplicationRecord, CacheMemory};
 use crate::model::recording::fixture;
 use crate::model::recording::records::*;
@@ -175,7 +175,7 @@ fn recording() -> Recording {
             present: k,
         };
         let mut phase = phase(k);
-        phase.set_search(Some(&crate::model::recording::search::SearchRecord {
+        phase.search = Some(crate::model::recording::search::SearchRecord {
             objective: "p99 < 1ms".to_owned(),
             highest_rate: Some(700.0 * k as f64),
             missed_rate: None,
@@ -183,7 +183,7 @@ fn recording() -> Recording {
             latency: "p99".to_owned(),
             latency_limit_s: None,
             trials: Vec::new(),
-        }));
+        });
         Repetition {
             phases: vec![phase],
             events: vec![event],
@@ -373,9 +373,8 @@ impl Shown {
                 Some(metric) => Expectation {
                     text: name,
                     variants: vec![0],
-                    left: Operand::Metric(metric),
+                    sides: [Side::Metric(metric.into()), Side::Number(0.0)],
                     comparison: Comparison::AtLeast,
-                    right: Operand::Number(0.0),
                 },
                 // Only a workload with an application, a search, transactions or new connections can name it.
                 None if any_metric("--metric", &name, &recording.plan).is_err() => continue,
@@ -408,7 +407,7 @@ impl Shown {
         });
         let names: BTreeMap<String, String> = of_run.chain(of_phase).collect();
         let both = ["a", "b"].map(|path| (path.to_owned(), recording.clone()));
-        let rows = ComparisonFigures::of(&both).rows;
+        let rows = ComparisonFigures::new(&both).rows;
         assert!(rows.len() >= 19, "{rows:?}");
         for row in rows {
             self.add(&names[&row.figure], "compare", row.means[1]);
@@ -433,7 +432,7 @@ impl Shown {
 
     fn run(&mut self, recording: &Recording) {
         let json =
-            serde_json::to_value(WithMetrics::of(recording, Figures::of(recording))).unwrap();
+            serde_json::to_value(WithMetrics::of(recording, Figures::new(recording))).unwrap();
         jsonschema::validate(&super::schema_of::<WithMetrics>().to_value(), &json).unwrap();
         for (name, value) in json["metrics"]["run"].as_object().unwrap() {
             self.add(name, "metrics of run", value.as_f64());

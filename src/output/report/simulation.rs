@@ -44,7 +44,7 @@ pub struct CacheResult {
 impl Simulation {
     /// Returns the results in `recording`, which was written to `files`.
     #[must_use]
-    pub fn of(recording: &Recording, files: &[PathBuf]) -> Self {
+    pub(crate) fn new(recording: &Recording, files: &[PathBuf]) -> Self {
         let reads = recording.variants.first().map(VariantRecord::reads);
         Self {
             requests: reads.map_or(0, |reads| reads.hits + reads.misses),
@@ -54,7 +54,7 @@ impl Simulation {
                 .map(|variant| CacheResult::of(recording, variant))
                 .collect(),
             expectations: super::expectations::rows(recording),
-            warnings: recording.warnings.clone(),
+            warnings: recording.warning_sentences(),
             files: files
                 .iter()
                 .map(|file| file.display().to_string())

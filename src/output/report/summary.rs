@@ -7,7 +7,7 @@ use crate::model::recording::records::{Recording, Server};
 impl Figures {
     /// Computes all numbers that a report about `recording` shows.
     #[must_use]
-    pub fn of(recording: &Recording) -> Self {
+    pub(crate) fn new(recording: &Recording) -> Self {
         let variants = variants_of(recording);
         Self {
             schema: SCHEMA.to_owned(),
@@ -20,7 +20,7 @@ impl Figures {
             seed: recording.plan.seed,
             variants,
             expectations: expectations::rows(recording),
-            warnings: recording.warnings.clone(),
+            warnings: recording.warning_sentences(),
             files: Vec::new(),
         }
     }

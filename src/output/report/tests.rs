@@ -8,13 +8,13 @@ use crate::output::plot;
 fn page(recording: &Recording) -> String {
     html::page(
         recording,
-        &Figures::of(recording),
+        &Figures::new(recording),
         &plot::all(recording).unwrap(),
     )
 }
 
 fn summary(recording: &Recording, columns: usize) -> String {
-    anstream::adapter::strip_str(&text::summary(recording, &Figures::of(recording), columns))
+    anstream::adapter::strip_str(&text::summary(recording, &Figures::new(recording), columns))
         .to_string()
 }
 
@@ -52,21 +52,21 @@ fn with_phases(mut recording: Recording) -> Recording {
 
 #[test]
 fn the_headline_contains_the_main_result() {
-    let answer = Figures::of(&fixture::lru_flood()).answer;
+    let answer = Figures::new(&fixture::lru_flood()).answer;
     let ranking = "Share of \u{201c}read\u{201d} keys still present: 100% with allkeys-lru-exact and allkeys-lfu; 67% with allkeys-lru;";
     let refusal = "(OOM): 3,997 with noeviction, which is therefore not ranked.";
     assert!(
         answer.starts_with(ranking) && answer.ends_with(refusal),
         "{answer}"
     );
-    let answer = Figures::of(&with_phases(fixture::zipf_read())).answer;
+    let answer = Figures::new(&with_phases(fixture::zipf_read())).answer;
     assert_eq!(
         answer,
         "Hit ratio in phase \u{201c}mix\u{201d}: 94.7%. The server answered 50k requests/s with a p99 latency of 47.1 µs in phase \
          \u{201c}mix\u{201d}."
     );
     assert_eq!(
-        Figures::of(&fixture::nothing()).answer,
+        Figures::new(&fixture::nothing()).answer,
         "Nothing was measured, because the run ended before a phase sent requests."
     );
 }
@@ -80,7 +80,7 @@ fn the_headline_names_keys_that_could_not_be_read() {
         let found = &mut recording.variants[0].repetitions[0].read_back;
         let found = found.as_mut().unwrap();
         (found.lost, found.unread, found.undetermined) = (lost, unread, 0);
-        Figures::of(&recording).answer
+        Figures::new(&recording).answer
     };
     let unread = "with acknowledged writes that could not be read at the end: 98.";
     assert!(answer(0, 0).ends_with("No key lost its last acknowledged write."));
@@ -92,7 +92,7 @@ fn the_headline_names_keys_that_could_not_be_read() {
 
 #[test]
 fn figures_are_means_of_repetitions_with_an_interval() {
-    let figures = Figures::of(&fixture::lru_flood());
+    let figures = Figures::new(&fixture::lru_flood());
     let read = figures.variants[0].survival[0].present.unwrap();
     assert_eq!(read.count, 3);
     let (low, high) = read.interval.unwrap();
@@ -116,7 +116,7 @@ fn figures_are_means_of_repetitions_with_an_interval() {
 
 #[test]
 fn observed_values_have_their_units() {
-    let observed: Vec<String> = Figures::of(&fixture::lru_flood())
+    let observed: Vec<String> = Figures::new(&fixture::lru_flood())
         .expectations
         .into_iter()
         .map(|one| one.observed)
@@ -124,12 +124,12 @@ fn observed_values_have_their_units() {
     assert_eq!(observed, ["68% > 6%", "3,997, not == 0"]);
     let mut unseen = fixture::zipf_read();
     assert_eq!(
-        Figures::of(&unseen).expectations[0].observed,
+        Figures::new(&unseen).expectations[0].observed,
         "94.7% >= 90%"
     );
     unseen.expectations[0].left = None;
     assert_eq!(
-        Figures::of(&unseen).expectations[0].observed,
+        Figures::new(&unseen).expectations[0].observed,
         "not measured, for example because the run ended early or no request succeeded"
     );
 }
@@ -190,7 +190,7 @@ fn the_summary_contains_every_part() {
     recording.outcome = Outcome::Failed("the server went away".to_owned());
     recording
         .warnings
-        .push("the client was busy: lower the rate".to_owned());
+        .push("the client was busy: lower the rate".to_owned().into());
     let summary = summary(&recording, 80);
     for words in [
         "Which keys outlive a flood?",
@@ -231,7 +231,7 @@ events: [ { phase: mix, at: 7s, kill: master 1 } ]
     let event = &mut slower.events[0].recoveries[0];
     (event.first_success_s, event.old_rate_s) = (Some(2.9), None);
     recording.variants[0].repetitions.push(slower);
-    let phases = Figures::of(&recording).variants.remove(0).phases;
+    let phases = Figures::new(&recording).variants.remove(0).phases;
     assert_eq!(phases[0].recovery, None);
     let recovery = phases[1].recovery.unwrap();
     let first_success = recovery.first_success_s.unwrap();
@@ -244,8 +244,8 @@ fn control_characters_in_names_are_removed() {
     let mut recording = fixture::hostile();
     recording.plan.question = "\u{1b}[2J\u{7}cleared?\r".to_owned();
     recording.variants[0].label = "\u{1b}]0;title\u{7}".to_owned();
-    recording.warnings.push("\u{9b}31m".to_owned());
-    let summary = text::summary(&recording, &Figures::of(&recording), 80);
+    recording.warnings.push("\u{9b}31m".to_owned().into());
+    let summary = text::summary(&recording, &Figures::new(&recording), 80);
     let controls: Vec<&str> = summary
         .split('\u{1b}')
         .skip(1)
@@ -283,7 +283,7 @@ fn the_page_has_every_part() {
 #[test]
 fn the_place_of_a_cache_is_judged_by_its_objective() {
     let recording = fixture::shop();
-    let answer = Figures::of(&with_phases(recording.clone())).answer;
+    let answer = Figures::new(&with_phases(recording.clone())).answer;
     let begin = "The objective of 10 µs (p95) in phase \u{201c}mix\u{201d} was held with global (0 s); it was missed with none (";
     assert!(answer.starts_with(begin), "{answer}");
     let page = page(&recording);
@@ -345,7 +345,7 @@ fn the_json_output_matches_its_schema() {
         fixture::nothing(),
         fixture::hostile(),
     ] {
-        let json = serde_json::to_value(Figures::of(&recording)).unwrap();
+        let json = serde_json::to_value(Figures::new(&recording)).unwrap();
         assert!(validator.is_valid(&json));
         assert_eq!(json["schema"], "cachebench.summary/1");
     }
@@ -357,12 +357,8 @@ fn the_same_recording_gives_the_same_report() {
     let (first, again) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
     let recording = fixture::lru_flood();
     let files = super::write(&recording, first.path()).unwrap();
-    let path = crate::model::recording::write::write_recording(&recording, again.path()).unwrap();
-    super::write(
-        &crate::model::recording::read::read(&path).unwrap(),
-        again.path(),
-    )
-    .unwrap();
+    let path = crate::stored::write::write_recording(&recording, again.path()).unwrap();
+    super::write(&crate::stored::read::read(&path).unwrap(), again.path()).unwrap();
     assert_eq!(files.len(), 3 + 9 + 1);
     for file in files {
         let other = again.path().join(file.strip_prefix(first.path()).unwrap());

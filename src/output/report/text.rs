@@ -9,6 +9,6 @@ pub use super::document::terminal::wrap;
 
 /// Formats the summary of `recording` in lines of at most `columns` characters.
 #[must_use]
-pub fn summary(recording: &Recording, figures: &Figures, columns: usize) -> String {
+pub(crate) fn summary(recording: &Recording, figures: &Figures, columns: usize) -> String {
     terminal::render(&super::describe(recording, figures, None), columns)
 }

@@ -18,10 +18,11 @@ use crate::model::plan::metric::{AnyMetric, FigureKind, Topic};
 use crate::model::recording::metric::Selector;
 use crate::model::recording::provenance::Provenance;
 use crate::model::recording::records::{Outcome, Recording};
-use crate::model::recording::write::write_file;
 use crate::model::stats::change_points::{ChangePoint, MEASUREMENTS_MIN, change_points};
 use crate::output::plot;
 use crate::output::plot::PlotError;
+use crate::output::plot::Svg;
+use crate::stored::write::write_file;
 use crate::verdicts::gate::comparable::{matching_variants, plan_differences};
 use crate::verdicts::gate::exact::nondeterminism_reason_of_pair;
 
@@ -162,7 +163,7 @@ impl TrendFigures {
     /// Collects the values of the metric from `recordings`, which are in time order and given with their file names.
     /// Skips recordings with another workload than the newest one, and those of another machine unless the metric repeats exactly.
     #[must_use]
-    pub fn of(recordings: &[(String, Recording)], question: &Question<'_>) -> Option<Self> {
+    pub(crate) fn new(recordings: &[(String, Recording)], question: &Question<'_>) -> Option<Self> {
         let question = Question {
             metric: question.metric.into(),
             text: question.text,
@@ -214,7 +215,7 @@ impl TrendFigures {
     ///
     /// # Errors
     /// When the plot cannot be drawn, which would be a bug.
-    pub fn svg(&self) -> Result<Option<String>, PlotError> {
+    pub(crate) fn plot(&self) -> Result<Option<Svg>, PlotError> {
         let values = values(&self.points);
         let never = match values.contains(&f64::INFINITY) {
             true => " Dots at the upper edge mean \u{201c}never\u{201d}.",
@@ -261,19 +262,19 @@ pub fn write(figures: &TrendFigures, file: &Path) -> Result<Vec<PathBuf>, Report
 
 /// Like [`write`], with the commits.
 pub(crate) fn write_history(history: &History, file: &Path) -> Result<Vec<PathBuf>, ReportError> {
-    let Some(svg) = history.figures.svg()? else {
+    let Some(svg) = history.figures.plot()? else {
         return Ok(Vec::new());
     };
     let page = file.with_file_name(PAGE_FILE);
     let text = html::render(&describe(history, Some(svg.clone())));
     Ok(vec![
-        write_file(file, |out| out.write_all(plot::for_file(&svg).as_bytes()))?,
+        write_file(file, |out| out.write_all(svg.for_file().as_bytes()))?,
         write_file(&page, |out| out.write_all(text.as_bytes()))?,
     ])
 }
 
 /// Describes the trend with its plot, the significant changes and all measurements.
-pub(crate) fn describe(history: &History, svg: Option<String>) -> Document {
+pub(crate) fn describe(history: &History, svg: Option<Svg>) -> Document {
     let figures = &history.figures;
     let has_commits = history.commits.iter().any(|one| one.commit.is_some());
     let changes = TableOf::new(figures.changes.iter().zip(&history.changed_at))
@@ -451,7 +452,7 @@ fn warnings(
     let variant = variant.map_or("", |variant| variant.label.as_str());
     let about = one.warnings_about(variant, phase, question.metric.definition().kind);
     let texts = about.iter().filter_map(|index| one.warnings.get(*index));
-    texts.cloned().collect()
+    texts.map(ToString::to_string).collect()
 }
 
 /// Formats the trend for the terminal in lines of at most `columns` characters.
@@ -499,7 +500,7 @@ mod tests {
 
     #[test]
     fn a_significant_change_is_found_and_drawn() {
-        let figures = TrendFigures::of(&with_phase(recordings(30)), &question()).unwrap();
+        let figures = TrendFigures::new(&with_phase(recordings(30)), &question()).unwrap();
         assert_eq!((figures.points.len(), figures.changes.len()), (30, 1));
         assert_eq!(figures.changes[0].index, 15);
         let plain = anstream::adapter::strip_str(&summary(&figures, 80)).to_string();
@@ -509,7 +510,7 @@ mod tests {
         );
         assert!(
             figures
-                .svg()
+                .plot()
                 .unwrap()
                 .unwrap()
                 .contains("50.1k/s → 35.1k/s")
@@ -545,7 +546,7 @@ events: [ { phase: mix, at: 7s, kill: master 1 } ]
             text: "mix.recovery",
             variant: 0,
         };
-        let figures = TrendFigures::of(&recordings, &recovery).unwrap();
+        let figures = TrendFigures::new(&recordings, &recovery).unwrap();
         assert_eq!((figures.points.len(), figures.changes.len()), (12, 1));
         assert_eq!(
             (figures.changes[0].index, figures.changes[0].after),
@@ -553,8 +554,8 @@ events: [ { phase: mix, at: 7s, kill: master 1 } ]
         );
         let plain = anstream::adapter::strip_str(&summary(&figures, 80)).to_string();
         assert!(plain.contains("newest value never"), "{plain}");
-        let svg = figures.svg().unwrap().unwrap();
-        assert!(svg.contains("→ never"), "{svg}");
+        let svg = figures.plot().unwrap().unwrap();
+        assert!(svg.contains("→ never"), "{svg:?}");
         let schema = crate::output::report::schema_of::<TrendFigures>().to_value();
         jsonschema::validate(&schema, &serde_json::to_value(figures).unwrap()).unwrap();
     }
@@ -565,7 +566,7 @@ events: [ { phase: mix, at: 7s, kill: master 1 } ]
         recordings[1].1.plan.seed = 7;
         recordings[2].1.machine.cores = 64;
         recordings[3].1.outcome = Outcome::Interrupted;
-        let figures = TrendFigures::of(&recordings, &question()).unwrap();
+        let figures = TrendFigures::new(&recordings, &question()).unwrap();
         assert_eq!(figures.points.len(), 2);
         assert_eq!(
             figures.left_out,
@@ -575,6 +576,6 @@ events: [ { phase: mix, at: 7s, kill: master 1 } ]
                 "3/recording.json: its run was interrupted or failed"
             ]
         );
-        assert!(TrendFigures::of(&[], &question()).is_none());
+        assert!(TrendFigures::new(&[], &question()).is_none());
     }
 }

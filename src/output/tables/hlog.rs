@@ -28,7 +28,7 @@ struct Line<'a> {
 ///
 /// # Errors
 /// When `out` fails or a histogram is corrupt.
-pub fn write<W: Write>(recording: &Recording, out: &mut W) -> io::Result<()> {
+pub(crate) fn write<W: Write>(recording: &Recording, out: &mut W) -> io::Result<()> {
     let mut lines = lines(recording);
     lines.sort_by(|a, b| a.start_s.total_cmp(&b.start_s));
     let mut serializer = V2DeflateSerializer::new();

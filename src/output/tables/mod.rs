@@ -6,7 +6,7 @@ pub(crate) mod survival;
 pub(crate) mod timeline;
 use crate::model::plan::SurvivalCsv;
 use crate::model::recording::records::Recording;
-use crate::model::recording::write::{WriteError, write_file};
+use crate::stored::write::{WriteError, write_file};
 use flate2::Compression;
 use flate2::write::GzEncoder;
 use std::borrow::Cow;
@@ -35,7 +35,10 @@ pub(crate) fn field(text: &str) -> Cow<'_, str> {
 ///
 /// # Errors
 /// When a file cannot be written.
-pub fn write_tables(recording: &Recording, folder: &Path) -> Result<Vec<PathBuf>, WriteError> {
+pub(crate) fn write_tables(
+    recording: &Recording,
+    folder: &Path,
+) -> Result<Vec<PathBuf>, WriteError> {
     write_tables_with_progress(recording, folder, &mut |_| {})
 }
 
@@ -81,7 +84,7 @@ fn write_survival(
     folder: &Path,
     progress: &mut dyn FnMut(f64),
 ) -> Result<Option<PathBuf>, WriteError> {
-    let form = recording.plan.survival_csv();
+    let form = recording.plan.survival_csv;
     let written = form.file_name().map(|name| {
         write_file(&folder.join(name), |out| match form {
             SurvivalCsv::Gzip => {

@@ -44,7 +44,7 @@ pub(crate) fn write(
             if let Some(survival) = &repetition.survival {
                 let prefix = format!("{},{}", field(&variant.label), number + 1);
                 let plan = recording.plan.of_label(&variant.label);
-                write_repetition(&plan, survival, &prefix, out, &mut count_row)?;
+                write_repetition(plan, survival, &prefix, out, &mut count_row)?;
             }
         }
     }

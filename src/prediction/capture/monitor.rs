@@ -40,7 +40,7 @@ pub struct Recorded {
 /// # Errors
 ///
 /// When the server cannot be reached or does not allow MONITOR, when no client sends a command, and when the file cannot be written.
-pub fn record(
+pub(crate) fn record(
     endpoint: &Endpoint,
     length: Duration,
     interrupt: &StopFlag,

@@ -75,7 +75,7 @@ impl Pace {
 /// # Errors
 ///
 /// When the server cannot be reached, has no keys, or rejects a command that is needed.
-pub fn capture(
+pub(crate) fn capture(
     endpoint: &Endpoint,
     pace: Pace,
     interrupt: &StopFlag,

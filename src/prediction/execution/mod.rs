@@ -179,3 +179,33 @@ pub(crate) fn for_each_executable(
         commands.leave_out(name.as_bytes(), reason);
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::model::plan::TraceFormat;
+    use crate::requests::trace::Trace;
+
+    #[test]
+    fn lookups_follow_the_writes_and_the_times_of_a_log() {
+        let log = r#"1700000000.0 [0 127.0.0.1:5001] "HSET" "cart" "a" "1"
+1700000000.0 [0 127.0.0.1:5001] "EXPIRE" "cart" "5"
+1700000001.0 [0 127.0.0.1:5001] "HGET" "cart" "b"
+1700000009.0 [0 127.0.0.1:5001] "HGET" "cart" "a"
+"#;
+        let mut trace = Trace::of_format("log", log.as_bytes(), &TraceFormat::Monitor).unwrap();
+        let (mut execution, mut lookups) = (Execution::new(ServerMemory::Redis82), Vec::new());
+        let mut tell = |executed: &Executed<'_>| {
+            for event in executed.events {
+                if let EventKind::Lookup { is_hit, .. } = event.kind {
+                    lookups.push((is_hit, executed.missing_fields));
+                }
+            }
+        };
+        while let Some(request) = trace.next().unwrap() {
+            execution.accept(&request, &Exchange::default(), &mut tell);
+        }
+        execution.finish(&mut tell);
+        assert_eq!(lookups, [(true, 1), (false, 0)]);
+    }
+}

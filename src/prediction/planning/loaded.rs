@@ -3,7 +3,7 @@
 use super::files::Sampled;
 use super::log;
 use super::patterns::{Groups, PatternRules};
-use crate::model::plan::{Choice, Operation, Plan};
+use crate::model::plan::{Operation, Plan};
 use crate::model::server_memory::ServerVersion;
 use crate::prediction::sizing::capture::Capture;
 use crate::prediction::sizing::evidence::{Given, Sources};
@@ -68,7 +68,7 @@ impl Loaded {
             let (read, notes) = log::read(plan, server, &groups, &names)?;
             sampled.notes.extend(notes);
             let has_rate =
-                read.has_times || plan.has(Choice::NominalRate) || given.requests_per_s.is_some();
+                read.has_times || plan.has_given_rate() || given.requests_per_s.is_some();
             sampled
                 .notes
                 .extend((!has_rate).then(|| ASSUMED_RATE.to_owned()));

@@ -52,6 +52,7 @@ fn miss_ratios(plan: &Plan, size: f64, keys: u64) -> Option<[f64; 2]> {
     let policies: Vec<Policy> = policies.into_iter().collect::<Result<_, _>>().ok()?;
     let mut plan = Plan {
         expect: Vec::new(),
+        compared: None,
         ..plan.clone()
     };
     for phase in &mut plan.phases {

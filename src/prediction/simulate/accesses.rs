@@ -46,7 +46,7 @@ pub enum KeyEvent {
 /// # Errors
 ///
 /// When a trace of the plan is missing or invalid.
-pub fn for_each_event(
+pub(crate) fn for_each_event(
     plan: &Plan,
     server: ServerMemory,
     classes: Option<Classify<'_>>,

@@ -5,7 +5,7 @@ use super::steps::{Reads, Role, Step, Steps, Writes};
 use super::timing::GeneratedClock;
 use super::value_sizes::ValueSizes;
 use crate::model::command_table::Command;
-use crate::model::plan::{Cycle, Effect, FollowUpCondition, Load, Operation};
+use crate::model::plan::{Effect, FollowUpCondition, Load, Operation};
 use crate::prediction::execution::Executable;
 use crate::requests::phase::phase_traffic::PhaseTraffic;
 use crate::requests::phase::regenerated_commands::RegeneratedCommands;
@@ -35,14 +35,10 @@ struct Sent<'k> {
 }
 
 impl<'a> GeneratedSteps<'a> {
-    pub(super) fn new(
-        traffic: &PhaseTraffic<'a>,
-        cycle: Option<&Cycle>,
-        clock: GeneratedClock,
-    ) -> Self {
+    pub(super) fn new(traffic: &PhaseTraffic<'a>, clock: GeneratedClock) -> Self {
         Self {
             load: traffic.load,
-            commands: RegeneratedCommands::new(traffic, cycle),
+            commands: RegeneratedCommands::new(traffic),
             clock,
             names: KeyNames::new(traffic.keys),
             values: ValueGenerator::of(traffic.keys, traffic.values, traffic.seed),

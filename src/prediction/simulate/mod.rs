@@ -40,12 +40,14 @@ mod turns;
 mod value_sizes;
 pub(crate) mod variants;
 
+pub(crate) use accesses::for_each_event;
 pub(crate) use accesses::for_each_use;
-pub use accesses::{Classify, KeyAccess, KeyEvent, for_each_event};
+pub use accesses::{Classify, KeyAccess, KeyEvent};
 pub(crate) use command_uses::{LogFindings, for_each_command_use};
 pub use setting::{CacheSetting, CacheSize, Policy};
 
 use crate::model::plan::{Plan, Space};
+use crate::model::recording::counts::Portion;
 use crate::model::recording::records::Recording;
 use crate::model::server_memory::ServerMemory;
 use crate::requests::check_traces;
@@ -135,7 +137,7 @@ impl From<TraceError> for SimulateError {
 /// # Errors
 ///
 /// When a trace of the plan is missing or invalid.
-pub fn simulate(
+pub(crate) fn simulate(
     plan: &Plan,
     settings: &[CacheSetting],
     share: f64,
@@ -161,18 +163,18 @@ pub fn simulate(
     }
     let mut recording =
         to_recording::recording(plan, settings, share, &phases, &caches, look, command);
-    recording.warnings.extend(processed.sizes.warning());
-    recording.warnings.extend(processed.warnings);
+    recording.warn(processed.sizes.warning());
+    recording.warn(processed.warnings);
     for (phase, coverage) in &processed.coverage {
-        recording.warnings.extend(coverage.sentence());
+        recording.warn(coverage.sentence());
         let repetitions = (recording.variants.iter_mut()).flat_map(|one| &mut one.repetitions);
         let records = repetitions.filter_map(|one| one.phases.get_mut(*phase));
-        records.for_each(|record| record.set_left_out(coverage.counts()));
+        records.for_each(|record| record.left_out = coverage.counts().map(Portion::of));
     }
     let keys = processed.keys;
     let variants = plan.variants.iter().zip(settings);
     let doubts = variants.filter_map(|(variant, one)| sampling.doubt(variant, *one, keys));
-    recording.warnings.extend(doubts);
+    recording.warn(doubts);
     let recording = without_small_samples(recording, settings, &phases, sampling);
     match recording.variants.is_empty() {
         true => Err(SimulateError::SampleTooSmall),
@@ -326,7 +328,7 @@ fn without_small_samples(
         .plan
         .variants
         .retain(|_| is_kept.next().unwrap_or(true));
-    recording.warnings.extend(refusals.into_iter().flatten());
+    recording.warn(refusals.into_iter().flatten());
     recording
 }
 

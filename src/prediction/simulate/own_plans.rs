@@ -16,11 +16,11 @@ pub(crate) fn for_each<E>(
     plan: Plan,
     mut simulate: impl FnMut(Plan) -> Result<Recording, E>,
 ) -> Result<Recording, E> {
-    let matrix = plan.matrix();
+    let matrix = plan.matrix().clone();
     let mut parts = Vec::new();
     for (index, own) in plan
         .own_plans()
-        .into_iter()
+        .iter()
         .enumerate()
         .filter(|_| plan.has_own_plans())
     {
@@ -29,7 +29,7 @@ pub(crate) fn for_each<E>(
             .filter(|(_, one)| one.plan == index)
             .map(|(variant, _)| variant);
         let variants: Vec<usize> = variants.collect();
-        let recording = simulate(with_only(own.into_owned(), &variants))?;
+        let recording = simulate(with_only(own.clone(), &variants))?;
         parts.push((variants.first().copied().unwrap_or(0), recording));
     }
     match join(&plan, matrix, parts) {
@@ -116,9 +116,9 @@ fn join(plan: &Plan, written: Matrix, mut parts: Vec<(usize, Recording)>) -> Opt
     {
         whole.warnings.push(format!(
             "`{name}` has no effect on a simulation, which has no connections; to compare its values, use `cachebench run`"
-        ));
+        ).into());
     }
-    whole.plan = Plan::of_matrix(&matrix, &plans)?;
+    whole.plan = Plan::of_matrix(matrix, plans)?;
     Some(whole)
 }
 

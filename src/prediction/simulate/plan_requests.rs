@@ -12,9 +12,7 @@ use super::timing::{GeneratedClock, Progress, ReplayClock, closed_loop_rate};
 use super::trace_keys::TraceKeys;
 use super::turns::{self, Turns};
 use super::value_sizes::ValueSizes;
-use crate::model::plan::{
-    Choice, Effect, FollowUpCondition, KeyTraffic, Load, Plan, RecordedTrace, Ttl,
-};
+use crate::model::plan::{Effect, FollowUpCondition, KeyTraffic, Load, Plan, RecordedTrace, Ttl};
 use crate::requests::key_uses;
 use crate::requests::key_uses::KeyUse;
 use crate::requests::phase::phase_traffic::PhaseTraffic;
@@ -40,7 +38,6 @@ pub(super) struct PlanRequests<'a> {
     pub(super) sizes: ValueSizes,
     names: KeyNames,
     forms: KeyForms,
-    key_traffic: Option<KeyTraffic>,
     values: ValueGenerator,
     classes: Option<Classify<'a>>,
     name: Vec<u8>,
@@ -98,7 +95,6 @@ impl<'a> PlanRequests<'a> {
             sizes,
             names: KeyNames::new(&plan.keys),
             forms: KeyForms::of(plan),
-            key_traffic: plan.key_traffic(),
             values: ValueGenerator::of(&plan.keys, &plan.values, plan.seed),
             classes: None,
             name: Vec::new(),
@@ -172,19 +168,14 @@ impl<'a> PlanRequests<'a> {
     }
 
     fn generated(&self, load: &'a Load, index: usize, began_ms: u64) -> Source<'a> {
-        let of_keys = self.key_traffic.as_ref();
+        let of_keys = self.plan.key_traffic.as_ref();
         let of_keys = of_keys.filter(|traffic| traffic.requests_before(index).is_some());
-        let rate = of_keys.filter(|_| !self.plan.has(Choice::NominalRate));
+        let rate = of_keys.filter(|_| !self.plan.has_given_rate());
         let rate = rate.map_or_else(|| closed_loop_rate(self.plan), KeyTraffic::rate);
         let traffic = PhaseTraffic::of(self.plan, load, index, 0, 1);
         let clock = GeneratedClock::new(load, rate, traffic.arrivals(), began_ms);
         Source::Generated(Box::new(GeneratedSource {
-            requests: RegeneratedRequests::with_key_traffic(
-                &traffic,
-                of_keys,
-                &[clock.progress.left],
-            )
-            .following(self.plan.cycle(index).as_ref(), &traffic),
+            requests: RegeneratedRequests::of(&traffic, &[clock.progress.left]),
             steps: match of_keys {
                 Some(of_keys) => steps_of_traffic(of_keys, load.operations.len()),
                 None => self.forms.steps(load),
@@ -326,6 +317,7 @@ impl<'a> PlanRequests<'a> {
     fn generated_bytes(&self, key: u64, value_bytes: u64, has_ttl: bool) -> u32 {
         let name_bytes = self.names.length(key) as u64;
         if let Some(space) = self
+            .plan
             .key_traffic
             .as_ref()
             .and_then(|traffic| traffic.space_of(key))

@@ -94,9 +94,7 @@ impl<'a> PlanSteps<'a> {
                 let clock =
                     GeneratedClock::new(load, closed_loop_rate(plan), traffic.arrivals(), began_ms);
                 return Ok(Source::Generated(Box::new(GeneratedSteps::new(
-                    &traffic,
-                    plan.cycle(index).as_ref(),
-                    clock,
+                    &traffic, clock,
                 ))));
             };
             Ok(Source::Recorded(Box::new(RecordedSteps {

@@ -20,13 +20,13 @@ pub(super) fn open(recorded: &RecordedTrace) -> Result<Trace, String> {
         return traces::open(recorded);
     }
     let mut file = traces::file(recorded)?;
-    let name = recorded.file.display().to_string();
+    let name = recorded.name();
     let unreadable = |error| format!("cannot read the trace {name}: {error}");
     let trace = if is_compressed(&mut file).map_err(unreadable)? {
         let ahead = decompressed(file).and_then(|(_, bytes)| ReadAhead::new(bytes));
-        Trace::new(&name, ahead.map_err(unreadable)?, &recorded.format)
+        Trace::of_format(&name, ahead.map_err(unreadable)?, &recorded.format)
     } else {
-        Trace::new(&name, file, &recorded.format)
+        Trace::of_format(&name, file, &recorded.format)
     };
     trace.map_err(|error| error.to_string())
 }

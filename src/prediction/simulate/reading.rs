@@ -26,7 +26,7 @@ pub(super) fn executes(plan: &Plan, is_in_bytes: bool) -> bool {
     let mut generated = plan.loads().filter(|load| load.recorded.is_none());
     // A `traffic` phase says itself what its requests do to whole keys.
     has_log(plan)
-        || plan.key_traffic().is_none()
+        || plan.key_traffic.is_none()
             && (generated.any(is_inexact) || KeyForms::of(plan).are_random())
 }
 
@@ -102,7 +102,7 @@ fn are_followers(load: &Load, options: &PhaseOptions) -> bool {
 
 /// Returns an error for the first setting of a phase whose effect in a run a simulation cannot know.
 pub(super) fn check_settings(plan: &Plan) -> Result<(), SimulateError> {
-    let values = plan.value_options();
+    let values = &plan.value_options;
     let setting = [
         (
             plan.reads_existing_keys(),
@@ -119,15 +119,16 @@ pub(super) fn check_settings(plan: &Plan) -> Result<(), SimulateError> {
             format!("a simulation does not support {setting}; remove it, or use `cachebench run`");
         return Err(SimulateError::Directive(text));
     }
-    for (phase, options) in plan.phases.iter().zip(plan.all_phase_options()) {
+    for phase in &plan.phases {
         let Action::Load(load) = &phase.action else {
             continue;
         };
+        let options = &load.options;
         let is_unpaced = (load.recorded.as_deref()).is_some_and(|one| one.speed == Speed::Unpaced);
         let why = if is_unpaced && load.until.elapsed().is_some() {
             "`for` ends a replay that runs as fast as possible after a number of requests that depends on the server; write `limit` \
              instead, or a `speed` such as as_recorded"
-        } else if load.recorded.is_some() && has_log(plan) && plan.key_traffic().is_some() {
+        } else if load.recorded.is_some() && has_log(plan) && plan.key_traffic.is_some() {
             "a workload with a `traffic` phase cannot also replay a log of commands; simulate them one by one"
         } else if load.lost_replies != LostReplies::None {
             "`lost_replies` makes a client library send requests again; remove it, or use `cachebench run`"
@@ -143,7 +144,7 @@ pub(super) fn check_settings(plan: &Plan) -> Result<(), SimulateError> {
             .any(|one| one.cursor.is_some() || one.key > 0)
         {
             "it contains {cursor} or a second key such as {key2}; remove these commands, or use `cachebench run`"
-        } else if !are_followers(load, &options) {
+        } else if !are_followers(load, options) {
             "a list in `send` has `on_miss` or a command with several keys; write single commands, or use `cachebench run`"
         } else {
             continue;

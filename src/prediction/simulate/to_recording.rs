@@ -7,9 +7,8 @@ use super::generated_steps::is_executed;
 use super::timing::closed_loop_rate;
 use super::{CacheSetting, CacheSize, Counts, bytes_of};
 use crate::model::host;
-use crate::model::plan::{
-    Directive, Expectation, MEMORY_LIKE, Measure, Metric, Operand, Phase, Plan,
-};
+use crate::model::plan::metric::{AnyMetric, Part, PhaseMeasure};
+use crate::model::plan::{Directive, Expectation, MEMORY_LIKE, Phase, Plan};
 use crate::model::recording::records::reads_by_space;
 use crate::model::recording::records::{
     FigureKind, Latency, Outcome, PhaseRecord, Recording, Repetition, SCHEMA, Sample, Server,
@@ -33,7 +32,7 @@ pub(super) fn recording(
     command: Vec<String>,
 ) -> Recording {
     let mut warnings = look.remarks.clone();
-    let mut plan = look.within(plan.clone());
+    let mut plan = look.add_to(plan.clone());
     warnings.extend(left_out(&plan));
     warnings.extend(rejected(&plan, phases));
     plan.expect.retain(|one| !is_about_speed(one));
@@ -83,8 +82,8 @@ pub(super) fn recording(
         expectations,
         plan,
         variants,
-        warnings,
-        doubts: Vec::new(),
+        warnings: warnings.into_iter().map(Into::into).collect(),
+        servers: Vec::new(),
         merged: Vec::new(),
         parts: Vec::new(),
     }
@@ -161,7 +160,7 @@ fn left_out(plan: &Plan) -> impl Iterator<Item = String> {
              simulated; give each of these phases a `rate`",
         ),
         (
-            plan.key_traffic().is_none() && plan.loads().any(|load| !load.is_open_loop() && load.until.elapsed().is_some()),
+            plan.key_traffic.is_none() && plan.loads().any(|load| !load.is_open_loop() && load.until.elapsed().is_some()),
             "`for` ends a phase without a `rate` after a number of requests that depends on the server, and an assumed rate was \
              simulated; write `count` instead, or add a `rate`",
         ),
@@ -194,17 +193,18 @@ fn left_out(plan: &Plan) -> impl Iterator<Item = String> {
 
 /// Whether an expectation needs a metric that depends on the speed of a server.
 fn is_about_speed(expectation: &Expectation) -> bool {
-    [expectation.left, expectation.right]
-        .into_iter()
-        .any(|operand| matches!(operand, Operand::Metric(metric) if FigureKind::of(metric) == FigureKind::Speed))
+    expectation
+        .metrics()
+        .any(|metric| metric.definition().kind == FigureKind::Speed)
 }
 
 /// Whether an expectation needs no other metrics than hit ratios.
 fn is_about_hit_ratio(expectation: &Expectation) -> bool {
-    let sides = [expectation.left, expectation.right];
-    let metrics = sides.into_iter().filter_map(|operand| match operand {
-        Operand::Metric(metric) => Some(matches!(metric, Metric::Phase(_, Measure::HitRatio))),
-        _ => None,
+    let metrics = expectation.metrics().map(|metric| {
+        matches!(
+            metric,
+            AnyMetric::Phase(_, Part::Whole, PhaseMeasure::HitRatio)
+        )
     });
     metrics.reduce(|one, other| one && other) == Some(true)
 }
@@ -267,10 +267,11 @@ fn phase_record(name: &str, before: Counts, after: Counts) -> PhaseRecord {
         latency: Latency::none(),
         ..PhaseRecord::default()
     };
-    record.set_missing_fields(after.missing_fields - before.missing_fields);
+    record.missing_fields = after.missing_fields - before.missing_fields;
     let misses = after.missed_bytes - before.missed_bytes;
     let hits = after.read_bytes - before.read_bytes - misses;
-    record.set_value_bytes(crate::model::recording::records::Reads { hits, misses });
+    record.value_bytes = Some(crate::model::recording::records::Reads { hits, misses })
+        .filter(|bytes| *bytes != Default::default());
     record
 }
 
@@ -331,7 +332,11 @@ phases: [ read: { name: mix, on_miss: set, count: 40k } ]
             (Some("redis-7.0"), None)
         );
         let is_told = |warning: &String| warning.contains("--policy allkeys-lru");
-        assert!(all.warnings.iter().any(is_told), "{:?}", all.warnings);
+        assert!(
+            all.warning_sentences().iter().any(is_told),
+            "{:?}",
+            all.warnings
+        );
         let some = recording(ServerMemory::Embedded, 0.5);
         assert_eq!(some.server.configuration["server"], "embedded");
         assert_eq!(some.server.configuration["sample"], "50%");

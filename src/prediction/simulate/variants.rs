@@ -11,7 +11,7 @@ use super::plan_steps::PlanSteps;
 use super::reading::has_log;
 use super::to_recording::directives;
 use super::{CacheSetting, CacheSize, Policy, SimulateError};
-use crate::model::plan::{Capacity, Choice, Directive, MEMORY_LIKE, Plan, Variant};
+use crate::model::plan::{Capacity, Directive, MEMORY_LIKE, Plan, Variant};
 use crate::model::server_memory::ServerMemory;
 use crate::requests::workload;
 use crate::requests::workload::{POLICY, directive, nominal_rate};
@@ -30,13 +30,15 @@ const LRU: Policy = Policy::Eviction(SimulatedPolicy::Lru);
 /// # Errors
 ///
 /// When a variant has a policy or a memory limit that cannot be simulated, or a trace whose keys must be counted cannot be read.
-pub fn choose(
+pub(crate) fn choose(
     plan: &mut Plan,
     server: Option<ServerMemory>,
     policies: &[Policy],
     sizes: &[CacheSize],
     share: f64,
 ) -> Result<Vec<CacheSetting>, SimulateError> {
+    // One simulation has one load. `own_plans::for_each` simulates each compared one.
+    plan.compared = None;
     let written = of_workload(plan, server)?;
     let is_limited = written.iter().any(|one| one.size != CacheSize::Unlimited);
     let mut sizes = sizes.to_vec();
@@ -46,7 +48,7 @@ pub fn choose(
     if policies.is_empty() && sizes.is_empty() {
         return Ok(written);
     }
-    if !sizes.is_empty() && !plan.has(Choice::NominalRate) {
+    if !sizes.is_empty() && !plan.has_given_rate() {
         // A run with one of these sizes as its `capacity` assumes the same rate.
         let rate = nominal_rate::for_caches(plan, sizes.iter().map(|size| capacity(*size)));
         plan.nominal_rate = plan.nominal_rate.map(|_| rate);
@@ -138,7 +140,7 @@ fn matching(named: &[usize], before: &[Variant], after: &[Variant]) -> Vec<usize
 /// # Errors
 ///
 /// When a variant has a policy or a memory limit that cannot be simulated.
-pub fn of_workload(
+pub(crate) fn of_workload(
     plan: &Plan,
     server: Option<ServerMemory>,
 ) -> Result<Vec<CacheSetting>, SimulateError> {

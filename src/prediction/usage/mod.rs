@@ -225,3 +225,41 @@ impl Counter<'_> {
         }
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::model::plan::TraceFormat;
+
+    const LOG: &str = r#"1700000000.0 [0 127.0.0.1:5001] "GET" "page:1"
+1700000000.1 [0 127.0.0.1:5001] "SET" "page:1" "abc" "EX" "5"
+1700000001.0 [0 127.0.0.1:5001] "GET" "page:1"
+1700000009.0 [0 127.0.0.1:5001] "GET" "page:1"
+"#;
+
+    #[test]
+    fn a_log_gives_the_commands_hits_and_ttls_of_its_pattern() {
+        let open = || {
+            Trace::of_format("log", LOG.as_bytes(), &TraceFormat::Monitor)
+                .map_err(|error| error.to_string())
+        };
+        let [usage] = read(
+            &[Log {
+                file: "log".to_owned(),
+                open: &open,
+            }],
+            u64::MAX,
+        )
+        .unwrap();
+        let pattern = usage.patterns.iter().find(|one| one.sent.keys > 0).unwrap();
+        assert_eq!(
+            (usage.commands, pattern.sent.commands, pattern.sent.keys),
+            (4, 4, 1)
+        );
+        let stored = &pattern.stored;
+        assert_eq!(
+            (stored.hits, stored.misses, stored.keys_with_ttl),
+            (1, 2, 1)
+        );
+    }
+}

@@ -217,3 +217,41 @@ fn requests_per_s(pattern: &Pattern) -> f64 {
     let classes = pattern.classes.iter();
     classes.map(|class| class.all_touches_per_s()).sum()
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::prediction::planning::loaded::{Loaded, Stated};
+
+    #[test]
+    fn the_workload_of_a_fitted_model_has_the_keys_and_the_rate_of_its_source() {
+        let source = "keys: { count: 500 }\nphases: [ mix: { operations: { get: 1 }, on_miss: set, rate: 2k/s, count: 20k } ]";
+        let stated = Stated {
+            server: None,
+            is_for_sizes: false,
+            rules: Default::default(),
+            given: Default::default(),
+        };
+        let requests = Some((workload::parse(source).unwrap(), true));
+        let (loaded, _) = Loaded::read(Default::default(), requests, stated).unwrap();
+        let fitted = loaded.fit(1.0, |_, fitted| fitted).unwrap();
+        let model = fitted.model();
+        let text = Traffic::today(&fitted, &model, &names::of(&model, false))
+            .workload()
+            .unwrap();
+        let plan = workload::parse(&text).unwrap();
+        let classes = plan
+            .key_traffic
+            .iter()
+            .flat_map(|traffic| &traffic.spaces)
+            .flat_map(|space| &space.classes);
+        let rate: f64 = classes
+            .flat_map(|class| &class.later)
+            .map(|(_, rate)| rate)
+            .sum();
+        assert!(
+            (450..550).contains(&plan.keys.count) && (1800.0..2200.0).contains(&rate),
+            "{text}"
+        );
+    }
+}

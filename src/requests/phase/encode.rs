@@ -122,7 +122,7 @@ impl Encoder {
     }
 
     /// Lets the requests of these `operations` have cursors, and the names and values in `data`.
-    pub(crate) fn use_details(
+    pub(crate) fn use_options(
         &mut self,
         operations: &[Operation],
         options: &PhaseOptions,

@@ -1,8 +1,11 @@
 //! Key names and values that do not follow from the number of their key.
 
 use std::ops::Range;
+use std::sync::Arc;
 
+use super::value_file;
 use crate::model::plan::NewEachWrite;
+use crate::model::plan::{Plan, ValueFile};
 use crate::requests::traffic::Texts;
 
 #[derive(Debug, Default)]
@@ -12,9 +15,28 @@ pub(crate) struct OwnData {
     pub(crate) new_each_write: NewEachWrite,
     /// The values from files, with the numbers of their keys.
     pub(crate) files: Vec<(Range<u64>, Texts)>,
+    /// Whether the keys were written by others, so that nothing is known about their values.
+    pub(crate) is_of_others: bool,
 }
 
 impl OwnData {
+    /// Reads the files with values. The error is a message for the user.
+    pub(crate) fn of(plan: &Plan) -> Result<Arc<Self>, String> {
+        let read = |file: &ValueFile| Ok((file.keys.clone(), value_file::read(file)?));
+        let names = plan.found_keys.as_deref();
+        Ok(Arc::new(Self {
+            names: names.map(|names| Texts::of(names.iter().map(Vec::as_slice))),
+            new_each_write: plan.value_options.new_each_write,
+            files: plan
+                .value_options
+                .files
+                .iter()
+                .map(read)
+                .collect::<Result<_, String>>()?,
+            is_of_others: plan.reads_existing_keys(),
+        }))
+    }
+
     /// Whether names and values are generated from the number of their key, as usual.
     pub(crate) fn is_empty(&self) -> bool {
         self.names.is_none()

@@ -6,20 +6,22 @@ use std::ops::Range;
 use super::encode::Encoder;
 use super::insert_sequence::Inserts;
 use super::reply_rules::Rule;
-use crate::model::plan::{Cycle, KeySpace, KeyTraffic, Load, Plan, Values};
+use crate::model::plan::{KeySpace, KeyTraffic, Load, Plan, Values};
 use crate::requests::traffic::{
     CycleRequests, KeyClasses, KeyNames, Keys, Operations, Spaces, Stream, ValueGenerator,
 };
 
 /// The requests of one phase in one repetition.
 #[derive(Debug, Clone, Copy)]
-pub struct PhaseTraffic<'a> {
+pub(crate) struct PhaseTraffic<'a> {
     /// The operations of the phase, with their rate, their number or duration, and the clients.
     pub load: &'a Load,
     /// The numbers and names of all keys of the workload.
     pub keys: &'a KeySpace,
     /// The sizes and contents of the values that are written.
     pub values: &'a Values,
+    /// The traffic of the key spaces, if the plan has `traffic` phases.
+    pub key_traffic: Option<&'a KeyTraffic>,
     /// The seed for all random numbers of the run.
     pub seed: u64,
     /// Number of the repetition, counted from 0.
@@ -42,7 +44,6 @@ pub(crate) struct Source {
     pub(crate) classes: Option<Box<KeyClasses>>,
     /// In a phase with a cycle, this gives the operations and the keys.
     pub(crate) cycle: Option<Box<CycleRequests>>,
-    worker: u64,
     pub(crate) stream: Stream,
     /// Generator for the random numbers in commands. It is separate from `stream`, because follow-up requests use it at
     /// unpredictable times, and the keys must not depend on that.
@@ -50,14 +51,6 @@ pub(crate) struct Source {
 }
 
 impl Source {
-    /// Lets the requests follow `cycle`, if the phase `traffic` has one.
-    pub(crate) fn follow(&mut self, cycle: Option<&Cycle>, traffic: &PhaseTraffic<'_>) {
-        let stream = |worker| Stream::new(traffic.seed, traffic.repetition, traffic.phase, worker);
-        let workers = (self.worker, traffic.worker_count());
-        self.cycle =
-            cycle.map(|cycle| Box::new(CycleRequests::new(cycle, traffic.load, workers, stream)));
-    }
-
     /// Returns the operation and the first key of the next request.
     #[inline]
     pub(crate) fn request(&mut self, rules: &[Rule]) -> (u16, u64) {
@@ -115,12 +108,19 @@ impl Source {
 impl<'a> PhaseTraffic<'a> {
     /// Returns the requests that `load` sends in the phase with the index `phase` of `plan`.
     #[must_use]
-    pub fn of(plan: &'a Plan, load: &'a Load, phase: usize, repetition: u64, workers: u64) -> Self {
+    pub(crate) fn of(
+        plan: &'a Plan,
+        load: &'a Load,
+        phase: usize,
+        repetition: u64,
+        workers: u64,
+    ) -> Self {
         let (keys, values) = plan.keys_and_values(load);
         Self {
             load,
             keys,
             values,
+            key_traffic: plan.key_traffic.as_ref(),
             seed: plan.seed,
             repetition,
             phase: phase as u64,
@@ -165,9 +165,8 @@ impl<'a> PhaseTraffic<'a> {
                 worker,
                 self.worker_count(),
             ),
-            classes: None,
-            cycle: None,
-            worker,
+            classes: self.classes(worker),
+            cycle: self.cycle(worker),
             operations: Operations::new(&self.load.operations),
             keys: self.key_numbers(worker),
             of_spaces: self.keys_of_spaces(worker),
@@ -177,15 +176,19 @@ impl<'a> PhaseTraffic<'a> {
     }
 
     /// Returns the generator of worker `worker` for the traffic of the key spaces, or `None` if this phase does not send it.
-    pub(crate) fn classes(
-        &self,
-        traffic: Option<&KeyTraffic>,
-        worker: u64,
-    ) -> Option<Box<KeyClasses>> {
-        let (traffic, workers) = (traffic?, self.worker_count());
+    fn classes(&self, worker: u64) -> Option<Box<KeyClasses>> {
+        let (traffic, workers) = (self.key_traffic?, self.worker_count());
         let before = traffic.requests_before(self.phase as usize)?;
         Some(Box::new(KeyClasses::new(
             traffic, before, self.seed, worker, workers,
+        )))
+    }
+
+    fn cycle(&self, worker: u64) -> Option<Box<CycleRequests>> {
+        let stream = |worker| Stream::new(self.seed, self.repetition, self.phase, worker);
+        let (cycle, workers) = (self.load.cycle.as_ref()?, (worker, self.worker_count()));
+        Some(Box::new(CycleRequests::new(
+            cycle, self.load, workers, stream,
         )))
     }
 

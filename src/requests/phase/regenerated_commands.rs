@@ -3,7 +3,7 @@
 use super::encode::RequestKeys;
 use super::phase_traffic::{PhaseTraffic, Source};
 use super::reply_rules::Rule;
-use crate::model::plan::{Cycle, Operation};
+use crate::model::plan::Operation;
 use crate::requests::traffic::Stream;
 
 /// The commands of a phase.
@@ -17,9 +17,7 @@ pub(crate) struct RegeneratedCommands {
 }
 
 impl RegeneratedCommands {
-    pub(crate) fn new(traffic: &PhaseTraffic<'_>, cycle: Option<&Cycle>) -> Self {
-        let mut source = traffic.source(0);
-        source.follow(cycle, traffic);
+    pub(crate) fn new(traffic: &PhaseTraffic<'_>) -> Self {
         Self {
             rules: traffic.rules(),
             draws: traffic
@@ -28,7 +26,7 @@ impl RegeneratedCommands {
                 .iter()
                 .map(Operation::draws)
                 .collect(),
-            source,
+            source: traffic.source(0),
             spare_numbers: Stream::of_numbers(traffic.seed, traffic.repetition, traffic.phase, 1),
         }
     }

@@ -6,7 +6,7 @@
 
 use super::phase_traffic::{PhaseTraffic, Source};
 use super::reply_rules::Rule;
-use crate::model::plan::{Cycle, Effect, KeyTraffic};
+use crate::model::plan::Effect;
 use crate::requests::traffic::belady::Use;
 
 /// An iterator over the keys that all workers of a phase requested.
@@ -25,40 +25,18 @@ pub struct RegeneratedRequests {
 impl RegeneratedRequests {
     /// Prepares to generate the keys that the phase requested, in which worker `w` sent `taken[w]` requests.
     #[must_use]
-    pub fn new(traffic: &PhaseTraffic<'_>, taken: &[u64]) -> Self {
-        Self::with_key_traffic(traffic, None, taken)
-    }
-
-    /// Like [`new`](Self::new), for a plan that may have `traffic` phases.
-    pub(crate) fn with_key_traffic(
-        traffic: &PhaseTraffic<'_>,
-        of_keys: Option<&KeyTraffic>,
-        taken: &[u64],
-    ) -> Self {
-        let source = |worker| {
-            let mut source = traffic.source(worker);
-            source.classes = traffic.classes(of_keys, worker);
-            source
-        };
+    pub(crate) fn of(traffic: &PhaseTraffic<'_>, taken: &[u64]) -> Self {
         let sources = (0..).zip(taken).filter(|(_, taken)| **taken > 0);
         Self {
             rules: traffic.rules(),
             workers: sources
-                .map(|(worker, taken)| (source(worker), *taken))
+                .map(|(worker, taken)| (traffic.source(worker), *taken))
                 .collect(),
             turn: 0,
             further: 0,
             rule: None,
             operation: 0,
         }
-    }
-
-    /// Lets the requests follow `cycle`, if the phase `traffic` has one.
-    pub(crate) fn following(mut self, cycle: Option<&Cycle>, traffic: &PhaseTraffic<'_>) -> Self {
-        for (source, _) in &mut self.workers {
-            source.follow(cycle, traffic);
-        }
-        self
     }
 
     /// Returns the index of the operation that requested the key that was returned last.

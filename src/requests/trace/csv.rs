@@ -62,8 +62,8 @@ impl Records {
     /// Opens a table whose columns are given by their names in the first line, or by their positions. If the table may
     /// be read differently than intended, also returns a note for the user.
     pub(super) fn csv(text: Text, columns: &Columns) -> Result<(Self, Option<String>), Fault> {
-        let (columns, notation) = columns.without_time_notation();
-        let layout = Layout::found(text.sample(), &columns)?;
+        let notation = columns.time_unit;
+        let layout = Layout::found(text.sample(), columns)?;
         let (headings, requests) = layout.split(text.sample());
         let column = |place: Option<usize>| {
             let heading = place.and_then(|place| headings.get(place));
@@ -85,7 +85,7 @@ impl Records {
         records.sizes = Amounts::sizes(heading, &cells);
         let (heading, cells) = column(layout.places.ttl);
         records.ttls = Amounts::ttls(heading, &cells);
-        records.meanings = columns.operations;
+        records.meanings.clone_from(&columns.operations);
         let remark = found.remark.or_else(|| layout.remark(&headings));
         records.headings = headings;
         Ok((records, remark))

@@ -37,7 +37,7 @@ pub(crate) use monitor::LOGS_MAX;
 pub use monitor::ttl_option;
 pub use operation::Kind;
 pub(crate) use recognize::is_workload;
-pub use recognize::recognize;
+pub(crate) use recognize::recognize;
 
 /// A request in a trace. It borrows from the trace's reader until the next request is read.
 #[derive(Debug, Clone, Copy, PartialEq)]
@@ -224,7 +224,7 @@ impl Trace {
     /// # Errors
     ///
     /// When the first bytes cannot be read, or when a table lacks a column.
-    pub fn new(
+    pub(crate) fn of_format(
         file: &str,
         bytes: impl Read + Send + 'static,
         format: &Format,

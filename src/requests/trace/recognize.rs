@@ -24,7 +24,7 @@ const TABLE_LINES_MIN: usize = 10;
 /// # Errors
 ///
 /// When the file cannot be read, or if it is no trace, such as an archive, JSON, or a binary file in an unknown format.
-pub fn recognize(
+pub(crate) fn recognize(
     file: &str,
     bytes: impl Read + Send + 'static,
 ) -> Result<Option<Format>, TraceError> {

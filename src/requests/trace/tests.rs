@@ -8,7 +8,7 @@ use proptest::prelude::*;
 use super::*;
 
 fn all(bytes: &[u8], format: &Format) -> Result<Vec<String>, TraceError> {
-    let mut trace = Trace::new("t", std::io::Cursor::new(bytes.to_vec()), format)?;
+    let mut trace = Trace::of_format("t", std::io::Cursor::new(bytes.to_vec()), format)?;
     let mut seen = Vec::new();
     while let Some(request) = trace.next()? {
         seen.push(told(request));
@@ -350,7 +350,7 @@ fn missing_columns_are_named_in_the_error() {
     let mut columns = table("2", "1", "", "");
     let error = failure(rows.as_bytes(), &Format::Csv(columns.clone()));
     assert!(error.contains("time_unit: ms"), "{error}");
-    columns.time_unit = Some(crate::model::plan::TimeUnit::Ms);
+    columns.time_unit = Some(crate::model::plan::TimeNotation::Ms);
     let last = all(rows.as_bytes(), &Format::Csv(columns)).unwrap().pop();
     assert_eq!(last.as_deref(), Some("1990000000 Get `key199` None None"));
 }
@@ -450,7 +450,7 @@ fn cachelib_folds_requests_that_repeat() {
     let headless = &text[text.iter().position(|byte| *byte == b'\n').unwrap() + 1..];
     assert_eq!(all(headless, &Format::Kvcache).unwrap(), expected);
     let csv = Format::Csv(table("key", "", "size", "op"));
-    let trace = Trace::new("t", std::io::Cursor::new(text.to_vec()), &csv).unwrap();
+    let trace = Trace::of_format("t", std::io::Cursor::new(text.to_vec()), &csv).unwrap();
     let remark = trace.remark().expect("one row is not one request");
     assert!(remark.contains("count: op_count"), "{remark}");
 }
@@ -644,7 +644,7 @@ fn joined_logs_are_merged_by_time() {
 fn endless_rows_and_endless_empty_lines_are_refused() {
     let error = |begin: &'static str, byte: u8, format: &Format| {
         let endless = begin.as_bytes().chain(std::io::repeat(byte));
-        let mut trace = Trace::new("t", endless, format).unwrap();
+        let mut trace = Trace::of_format("t", endless, format).unwrap();
         let mut errors = std::iter::repeat_with(|| trace.next().err());
         errors.find_map(|error| error).unwrap().to_string()
     };

@@ -118,7 +118,7 @@ impl Compared {
             dimensions: self.dimensions.clone(),
             positions: (0..plans.first()?.variants.len()).map(position).collect(),
         };
-        Plan::of_matrix(&matrix, &plans)
+        Plan::of_matrix(matrix, plans)
     }
 
     /// Reports two values of an entry that give the same workload, such as `1k` and `1000`.

@@ -16,7 +16,7 @@ use crate::model::plan::{
 use crate::support::words::{bytes, counted, or_list, time};
 
 /// A description of the plan in several lines, without a final line break. It contains no password.
-pub fn describe(plan: &Plan) -> String {
+pub(crate) fn describe(plan: &Plan) -> String {
     let plan = &plan.clone().masked();
     let mut lines = vec![title(plan)];
     let mut list = |label: &str, texts: Vec<String>| {
@@ -81,7 +81,7 @@ pub fn describe(plan: &Plan) -> String {
 /// What `text` says about the plans of all variants, without repetitions.
 fn of_all(plan: &Plan, text: impl Fn(&Plan) -> String) -> Vec<String> {
     let mut seen = std::collections::BTreeSet::new();
-    let all = plan.own_plans().into_iter().map(|plan| text(&plan));
+    let all = plan.own_plans().iter().map(text);
     all.filter(|text| seen.insert(text.clone())).collect()
 }
 
@@ -109,7 +109,7 @@ fn database(origin: &Origin) -> String {
 }
 
 fn phases(plan: &Plan) -> Vec<String> {
-    let traffic = plan.key_traffic().unwrap_or_default();
+    let traffic = plan.key_traffic.clone().unwrap_or_default();
     let phase = |(index, phase): (usize, &Phase)| {
         let parallel = if phase.beside { "in parallel, " } else { "" };
         let warm_up = if plan.is_warm_up(&phase.name) {
@@ -119,7 +119,7 @@ fn phases(plan: &Plan) -> Vec<String> {
         };
         let action = match (phase.load(), traffic.requests_before(index)) {
             (Some(load), Some(_)) => format!("the traffic of the key spaces{}", extent(load)),
-            _ => action(phase, &plan.keys.spaces, &plan.phase_options(index)),
+            _ => action(phase, &plan.keys.spaces, phase.options()),
         };
         let search = plan.search(&phase.name).map_or_else(String::new, |search| {
             format!(
@@ -158,7 +158,7 @@ fn expectations(plan: &Plan) -> Vec<String> {
 }
 
 /// A description of the plan in a single line. It contains no password.
-pub fn outline(plan: &Plan) -> String {
+pub(crate) fn outline(plan: &Plan) -> String {
     let plan = &plan.clone().masked();
     let phases: Vec<&str> = plan
         .phases
@@ -231,7 +231,7 @@ fn keys(plan: &Plan) -> String {
         return "from the trace".to_owned();
     }
     let numbered = numbered(plan.keys.count, &plan.keys.name);
-    match plan.existing_keys() {
+    match &plan.existing_keys {
         None => numbered,
         Some(ExistingKeys::Named) => {
             format!("{numbered}, which are already in the server and are only read")
@@ -239,8 +239,9 @@ fn keys(plan: &Plan) -> String {
         Some(ExistingKeys::Found(search)) => {
             let of_type = search
                 .key_type
+                .as_ref()
                 .map_or(String::new(), |name| format!(" of the type {name}"));
-            let (count, pattern) = (plan.keys.count, search.pattern);
+            let (count, pattern) = (plan.keys.count, &search.pattern);
             format!(
                 "up to {count}{of_type} that SCAN finds with the pattern {pattern}, which are only read"
             )
@@ -250,7 +251,7 @@ fn keys(plan: &Plan) -> String {
 
 /// Describes the values of the keys from `first` on, with their file and with what changes between writes.
 fn values_of(plan: &Plan, first: u64, sized: &Values) -> String {
-    let options = plan.value_options();
+    let options = &plan.value_options;
     let file = options.file_of(first).map_or(String::new(), |file| {
         format!(", from {}", file.path.display())
     });
@@ -269,7 +270,10 @@ fn numbered(count: u64, name: &Template) -> String {
 }
 
 fn key_spaces(plan: &Plan) -> Vec<String> {
-    let (spaces, traffic) = (&plan.keys.spaces, plan.key_traffic().unwrap_or_default());
+    let (spaces, traffic) = (
+        &plan.keys.spaces,
+        plan.key_traffic.clone().unwrap_or_default(),
+    );
     let line = |(index, one): (usize, &Space)| match traffic.spaces.get(index) {
         Some(own) if !own.classes.is_empty() => space_with_traffic(one, own),
         _ => space(one, plan),
@@ -372,7 +376,7 @@ pub(crate) fn capacity(capacity: &Capacity) -> String {
 }
 
 fn scaled_capacity(plan: &Plan) -> String {
-    match plan.scaling() {
+    match plan.scaling {
         Some(Scaling { keys, .. }) => {
             format!("that of the server; the workload is scaled so that {keys} of its keys fill it")
         }
@@ -503,7 +507,7 @@ fn trace(recorded: &RecordedTrace) -> String {
         Speed::Times(times) => format!("{times}x as fast as recorded (open loop)"),
         Speed::Unpaced => "as fast as possible (closed loop)".to_owned(),
     };
-    format!("the trace {}, {speed}", recorded.file.display())
+    format!("the trace {}, {speed}", recorded.name())
 }
 
 fn pace(pace: &Rate) -> String {
@@ -662,7 +666,7 @@ fn variants(plan: &Plan) -> String {
 
 /// Describes how long the run takes, as far as this is known in advance.
 fn takes(plan: &Plan) -> String {
-    let each: Vec<Known> = plan.own_plans().iter().map(|plan| known(plan)).collect();
+    let each: Vec<Known> = plan.own_plans().iter().map(known).collect();
     let runs = (plan.variants.len() / each.len()) as u32 * plan.repeat;
     let one = each
         .iter()

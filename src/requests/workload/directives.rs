@@ -13,7 +13,7 @@ use crate::support::words;
 
 /// A function that tries a directive on an embedded server. The error is a message for the user: the directive does not
 /// exist, its value is invalid, or it has no effect there.
-pub type TryDirective<'a> = dyn Fn(&Target, &Directive) -> Result<(), String> + 'a;
+pub(crate) type TryDirective<'a> = dyn Fn(&Target, &Directive) -> Result<(), String> + 'a;
 
 /// Like [`TryDirective`], but a directive without effect is no error: the result then contains a warning.
 pub(crate) type DirectiveSupport<'a> =

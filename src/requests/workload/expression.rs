@@ -9,9 +9,7 @@ use super::from_yaml::FromText;
 use super::problem::TextProblem;
 use super::quantity::{Count, Fraction, Size, decimal, per_second};
 use crate::model::plan::metric::{AnyMetric, Part, PhaseMeasure, RunMeasure, Topic};
-use crate::model::plan::{
-    Comparison, Expectation, Group, Measure, Metric, Operand, Phase, Plan, Unit,
-};
+use crate::model::plan::{Comparison, Expectation, Group, Phase, Plan, Side, Unit};
 use crate::support::words;
 
 /// A parsed condition, such as `mix.errors == 0`.
@@ -22,74 +20,34 @@ pub(super) struct Expression {
     pub(super) right: Side,
 }
 
-/// Like [`Operand`], for all metrics of the catalogue.
-#[derive(Debug, Clone, Copy, PartialEq)]
-pub(crate) enum Side {
-    Number(f64),
-    Metric(AnyMetric),
-}
-
-/// Stands in an [`Expectation`] for a metric that [`Metric`] has no variant for, and that is read from its text instead. No plan has
-/// this phase, so code that looks only at the operand finds the metric not measured, and the expectation not met. Recordings contain
-/// the value, so it must not change.
-const IN_TEXT: Operand = Operand::Metric(Metric::Phase(u32::MAX as usize, Measure::Operations));
-
-impl Side {
-    pub(crate) fn metric(self) -> Option<AnyMetric> {
-        match self {
-            Self::Number(_) => None,
-            Self::Metric(metric) => Some(metric),
-        }
-    }
-
-    fn operand(self) -> Operand {
-        match self {
-            Self::Number(number) => Operand::Number(number),
-            Self::Metric(metric) => metric.public().map_or(IN_TEXT, Operand::Metric),
-        }
-    }
-}
-
 impl Expression {
     /// An expectation for the variants with the indices `variants`. `text` is the expression as the user wrote it.
     pub(super) fn in_variants(self, text: String, variants: Vec<usize>) -> Expectation {
         Expectation {
             text,
             variants,
-            left: self.left.operand(),
+            sides: [self.left, self.right],
             comparison: self.comparison,
-            right: self.right.operand(),
         }
     }
 }
 
-impl Expectation {
-    /// The left and the right side. `plan` is the plan that has the expectation.
-    pub(crate) fn sides(&self, plan: &Plan) -> [Side; 2] {
-        let operands = [self.left, self.right];
-        let written = operands.contains(&IN_TEXT).then(|| self.written(plan));
-        match written.flatten() {
-            Some(expression) => [expression.left, expression.right],
-            None => operands.map(|operand| match operand {
-                Operand::Number(number) => Side::Number(number),
-                Operand::Metric(metric) => Side::Metric(metric.into()),
-            }),
-        }
-    }
+/// Parses the text of an expectation of `plan`. That of an objective for all phases begins with the phase, as in `mix: p99 < 2ms`.
+pub(crate) fn sides_of(text: &str, plan: &Plan) -> Option<[Side; 2]> {
+    let (text, phase) = match text.split_once(": ") {
+        Some((name, text)) => (
+            text,
+            Some(plan.phases.iter().position(|phase| phase.name == name)?),
+        ),
+        None => (text, None),
+    };
+    parse(text, plan, phase)
+        .ok()
+        .map(|one| [one.left, one.right])
+}
 
-    /// The metrics on either side.
-    pub(crate) fn metrics(&self, plan: &Plan) -> impl Iterator<Item = AnyMetric> + use<> {
-        self.sides(plan).into_iter().filter_map(Side::metric)
-    }
-
-    /// Parses the text. That of an objective for all phases begins with the phase, as in `mix: p99 < 2ms`.
-    fn written(&self, plan: &Plan) -> Option<Expression> {
-        let Some((name, text)) = self.text.split_once(": ") else {
-            return parse(&self.text, plan, None).ok();
-        };
-        let phase = plan.phases.iter().position(|phase| phase.name == name)?;
-        parse(text, plan, Some(phase)).ok()
-    }
+pub(crate) fn metric_of(name: &str, plan: &Plan) -> Option<AnyMetric> {
+    single_metric(name, plan).ok()
 }
 
 /// How error messages name a unit, such as `a time`, and an example of a number that has it, such as `1ms`.
@@ -484,7 +442,10 @@ fn missing_setting(topic: Topic, plan: &Plan, phase: usize) -> Option<&'static s
             Some("give it a transaction, as in send: [MULTI, \"INCR {key}\", EXEC]")
         }
         Topic::Connect | Topic::TlsHandshake
-            if plan.phase_options(phase).reconnect_every.is_none() =>
+            if plan
+                .phases
+                .get(phase)
+                .is_none_or(|one| one.options().reconnect_every.is_none()) =>
         {
             Some("let its clients open new connections, as in reconnect_every: 100")
         }
@@ -548,13 +509,24 @@ survival: { groups: { read: 0..5, unread: 5..10 } }
         crate::requests::workload::parse(text).unwrap()
     });
 
+    use crate::model::plan::{Measure, Metric};
+    use crate::stored::plan::frozen::{self, Operand};
+
     fn parsed(text: &str) -> (Operand, Comparison, Operand) {
         let Expression {
             left,
             comparison,
             right,
         } = parse(text, &PLAN, None).unwrap();
-        (left.operand(), comparison, right.operand())
+        let stored = frozen::Expectation::from(
+            &Expression {
+                left,
+                comparison,
+                right,
+            }
+            .in_variants(String::new(), Vec::new()),
+        );
+        (stored.left, comparison, stored.right)
     }
 
     #[test]

@@ -43,13 +43,13 @@ mod ycsb;
 
 pub(crate) use check::cluster_conflicts;
 pub use csv_files::ReadFile;
-pub use describe::{describe, outline};
-pub use directives::TryDirective;
+pub(crate) use describe::{describe, outline};
+pub(crate) use directives::TryDirective;
 pub(crate) use overrides::EVERY_PHASE;
 pub use overrides::Overrides;
 pub use problem::{Problem, Problems, Source, Span};
 pub use quantity::{bytes, capacity, duration, rate, share};
-pub use warnings::warnings;
+pub(crate) use warnings::warnings;
 pub(crate) use warnings::{directive, has_times};
 
 pub(crate) use directives::{POLICIES, POLICY};
@@ -76,7 +76,7 @@ use yaml::{Content, Node};
 /// # Errors
 ///
 /// All problems of the workload, with their positions. No text causes a panic.
-pub fn parse(text: &str) -> Result<Plan, Problems> {
+pub(crate) fn parse(text: &str) -> Result<Plan, Problems> {
     load("workload.yaml", text, &Overrides::default())
 }
 
@@ -85,7 +85,7 @@ pub fn parse(text: &str) -> Result<Plan, Problems> {
 /// # Errors
 ///
 /// A message for the user when the URL is invalid.
-pub fn endpoint(url: &str) -> Result<plan::Endpoint, String> {
+pub(crate) fn endpoint(url: &str) -> Result<plan::Endpoint, String> {
     plan::Endpoint::from_text(url)
 }
 
@@ -95,7 +95,7 @@ pub fn endpoint(url: &str) -> Result<plan::Endpoint, String> {
 /// # Errors
 ///
 /// All problems of the workload and of the command line, with their positions. No text causes a panic.
-pub fn load(file: &str, text: &str, overrides: &Overrides) -> Result<Plan, Problems> {
+pub(crate) fn load(file: &str, text: &str, overrides: &Overrides) -> Result<Plan, Problems> {
     let read = |name: &str| {
         Err(format!(
             "the file {name} cannot be read here; write its lines as a list instead"
@@ -110,7 +110,7 @@ pub fn load(file: &str, text: &str, overrides: &Overrides) -> Result<Plan, Probl
 /// # Errors
 ///
 /// All problems of the files and of the command line, with their positions.
-pub fn load_with_files(
+pub(crate) fn load_with_files(
     file: &str,
     text: &str,
     overrides: &Overrides,
@@ -273,7 +273,7 @@ impl Loader {
         };
         let mut plan = check::check(&workload, &context);
         self.sources.extend(files.into_sources());
-        plan.notes.extend_from_slice(&self.warnings);
+        plan.warnings.extend_from_slice(&self.warnings);
         Some(plan)
     }
 

@@ -60,7 +60,11 @@ const TOLERATED: [(&str, ToleranceKind, Unit); 4] = [
 /// # Errors
 ///
 /// The error marks the wrong part of `text` and says what is allowed there.
-pub fn objective(option: &str, text: &str, plan: &Plan) -> Result<Vec<Expectation>, Problems> {
+pub(crate) fn objective(
+    option: &str,
+    text: &str,
+    plan: &Plan,
+) -> Result<Vec<Expectation>, Problems> {
     let variants: Vec<usize> = (0..plan.variants.len()).collect();
     let problem = match expression::parse(text, plan, None) {
         Ok(expression) => return Ok(vec![expression.in_variants(text.to_owned(), variants)]),
@@ -90,7 +94,7 @@ pub fn objective(option: &str, text: &str, plan: &Plan) -> Result<Vec<Expectatio
 ///
 /// The error marks the wrong part of `text` and says what is allowed there. It is also an error if [`Metric`] has no variant for
 /// the metric, as for `mix.cpu_per_request`; [`objective`] accepts all metrics.
-pub fn metric(option: &str, text: &str, plan: &Plan) -> Result<Metric, Problems> {
+pub(crate) fn metric(option: &str, text: &str, plan: &Plan) -> Result<Metric, Problems> {
     any_metric(option, text, plan)?.public().ok_or_else(|| {
         let problem = TextProblem {
             start: 0,
@@ -115,19 +119,18 @@ pub(crate) fn any_metric(option: &str, text: &str, plan: &Plan) -> Result<AnyMet
 /// # Errors
 ///
 /// The error is a message for the user. It says why the run cannot find lost writes, although an objective needs them.
-pub fn add_objectives(plan: &mut Plan, objectives: Vec<Expectation>) -> Result<(), String> {
-    plan.try_change_all(|own| prepare_for(own, &objectives))?;
-    plan.expect.extend(objectives);
-    Ok(())
+pub(crate) fn add_objectives(plan: &mut Plan, objectives: &[Expectation]) -> Result<(), String> {
+    plan.try_change_all(|own| add_to(own, objectives))
 }
 
-fn prepare_for(plan: &mut Plan, objectives: &[Expectation]) -> Result<(), String> {
+fn add_to(plan: &mut Plan, objectives: &[Expectation]) -> Result<(), String> {
     plan.survival.probe |= objectives.iter().any(needs_survival);
     let of_writes = objectives.iter().find(|one| needs_read_back(one));
     if let Some(objective) = of_writes.filter(|_| !plan.read_back) {
         enable_read_back(plan)
             .map_err(|why| format!("`{}` cannot be checked: {why}", objective.text))?;
     }
+    plan.expect.extend_from_slice(objectives);
     Ok(())
 }
 
@@ -191,7 +194,8 @@ mod tests {
     use proptest::prelude::*;
 
     use super::*;
-    use crate::model::plan::{Comparison, Measure, Operand};
+    use crate::model::plan::{Comparison, Measure};
+    use crate::stored::plan::frozen::{self, Operand};
 
     fn plan() -> Plan {
         crate::requests::workload::parse(
@@ -208,7 +212,11 @@ survival: { groups: { low: 0..10 } }
 
     fn parsed(text: &str) -> Vec<(String, Operand)> {
         let found = objective("--objective", text, &plan()).unwrap();
-        found.into_iter().map(|one| (one.text, one.left)).collect()
+        found
+            .iter()
+            .map(frozen::Expectation::from)
+            .map(|one| (one.text, one.left))
+            .collect()
     }
 
     fn refused(text: &str) -> String {
@@ -259,7 +267,7 @@ survival: { groups: { low: 0..10 } }
     fn an_objective_for_lost_writes_lets_the_run_read_them_back() {
         let add = |objective_text: &str, plan: &mut Plan| {
             let objectives = objective("--objective", objective_text, plan).unwrap();
-            add_objectives(plan, objectives)
+            add_objectives(plan, &objectives)
         };
         let counters = "keys: { count: 9 }\nphases: [ mix: { operations: incr, count: 9 } ]\n";
         for text in [

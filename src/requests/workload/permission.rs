@@ -7,7 +7,7 @@
 use crate::model::command_table::command_keys::{KnownArgument, arguments, known_arguments};
 use crate::model::command_table::{Command, Flag};
 use crate::model::plan::{
-    Action, Argument, ArgumentPart, Capacity, Choice, Endpoint, Operation, Phase, Plan, Target,
+    Action, Argument, ArgumentPart, Capacity, Endpoint, Operation, Phase, Plan, Target,
     TransactionCommand,
 };
 
@@ -42,8 +42,7 @@ impl Plan {
 
     /// Like [`key_prefix`], after the `key_prefix` of the workload. That alone could also be the beginning of keys of others.
     pub(crate) fn key_prefix(&self) -> String {
-        let chosen = self.kept("key_prefix").next().unwrap_or_default();
-        chosen.to_owned() + &key_prefix(&self.name)
+        self.chosen_prefix.clone() + &key_prefix(&self.name)
     }
 }
 
@@ -80,7 +79,7 @@ enum Reach {
 
 /// The reason why `plan` cannot run on its target. The result is none if the plan can run. The server is not asked.
 #[must_use]
-pub fn refusal(plan: &Plan) -> Option<Refusal> {
+pub(crate) fn refusal(plan: &Plan) -> Option<Refusal> {
     let Target::Endpoint(endpoint) = &plan.target else {
         return None;
     };
@@ -107,7 +106,7 @@ pub fn refusal(plan: &Plan) -> Option<Refusal> {
 
 /// Which keys a run of `plan` may leave on the server.
 #[must_use]
-pub fn footprint(plan: &Plan) -> Footprint {
+pub(crate) fn footprint(plan: &Plan) -> Footprint {
     let of_phase = |phase: &Phase| match &phase.action {
         Action::Load(load) if load.recorded.is_some() => Footprint::Prefix,
         Action::Load(load) => {
@@ -123,7 +122,7 @@ pub fn footprint(plan: &Plan) -> Footprint {
 /// The commands of `plan` that are not in the command table, such as those of server modules. The server must be asked
 /// about them before the run.
 #[must_use]
-pub fn unknown_commands(plan: &Plan) -> Vec<&str> {
+pub(crate) fn unknown_commands(plan: &Plan) -> Vec<&str> {
     let commands = plan.operations().map(Operation::command);
     commands
         .filter(|name| Command::named(name).is_none())
@@ -279,7 +278,7 @@ fn refusal_for_existing_keys(plan: &Plan, endpoint: &Endpoint) -> Option<Refusal
         let command = Command::find(&known_arguments(&operation.words));
         let changes_all = command.is_some_and(|one| one.has(Flag::Write) && !one.has_keys());
         let needs = [
-            ("overwrite", !plan.has(Choice::AllowOverwrite)),
+            ("overwrite", !plan.allows_overwrite),
             ("flush", changes_all && !endpoint.allow_flush),
         ];
         let missing: Vec<_> = needs

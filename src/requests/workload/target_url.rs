@@ -200,18 +200,21 @@ fn endpoint(text: &str) -> Result<Endpoint, String> {
     if url.is_torn() {
         return Err(TORN_PASSWORD.to_owned());
     }
-    let (address, database) = match url.scheme {
-        "unix" => (socket(&url)?, 0),
+    let (servers, database) = match url.scheme {
+        "unix" => (Endpoint::at(socket(&url)?), 0),
         _ => {
             let (listed, path) = Listed::of(&url)?;
-            (listed.address(), database(path)?)
+            (
+                Endpoint::of_list(listed).ok_or("the address has no host name")?,
+                database(path)?,
+            )
         }
     };
     let mut endpoint = Endpoint {
         user: decoded(url.user)?,
         password: decoded_or_literal(url.password),
         database,
-        ..Endpoint::at(address)
+        ..servers
     };
     apply_query(&url, &mut endpoint)?;
     Ok(endpoint)

@@ -188,8 +188,8 @@ fn an_expectation_can_have_any_rate() {
         "",
         "expect: [read.throughput < 900000k/s, read.throughput > 0k/s]",
     );
-    let rates: Vec<_> = plan.expect.iter().map(|one| one.right).collect();
-    assert_eq!(rates, [9e8, 0.0].map(crate::model::plan::Operand::Number));
+    let rates: Vec<_> = plan.expect.iter().map(|one| one.sides[1]).collect();
+    assert_eq!(rates, [9e8, 0.0].map(crate::model::plan::Side::Number));
 }
 
 #[test]
@@ -201,6 +201,6 @@ fn a_long_property_file_gets_few_warnings() {
         "recordcount=1e3\noperationcount=5\ntarget=0\n{unknown}"
     ))
     .unwrap();
-    assert_eq!((plan.keys.count, plan.notes.len()), (1000, 21));
-    assert!(plan.notes[20].contains("99980"), "{}", plan.notes[20]);
+    assert_eq!((plan.keys.count, plan.warnings.len()), (1000, 21));
+    assert!(plan.warnings[20].contains("99980"), "{}", plan.warnings[20]);
 }

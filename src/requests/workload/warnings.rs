@@ -6,9 +6,11 @@ use std::time::Duration;
 use super::directives::NO_EVICTION;
 use super::{commands, ttl};
 use crate::model::command_table::Command;
+use crate::model::plan::Expectation;
+use crate::model::plan::metric::{AnyMetric, Topic};
 use crate::model::plan::{
-    Action, Capacity, Choice, ClockKind, Directive, Load, Metric, Operand, Operation, Phase, Plan,
-    SizeDistribution, Target, TraceFormat, Values, Variant,
+    Action, Capacity, ClockKind, Directive, Load, Operation, Phase, Plan, SizeDistribution, Target,
+    TraceFormat, Values, Variant,
 };
 use crate::support::words;
 
@@ -19,9 +21,9 @@ const TICK: Duration = Duration::from_millis(1100);
 const DEFAULT_BYTES: u64 = 100;
 
 /// The warnings for `plan`, one sentence each.
-pub fn warnings(plan: &Plan) -> Vec<String> {
+pub(crate) fn warnings(plan: &Plan) -> Vec<String> {
     let mut seen = BTreeSet::new();
-    let all = plan.own_plans().into_iter().flat_map(|plan| of_one(&plan));
+    let all = plan.own_plans().iter().flat_map(of_one);
     all.filter(|text| seen.insert(text.clone())).collect()
 }
 
@@ -35,7 +37,11 @@ fn of_one(plan: &Plan) -> Vec<String> {
     let advice = advice.into_iter().flatten();
     let advice = advice.chain(plan.phases.iter().filter_map(keys_without_ttl));
     let advice = advice.chain(unknown_commands(plan));
-    plan.warning_notes().cloned().chain(advice).collect()
+    let unknown = plan.unknown_settings.iter().map(|setting| {
+        format!("this version of cachebench ignores that {setting}; make the plan again from its workload file")
+    });
+    let written = plan.ignored_settings.iter().chain(&plan.warnings).cloned();
+    written.chain(unknown).chain(advice).collect()
 }
 
 fn keys_without_ttl(phase: &Phase) -> Option<String> {
@@ -153,7 +159,7 @@ fn sizes_are_unknown(plan: &Plan) -> Option<String> {
         .variants
         .iter()
         .any(|variant| is_limited(plan, variant));
-    let is_default = is_default && !plan.has(Choice::TracesWithReplies);
+    let is_default = is_default && !plan.has_traces_with_replies;
     (is_default && in_bytes && is_limited && plan.loads().any(lacks_sizes)).then(|| {
         format!(
             "the trace does not contain the sizes of values that are only read, so they get {DEFAULT_BYTES} bytes each, and the hit \
@@ -166,11 +172,11 @@ fn latency_of_a_closed_loop(plan: &Plan) -> Option<String> {
     let phases = plan
         .expect
         .iter()
-        .flat_map(|expectation| [expectation.left, expectation.right])
-        .filter_map(|operand| match operand {
-            Operand::Metric(
-                Metric::Phase(index, measure) | Metric::Operation(index, _, measure),
-            ) if measure.is_latency() => plan.phases.get(index),
+        .flat_map(Expectation::metrics)
+        .filter_map(|metric| match metric {
+            AnyMetric::Phase(index, _, measure) if measure.topic() == Topic::Latency => {
+                plan.phases.get(index)
+            }
             _ => None,
         });
     let mut closed =

@@ -1,9 +1,7 @@
 //! Which exact results differ between releases of cachebench by design. A gate cannot tell such a difference from a regression.
 
 use super::exact::SIMULATED;
-use crate::model::plan::{
-    Capacity, Choice, Database, Effect, Load, Operation, Plan, TraceFormat, Ttl,
-};
+use crate::model::plan::{Capacity, Database, Effect, Load, Operation, Plan, TraceFormat, Ttl};
 use crate::model::recording::provenance::{BEHAVIOUR, Provenance};
 use crate::model::recording::records::{Recording, Repetition, VariantRecord};
 
@@ -69,7 +67,7 @@ static CHANGES: &[Change] = &[
             let (before, now) = (&old.recording.plan, &new.recording.plan);
             before.nominal_rate == Some(1000.0)
                 && now.nominal_rate.is_some_and(|rate| rate > 1000.0)
-                && !now.has(Choice::NominalRate)
+                && !now.has_given_rate()
                 && time_matters(old, new)
         },
     },

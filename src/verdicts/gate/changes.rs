@@ -25,7 +25,7 @@ fn unjudged(baseline: &Plan, candidate: &Plan) -> Vec<Difference> {
         if let (Action::Load(load), Some(before)) = (&mut phase.action, before.load())
             && let (Some(trace), Some(before)) = (&mut load.recorded, &before.recorded)
         {
-            trace.file.clone_from(&before.file);
+            trace.files.clone_from(&before.files);
             trace.format.clone_from(&before.format);
             trace.content.clone_from(&before.content);
         }
@@ -34,7 +34,10 @@ fn unjudged(baseline: &Plan, candidate: &Plan) -> Vec<Difference> {
 }
 
 fn without_ttls(plan: &Plan) -> Plan {
-    let mut plan = plan.clone();
+    let mut plan = Plan {
+        compared: None,
+        ..plan.clone()
+    };
     for phase in &mut plan.phases {
         if let Action::Load(load) = &mut phase.action {
             load.ttl = Ttl::None;
@@ -93,7 +96,7 @@ fn judged(baseline: &Recording, candidate: &Recording) -> Vec<Difference> {
 }
 
 fn trace(recorded: &RecordedTrace) -> String {
-    let name = recorded.file.file_name().unwrap_or_default().display();
+    let name = recorded.file_name().display();
     let Some(content) = &recorded.content else {
         return name.to_string();
     };
@@ -139,7 +142,7 @@ fn has_other_trace(baseline: &Recording, candidate: &Recording, phase: usize) ->
         Some((one.hits.saturating_add(one.misses), all))
     };
     let mut variants = matching_variants(baseline, candidate).into_iter();
-    before.file.file_name() != now.file.file_name()
+    before.file_name() != now.file_name()
         || load.until.elapsed().is_none()
             && variants.any(|(a, b)| requests(baseline, a) != requests(candidate, b))
 }

@@ -1,7 +1,5 @@
 //! Finds the differences between two recordings, and decides whether they are comparable.
 
-use std::path::PathBuf;
-
 use schemars::JsonSchema;
 use serde::Serialize;
 use serde_json::Value;
@@ -64,22 +62,6 @@ pub struct Difference {
     pub other: String,
 }
 
-/// Fields of a plan that are ignored when two workloads are compared, because they do not change the requests or are
-/// compared separately.
-const NOT_WORKLOAD: [&str; 12] = [
-    "client",
-    "name",
-    "question",
-    "seed",
-    "target",
-    "nominal_rate",
-    "capacity_tolerance",
-    "directives",
-    "cells",
-    "repeat",
-    "expect",
-    "notes",
-];
 /// What differs between a recording and a sum of several.
 pub(super) const RUNS: &str = "number of runs";
 /// Maximum number of characters that a report shows of a differing value.
@@ -96,7 +78,7 @@ fn clock(recording: &Recording) -> String {
 
 /// Returns all differences between two recordings. Those that make them incomparable come first.
 #[must_use]
-pub fn differences(first: &Recording, other: &Recording) -> Vec<Difference> {
+pub(crate) fn differences(first: &Recording, other: &Recording) -> Vec<Difference> {
     let mut found = of_each_variant(first, other, of_setups);
     found.sort_by_key(|one| !one.aspect.makes_incomparable());
     found
@@ -136,7 +118,7 @@ pub(super) fn of_each_plan(
     }
     let found = pairs
         .into_iter()
-        .flat_map(|(a, b)| differences(&first.of_variant(a), &other.of_variant(b)));
+        .flat_map(|(a, b)| differences(first.of_variant(a), other.of_variant(b)));
     without_repetitions(found)
 }
 
@@ -214,7 +196,7 @@ const MACHINE: [OfMachine; 4] = [
 
 /// Returns the differences between two plans in workload, seed and client library.
 #[must_use]
-pub fn plan_differences(first: &Plan, other: &Plan) -> Vec<Difference> {
+pub(crate) fn plan_differences(first: &Plan, other: &Plan) -> Vec<Difference> {
     of_each_plan(first, other, of_plans)
 }
 
@@ -253,10 +235,10 @@ fn client_difference(first: &Client, other: &Client) -> Difference {
 
 /// Whether both plans use the same database of the same external server.
 #[must_use]
-pub fn is_same_endpoint(first: &Plan, other: &Plan) -> bool {
+pub(crate) fn is_same_endpoint(first: &Plan, other: &Plan) -> bool {
     match (&first.target, &other.target) {
         (Target::Endpoint(a), Target::Endpoint(b)) => {
-            (&a.address, a.database) == (&b.address, b.database)
+            (a.listed(), a.database) == (b.listed(), b.database)
         }
         _ => false,
     }
@@ -291,7 +273,7 @@ fn with_traces_as_in(mut plan: Plan, beside: &Plan) -> Plan {
         {
             recorded.prefix.clear();
             if other.is_some() && recorded.content.is_some() {
-                recorded.file = PathBuf::new();
+                recorded.files.clear();
             } else {
                 recorded.content = None;
             }
@@ -303,31 +285,7 @@ fn with_traces_as_in(mut plan: Plan, beside: &Plan) -> Plan {
 /// Returns the fields of a plan that define the workload. If one of the plans uses an endpoint, the key names are left
 /// out, because they have a prefix there.
 fn parts(of: &Plan, beside: &Plan) -> serde_json::Map<String, Value> {
-    let compared = with_traces_as_in(of.clone(), beside);
-    let Ok(Value::Object(mut parts)) = serde_json::to_value(compared) else {
-        return serde_json::Map::new();
-    };
-    parts.retain(|name, _| !NOT_WORKLOAD.contains(&name.as_str()));
-    if let Some(traffic) = of.key_traffic() {
-        // Types and TTLs are compared with the operations of the phases.
-        let classes: Vec<_> = traffic.classes().collect();
-        parts.insert("classes".to_owned(), serde_json::json!(classes));
-    }
-    for search in of.searches() {
-        let name = format!("objective of {}", search.phase);
-        parts.insert(name, search.objective_text().into());
-    }
-    let mut values = of.value_options();
-    // The hash of a file stands for it, wherever it is.
-    values.files.iter_mut().for_each(|file| file.path.clear());
-    let phases: Vec<_> = of.all_phase_options().collect();
-    if values != Default::default()
-        || phases.iter().any(|one| *one != Default::default())
-        || of.reads_existing_keys()
-    {
-        let options = serde_json::json!({ "values": values, "phases": phases, "existing": of.existing_keys() });
-        parts.insert("requests".to_owned(), options);
-    }
+    let mut parts = with_traces_as_in(of.clone(), beside).workload();
     let is_endpoint = |one: &Plan| one.target.is_external() && !one.reads_existing_keys();
     if let (true, Some(Value::Object(keys))) = (
         is_endpoint(of) || is_endpoint(beside),
@@ -396,7 +354,7 @@ fn setting(one: &Recording, name: &str) -> String {
 
 /// Returns pairs of indices: a variant of the first recording, and the matching variant of the other recording.
 #[must_use]
-pub fn matching_variants(first: &Recording, other: &Recording) -> Vec<(usize, usize)> {
+pub(crate) fn matching_variants(first: &Recording, other: &Recording) -> Vec<(usize, usize)> {
     let labels = |one: &Recording| -> Vec<String> {
         let variants = one.variants.iter();
         variants.map(|variant| variant.label.clone()).collect()
@@ -406,7 +364,7 @@ pub fn matching_variants(first: &Recording, other: &Recording) -> Vec<(usize, us
 
 /// Returns the labels of variants that exist in `baseline` but not in `plan`.
 #[must_use]
-pub fn missing_variants(baseline: &Plan, plan: &Plan) -> Vec<String> {
+pub(crate) fn missing_variants(baseline: &Plan, plan: &Plan) -> Vec<String> {
     let labels = |one: &Plan| -> Vec<String> {
         let variants = one.variants.iter();
         variants.map(|variant| variant.label.clone()).collect()

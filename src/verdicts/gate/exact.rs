@@ -48,7 +48,7 @@ pub struct ExactGate {
 /// Compares the metrics of all variants that both recordings have. Metrics that are not deterministic are compared only
 /// if the user gave a tolerance for them.
 #[must_use]
-pub fn decide(
+pub(crate) fn decide(
     baseline: &Recording,
     candidate: &Recording,
     tolerances: &[Tolerance],
@@ -116,7 +116,7 @@ pub(crate) fn compare(
 
 /// Returns why the metrics of two recordings can differ by chance, or `None` if they cannot.
 #[must_use]
-pub fn nondeterminism_reason_of_pair(
+pub(crate) fn nondeterminism_reason_of_pair(
     baseline: &Recording,
     candidate: &Recording,
 ) -> Option<String> {
@@ -132,7 +132,7 @@ pub(crate) fn is_simulated(recording: &Recording) -> bool {
 
 /// Returns why the metrics of a recording are not deterministic, or `None` if they are.
 #[must_use]
-pub fn nondeterminism_reason(recording: &Recording) -> Option<String> {
+pub(crate) fn nondeterminism_reason(recording: &Recording) -> Option<String> {
     if !is_simulated(recording) {
         return nondeterminism_reason_of_plan(&recording.plan);
     }
@@ -144,8 +144,8 @@ pub fn nondeterminism_reason(recording: &Recording) -> Option<String> {
 
 /// Returns why the metrics of a future run will not be deterministic, or `None` if they will be.
 #[must_use]
-pub fn nondeterminism_reason_of_plan(plan: &Plan) -> Option<String> {
-    plan.own_plans().iter().find_map(|own| of_one_plan(own))
+pub(crate) fn nondeterminism_reason_of_plan(plan: &Plan) -> Option<String> {
+    plan.own_plans().iter().find_map(of_one_plan)
 }
 
 fn of_one_plan(plan: &Plan) -> Option<String> {

@@ -1,16 +1,16 @@
 //! Evaluates the expectations of a workload, such as `read.hit_ratio > 90%`.
 
+use crate::model::plan::Side;
 use crate::model::plan::{Comparison, Expectation, Metric, Plan};
 use crate::model::recording::metric::Selector;
 use crate::model::recording::records::{VariantRecord, Verdict};
-use crate::requests::workload::expression::Side;
 
 /// Relative difference up to which two numbers count as equal, because sums have rounding errors.
 const TOLERANCE: f64 = 1e-9;
 
 /// Returns for each expectation and variant whether the expectation is met, in the order of the workload.
 #[must_use]
-pub fn verdicts(plan: &Plan, variants: &[VariantRecord]) -> Vec<Verdict> {
+pub(crate) fn verdicts(plan: &Plan, variants: &[VariantRecord]) -> Vec<Verdict> {
     let rows = plan.expect.iter().flat_map(|expectation| {
         let listed = expectation
             .variants
@@ -28,7 +28,7 @@ pub(crate) fn verdict(plan: &Plan, expectation: &Expectation, variant: &VariantR
             .value(variant)
             .filter(|value| value.is_finite()),
     };
-    let [left, right] = expectation.sides(plan).map(side);
+    let [left, right] = expectation.sides.map(side);
     let held = matches!((left, right), (Some(left), Some(right)) if holds(left, expectation.comparison, right));
     let held = held && super::failed_latency::missed(plan, expectation, variant).is_none();
     Verdict {
@@ -55,13 +55,17 @@ pub(crate) fn holds(left: f64, comparison: Comparison, right: f64) -> bool {
 /// Returns the value of a metric in its base unit, or `None` if no repetition measured it. There is no value either
 /// if the metric is the time of a recovery that did not happen, or of a lost delivery.
 #[must_use]
-pub fn observed(plan: &Plan, metric: Metric, variant: &VariantRecord) -> Option<f64> {
+pub(crate) fn observed(plan: &Plan, metric: Metric, variant: &VariantRecord) -> Option<f64> {
     observed_or_never(plan, metric, variant).filter(|value| value.is_finite())
 }
 
 /// Like [`observed`], but the time of a recovery that did not happen, or of a lost delivery, is infinite.
 #[must_use]
-pub fn observed_or_never(plan: &Plan, metric: Metric, variant: &VariantRecord) -> Option<f64> {
+pub(crate) fn observed_or_never(
+    plan: &Plan,
+    metric: Metric,
+    variant: &VariantRecord,
+) -> Option<f64> {
     Selector::of(plan, metric)?.value(variant)
 }
 

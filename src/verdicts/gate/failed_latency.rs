@@ -1,10 +1,10 @@
 //! Failed requests meet no limit for latency. A server refuses a request faster than it executes one, and the histograms contain both.
 
+use crate::model::plan::Side;
 use crate::model::plan::metric::{AnyMetric, Part, PhaseMeasure};
 use crate::model::plan::{Comparison, Expectation, Plan};
 use crate::model::recording::metric::{Scope, Selector};
 use crate::model::recording::records::{PhaseRecord, VariantRecord};
-use crate::requests::workload::expression::Side;
 
 /// The errors with which a server refuses only writes.
 const OF_WRITES: [&str; 4] = ["OOM", "READONLY", "MISCONF", "NOREPLICAS"];
@@ -22,7 +22,7 @@ pub(crate) fn missed(
     expectation: &Expectation,
     variant: &VariantRecord,
 ) -> Option<f64> {
-    let [left, right] = expectation.sides(plan);
+    let [left, right] = expectation.sides;
     let (limited, limit) = match expectation.comparison {
         Comparison::Less | Comparison::AtMost => (left, right),
         Comparison::Greater | Comparison::AtLeast => (right, left),

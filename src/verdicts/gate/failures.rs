@@ -129,14 +129,14 @@ pub(crate) fn unexpected(recording: &Recording, baseline: Option<&Recording>) ->
 /// Compares the failures of each kind in each phase with those of the baseline. A phase is skipped if the user has limited this kind
 /// of failure there, as in `mix.error_rate < 5%`.
 #[must_use]
-pub fn decide(baseline: &Recording, candidate: &Recording) -> Vec<FailureGate> {
+pub(crate) fn decide(baseline: &Recording, candidate: &Recording) -> Vec<FailureGate> {
     let all = counted(candidate, Some(baseline)).into_iter();
     all.filter_map(Unexpected::gate).collect()
 }
 
 /// Like [`decide`], without a baseline, so that any failure counts.
 #[must_use]
-pub fn decide_alone(recording: &Recording) -> Vec<FailureGate> {
+pub(crate) fn decide_alone(recording: &Recording) -> Vec<FailureGate> {
     let all = counted(recording, None).into_iter();
     all.filter_map(Unexpected::gate).collect()
 }

@@ -1,8 +1,8 @@
 //! What the expectations and objectives of a run say about a kind of failure.
 
+use crate::model::plan::Side;
 use crate::model::plan::metric::{AnyMetric, Part, PhaseMeasure};
 use crate::model::plan::{Better, Comparison, Plan};
-use crate::requests::workload::expression::Side;
 
 /// Later variants take precedence.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -65,7 +65,7 @@ fn conditions(plan: &Plan, variant: usize) -> impl Iterator<Item = (AnyMetric, C
     let readings = expectations
         .filter(move |one| one.variants.contains(&variant))
         .flat_map(|one| {
-            let [left, right] = one.sides(plan);
+            let [left, right] = one.sides;
             [
                 (left, one.comparison, right),
                 (right, mirrored(one.comparison), left),

@@ -31,7 +31,9 @@ use crate::model::plan::Expectation;
 use crate::model::recording::records::Recording;
 
 /// Adds `objectives` from the command line to the expectations of `recording`, and evaluates all of them.
-pub fn demand(recording: &mut Recording, objectives: &[Expectation]) {
-    recording.plan.expect.extend_from_slice(objectives);
+pub(crate) fn demand(recording: &mut Recording, objectives: &[Expectation]) {
+    recording
+        .plan
+        .change_all(|own| own.expect.extend_from_slice(objectives));
     recording.expectations = expectations::verdicts(&recording.plan, &recording.variants);
 }

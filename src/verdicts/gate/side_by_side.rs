@@ -6,7 +6,7 @@ use crate::model::recording::records::Recording;
 /// Combines variant number `variant` of the first recording with the matching variants of the others. Each variant is
 /// labelled with the name of its recording. Returns `None` if the first recording has no such variant.
 #[must_use]
-pub fn merge(recordings: &[(&str, &Recording)], variant: usize) -> Option<Recording> {
+pub(crate) fn merge(recordings: &[(&str, &Recording)], variant: usize) -> Option<Recording> {
     let (_, first) = recordings.first()?;
     let mut merged = first.setup_of(variant).into_owned();
     merged.variants.clear();

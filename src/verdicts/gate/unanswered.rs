@@ -25,7 +25,7 @@ pub struct UnansweredGate {
 /// Counts the unanswered requests of each variant. Phases with a user-defined limit on `unanswered`, `errors` or
 /// `error_rate` are skipped, and so are variants that have no other phases.
 #[must_use]
-pub fn decide(recording: &Recording) -> Vec<UnansweredGate> {
+pub(crate) fn decide(recording: &Recording) -> Vec<UnansweredGate> {
     let variants = recording.variants.iter().enumerate();
     variants
         .filter_map(|(index, variant)| of_variant(recording, index, variant))

@@ -4,13 +4,19 @@
 use std::fs;
 use std::path::Path;
 
+use cachebench::gate::comparable::plan_differences;
+use cachebench::recording::merge::add_recording;
+use cachebench::recording::model::Recording;
 use cachebench::recording::read::read;
 use cachebench::recording::write::write_recording;
-use cachebench::workload::plan::Plan;
+use cachebench::runner::{self, NoObserver, StopFlag};
+use cachebench::workload::plan::{Action, PhaseEnd, Plan};
+use cachebench::workload::{Overrides, load, parse};
 use serde_json::Value;
 
 use super::stored_files::must_have_the_values_of;
 use super::{of_release, text_of_release};
+use crate::common::{Kind, Server};
 use crate::tool::{Ending, cachebench};
 
 /// The path of each workload with its stored plan.
@@ -68,4 +74,144 @@ fn a_recording_is_written_again_with_every_note_and_entry() {
         )
         .must_be(0, &[]);
     }
+}
+
+fn run(plan: &Plan) -> Recording {
+    runner::run(plan, Vec::new(), &mut NoObserver, &StopFlag::new()).expect("a run")
+}
+
+#[test]
+fn the_reads_of_all_key_spaces_add_up_to_those_of_the_phase() {
+    let plan = parse(
+        "keys: { a: { count: 10 }, b: { count: 30 } }\nphases: [ save: { keys: a }, read: {} ]",
+    )
+    .unwrap();
+    let recording = run(&plan);
+    let read = &recording.variants[0].repetitions[0].phases[1];
+    let entries = read.reads_by_space.values();
+    assert_eq!(
+        entries.fold((0, 0), |sum, one| (sum.0 + one.hits, sum.1 + one.misses)),
+        (10, 30)
+    );
+    assert!(serde_json::to_value(read).unwrap()["bytes"]["sent"].as_u64() > Some(40));
+}
+
+#[test]
+fn a_change_that_a_program_makes_reaches_every_compared_plan() {
+    let mut plan =
+        parse("keys: { count: 50 }\ncompare: { clients: [1, 2] }\nrepeat: 1\nphases: [ save: {} ]")
+            .unwrap();
+    let Action::Load(load) = &mut plan.phases[0].action else {
+        panic!("a load")
+    };
+    load.until = PhaseEnd::Count(20);
+    let sent: Vec<u64> = run(&plan)
+        .variants
+        .iter()
+        .map(|one| one.repetitions[0].phases[0].operations)
+        .collect();
+    assert_eq!(sent, [20, 20]);
+}
+
+#[test]
+fn compared_servers_get_their_passwords_although_no_note_has_them() {
+    let secrets = ["first-secret", "second-secret"];
+    let servers =
+        secrets.map(|secret| Server::start(Kind::Cachebench, &["--requirepass", secret]).unwrap());
+    let [first, second] = [0, 1].map(|index| {
+        format!(
+            "redis://:{}@127.0.0.1:{}",
+            secrets[index], servers[index].port
+        )
+    });
+    let yaml = |others: &str| {
+        format!(
+            "keys: {{ count: 5 }}\ncompare: {{ target: ['{first}', '{second}'{others}] }}\nrepeat: 1\nphases: [ save: {{}} ]"
+        )
+    };
+    let with_sentinels = parse(&yaml(
+        ", 'redis+sentinel://127.0.0.1:1/shop?sentinel_password=third-secret'",
+    ))
+    .unwrap();
+    assert!(
+        !with_sentinels.notes.concat().contains("-secret"),
+        "{:?}",
+        with_sentinels.notes
+    );
+    let recording = run(&parse(&yaml("")).unwrap());
+    assert!(
+        recording
+            .variants
+            .iter()
+            .map(|one| one.repetitions[0].phases[0].operations)
+            .eq([5, 5])
+    );
+    assert!(!recording.plan.notes.concat().contains("compare.password"));
+}
+
+#[test]
+fn names_of_files_and_columns_are_taken_as_they_are() {
+    let folder = tempfile::tempdir().unwrap();
+    let inner = folder.path().join("Q3 + Q4");
+    fs::create_dir(&inner).unwrap();
+    for (name, text) in [
+        ("1.log", "1700000000.1 [0 127.0.0.1:5001] \"GET\" \"a\"\n"),
+        ("2.log", "1700000000.2 [0 127.0.0.1:5002] \"GET\" \"b\"\n"),
+        ("t.csv", "time (in days),key\n1,a\n2,a\n3,a\n"),
+    ] {
+        fs::write(inner.join(name), text).unwrap();
+    }
+    let yaml = "phases:
+  - replay: { file: [1.log, 2.log], format: monitor, on_miss: nothing }
+  - replay: { file: t.csv, format: csv, columns: { key: key, time: time (in days) }, time_unit: ms, on_miss: nothing }";
+    let plan = load(
+        inner.join("w.yaml").to_str().unwrap(),
+        yaml,
+        &Overrides::default(),
+    )
+    .unwrap();
+    let stored: Plan = serde_json::from_str(&serde_json::to_string(&plan).unwrap()).unwrap();
+    assert_eq!(stored, plan);
+    assert!(
+        run(&stored).variants[0].repetitions[0]
+            .phases
+            .iter()
+            .map(|one| one.misses)
+            .eq([2, 3])
+    );
+}
+
+#[test]
+fn workloads_that_differ_in_a_cycle_cannot_be_compared() {
+    let [a, b] = [10, 20].map(|last| {
+        let cycle = format!("{{ steps: [ {{ get: 1 }} ], separate: [ {{ operations: [get], keys: 0..{last} }} ] }}");
+        parse(&format!("keys: {{ count: 20 }}\nphases: [ mix: {{ operations: {{ get: 1 }}, count: 9, cycle: {cycle} }} ]")).unwrap()
+    });
+    let found = plan_differences(&a, &b);
+    assert!(
+        found
+            .iter()
+            .map(|one| (one.aspect.name(), one.what.as_str()))
+            .eq([("workload", "phases")]),
+        "{found:?}"
+    );
+}
+
+#[test]
+fn merged_recordings_have_the_mean_and_the_longest_lag_of_the_replicas() {
+    let with_lag = |mean: u64, longest: u64| {
+        let mut recording = json(&of_release("5480c5a", "recordings/replicas.json"));
+        *recording.pointer_mut(LAG).unwrap() =
+            serde_json::json!({ "hits": mean, "misses": longest });
+        serde_json::from_value::<Recording>(recording).unwrap()
+    };
+    const LAG: &str =
+        "/cells/0/repetitions/0/phases/0/reads_by_space/(replica lag in microseconds)";
+    let mut whole = with_lag(100, 900);
+    add_recording(&mut whole, &with_lag(200, 500)).unwrap();
+    add_recording(&mut whole, &with_lag(600, 700)).unwrap();
+    assert_eq!(
+        serde_json::to_value(whole).unwrap().pointer(LAG),
+        Some(&serde_json::json!({ "hits": 300, "misses": 900 }))
+    );
 }

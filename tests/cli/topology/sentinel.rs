@@ -219,10 +219,20 @@ fn reads_go_to_the_replica_of_a_master() {
     let place = Place::with(
         "keys: { count: 50 }\nphases: [ save: {}, read: { count: 300, read_from: replicas } ]",
     );
+    ask::<()>(
+        &master,
+        "CONFIG SET slowlog-log-slower-than 0 slowlog-max-len 100000",
+    );
     assert_eq!(
         metrics(&place, &format!("--target {}", master.url()))("read.errors"),
         0.0
     );
+    let of_keys = |command: &str| {
+        let all = logged(&master).into_iter();
+        all.filter(|words| words[0].eq_ignore_ascii_case(command) && words[1].contains(":key-"))
+            .count()
+    };
+    assert_eq!([of_keys("set"), of_keys("get")], [50, 0]);
     assert_eq!(replica.calls("get"), 300);
     let place = Place::with("keys: { count: 50 }\nphases: [ read: { count: 70 } ]");
     assert_eq!(
@@ -283,4 +293,19 @@ events: [ { phase: mix, at: 300ms, kill: master 1 } ]",
     let repetition = first_repetition(&place);
     assert_eq!(repetition.read_back.unwrap().unread, 0);
     assert_eq!(repetition.cluster.unwrap().nodes, ["master 1", "replica 1"]);
+}
+
+/// The commands in the SLOWLOG. Unlike the statistics of commands, they tell the requests of a phase from those for the lease.
+fn logged(server: &Server) -> Vec<Vec<String>> {
+    let entries: Vec<Vec<redis::Value>> = server.ask("SLOWLOG GET -1");
+    let words = |entry: &Vec<redis::Value>| {
+        redis::from_redis_value_ref::<Vec<Vec<u8>>>(&entry[3]).expect("words")
+    };
+    let text = |words: Vec<Vec<u8>>| {
+        words
+            .iter()
+            .map(|word| String::from_utf8_lossy(word).into_owned())
+            .collect()
+    };
+    entries.iter().map(words).map(text).collect()
 }

@@ -147,6 +147,18 @@ expect: [ write.errors == 0, read.written.hit_ratio == 100%, read.absent.hit_rat
     );
     let metric = metrics(&place, &format!("--target {}", url(&servers)));
     assert_eq!(metric("read.hits") + metric("read.misses"), 2400.0);
+    // The lease is read with GET, as often as the run is long, and each such lookup is a hit or a miss too.
+    let sum = |count: fn(&Server) -> u64| servers.iter().map(count).sum::<u64>() as f64;
+    let [hits, misses] = [
+        sum(|one| one.info("keyspace_hits")),
+        sum(|one| one.info("keyspace_misses")),
+    ];
+    let others = sum(|one| one.calls("get"));
+    assert_eq!(hits + misses - others, 2400.0);
+    assert!(
+        metric("read.hits") > 1000.0 && (hits - others..=hits).contains(&metric("read.hits")),
+        "{hits} {others}"
+    );
     assert_eq!(servers.each_ref().map(|one| one.calls("mget")), [40; 3]);
 }
 

@@ -131,8 +131,8 @@ impl<'a> Tables<'a> {
         };
         let reads = (rate(|phase| phase.hits), rate(|phase| phase.misses));
         let traffic = (
-            rate(|phase| phase.bytes().map_or(0, |bytes| bytes.received)) / 1024.0,
-            rate(|phase| phase.bytes().map_or(0, |bytes| bytes.sent)) / 1024.0,
+            rate(|phase| phase.bytes.map_or(0, |bytes| bytes.received)) / 1024.0,
+            rate(|phase| phase.bytes.map_or(0, |bytes| bytes.sent)) / 1024.0,
         );
         let groups = self.groups();
         let has_reads =

@@ -104,7 +104,12 @@ impl TraceReplay {
     /// Creates a replay of `trace` for `job`. `has_times` tells whether the trace has different timestamps; it is only
     /// used with a virtual clock.
     #[must_use]
-    pub fn new(trace: Trace, recording: &RecordedTrace, job: &Job<'_>, has_times: bool) -> Self {
+    pub(crate) fn of(
+        trace: Trace,
+        recording: &RecordedTrace,
+        job: &Job<'_>,
+        has_times: bool,
+    ) -> Self {
         let load = job.traffic.load;
         let (back, empty) = channel();
         let (mut queues, mut workers) = (Vec::new(), Vec::new());

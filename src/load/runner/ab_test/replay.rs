@@ -55,7 +55,7 @@ impl AbRun<'_> {
         let plan = self.contest.baseline;
         let ways: Vec<_> = sides
             .present()
-            .map(|side| (side.access().clone(), side.virtual_time(plan)))
+            .map(|side| (side.access().clone(), side.virtual_time_of(plan)))
             .collect();
         let mut jobs: Vec<Job<'_>> = Vec::new();
         for (access, virtual_time) in &ways {
@@ -74,7 +74,7 @@ impl AbRun<'_> {
             job.replay = Some(trace);
         }
         let mut turns =
-            InterleavedLoad::open(&jobs, self.order()).map_err(|fault| self.fault(&fault))?;
+            InterleavedLoad::connect(&jobs, self.order()).map_err(|fault| self.fault(&fault))?;
         drop(jobs);
         let before = caches(sides);
         let mut replay = Replay::default();

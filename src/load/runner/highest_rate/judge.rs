@@ -3,17 +3,18 @@
 use std::time::Duration;
 
 use super::Conclusion;
-use crate::load::runner::warnings::{BUSY, CROWDED, OFF, Warning};
+use crate::load::runner::warnings::{BUSY, CROWDED, OFF};
+use crate::model::plan::Side;
 use crate::model::plan::metric::{AnyMetric, PhaseMeasure};
 use crate::model::plan::{Expectation, Plan, Unit, search::Search};
 use crate::model::recording::metric::{Scope, Selector};
 use crate::model::recording::pauses::has_backlog;
 use crate::model::recording::records::{
-    Doubt, FigureKind, Interval, Latency, PhaseRecord, Repetition, VariantRecord,
+    FigureKind, Interval, Latency, PhaseRecord, Repetition, VariantRecord,
 };
 use crate::model::recording::search::{Limit, Purpose, SearchRecord, Trial};
+use crate::model::recording::warning::{Kind, Warning};
 use crate::model::stats::format;
-use crate::requests::workload::expression::Side;
 use crate::verdicts::gate::expectations::verdict;
 
 /// A server that answers less than this share of the rate has not kept up, whatever the timeline says.
@@ -36,7 +37,7 @@ pub(in crate::load::runner) struct Judge<'a> {
 impl<'a> Judge<'a> {
     pub(in crate::load::runner) fn new(plan: &'a Plan, search: &'a Search) -> Self {
         let conditions = plan.conditions_of(search);
-        let limited = conditions.iter().filter_map(|one| match one.sides(plan) {
+        let limited = conditions.iter().filter_map(|one| match one.sides {
             [Side::Metric(metric), Side::Number(limit)]
             | [Side::Number(limit), Side::Metric(metric)] => Some((metric, limit)),
             _ => None,
@@ -197,15 +198,12 @@ pub(in crate::load::runner) fn warning(
             "cachebench had to wait for a CPU core. Stop other programs, or run the server on another machine"
         }
     };
-    Some(Warning {
-        text: format!(
-            "phase `{phase}` of `{variant}`: the server may allow a higher rate. {rate} requests/s missed the objective because {why}"
-        ),
-        doubt: Doubt {
-            warning: 0,
-            variant: Some(variant.to_owned()),
-            phase: Some(phase.to_owned()),
-            figures: vec![FigureKind::Speed],
-        },
-    })
+    let text = format!(
+        "the server may allow a higher rate. {rate} requests/s missed the objective because {why}"
+    );
+    Some(
+        Warning::new(Kind::SearchLimited, text)
+            .at(variant, Some(phase))
+            .spoiling(&[FigureKind::Speed]),
+    )
 }

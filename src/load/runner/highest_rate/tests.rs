@@ -290,7 +290,7 @@ fn a_miss_is_blamed_on_its_cause() {
     let search = plan.search("mix").unwrap();
     for (index, (record, capacity, missed)) in cases.into_iter().enumerate() {
         let timeline = served(1.0, |_| 5000.0, |_| capacity).timeline;
-        let trial = Judge::new(&plan, &search).trial(
+        let trial = Judge::new(&plan, search).trial(
             (Purpose::Search, 5000.0),
             search.trial,
             record,

@@ -3,9 +3,10 @@
 use std::time::Duration;
 
 use super::RepetitionState;
-use crate::load::runner::{Run, RunEnd, free_memory, warnings};
+use crate::load::runner::{Run, RunEnd, free_memory};
 use crate::load::targets::{RunningTarget, TargetError};
 use crate::model::recording::records::FigureKind;
+use crate::model::recording::warning::{Concern, Kind, Warning};
 
 /// Returns for how long requests have waited for the allowance so far.
 pub(super) fn waited(server: &RunningTarget) -> Duration {
@@ -41,21 +42,23 @@ impl Run<'_> {
         let label = self.label(state.variant);
         let waited_s = watched.waited.saturating_sub(before).as_secs_f64();
         for record in state.repetition.phases.iter().skip(index) {
-            let (told, figures) = match watched.shortage {
+            let (kind, told, figures) = match watched.shortage {
                 None => (
+                    Kind::HeldBack,
                     free_memory::slowed_down(waited_s, record.elapsed_s),
                     &[FigureKind::Speed][..],
                 ),
                 Some(_) => (
+                    Kind::NeverSent,
                     Some(free_memory::NEVER_SENT.to_owned()),
                     &[FigureKind::Speed, FigureKind::Errors][..],
                 ),
             };
-            let told = told.map(|text| format!("{}: {text}", warnings::place(&label, record)));
-            self.warn(
-                told.filter(|_| !watched.is_untouched)
-                    .map(|text| warnings::about(&label, record, figures, text)),
-            );
+            self.warn(told.filter(|_| !watched.is_untouched).map(|text| {
+                Warning::new(kind, text)
+                    .at(&label, Some(&record.name))
+                    .spoiling(figures)
+            }));
         }
         if watched.is_untouched && watched.shortage.is_some() {
             state.repetition.phases.clear();
@@ -71,7 +74,15 @@ impl Run<'_> {
         if self.is_first() {
             let told = free_memory::evictions(&state.server);
             let label = self.label(state.variant);
-            self.warn(warnings::about_keys(&label, told));
+            // The sentence names the node, and stands before the answer.
+            let concern = Concern {
+                variant: Some(label),
+                ..Concern::everywhere(&[FigureKind::Keys])
+            };
+            self.warn(told.into_iter().map(|text| Warning {
+                concerns: vec![concern.clone()],
+                ..Warning::new(Kind::EvictedOthers, text)
+            }));
         }
     }
 }

@@ -6,14 +6,14 @@ use std::cell::{Cell, RefCell};
 use std::time::{Duration, Instant};
 
 use super::super::warnings;
-use super::super::warnings::{Warning, named, of_part};
 use super::super::{Event, Run, RunEnd, RunError};
 use super::{RepetitionState, record_slot_load};
 use crate::load::loadgen::StopFlag;
 use crate::load::parts::{Contribution, END, LostPart, Meeting, PartsError, Step};
 use crate::load::targets::RunningTarget;
 use crate::model::recording::merge::add_repetition;
-use crate::model::recording::records::{Doubt, PhaseRecord};
+use crate::model::recording::records::PhaseRecord;
+use crate::model::recording::warning::{Kind, Warning};
 use crate::model::stats::format::seconds;
 
 /// Largest difference between the clocks of two parts without a remark. LRU clocks of servers tick once a second.
@@ -103,11 +103,11 @@ impl Run<'_> {
         variant: usize,
         number: u32,
     ) -> Result<RepetitionState, RunEnd> {
-        let mut server =
-            RunningTarget::attach(self.plan, self.interrupt).map_err(|error| self.stop(error))?;
+        let mut server = RunningTarget::attach_to(self.plan, self.interrupt)
+            .map_err(|error| self.stop(error))?;
         if self.server.is_none() {
             let described = server
-                .describe(&self.plan.target)
+                .identify(&self.plan.target)
                 .map_err(|error| self.stop(error))?;
             self.observer.on(Event::Connected { server: &described });
             self.server = Some(described);
@@ -182,12 +182,11 @@ impl Run<'_> {
         let Some(parts) = self.parts.as_mut().filter(|parts| !parts.is_first()) else {
             return Ok(());
         };
-        parts.hand_in(&Contribution {
+        parts.submit(&Contribution {
             number: self.begun,
             repetition: state.repetition.clone(),
             taken: state.taken.clone(),
             warnings: self.warnings.clone(),
-            doubts: self.doubts.clone(),
         })?;
         Ok(())
     }
@@ -200,11 +199,12 @@ impl Run<'_> {
         if gathered.is_err() && has_others && self.begun > 1 {
             state.is_left_out = true;
             let text = format!(
-                "`{}`: repetition {} is left out, because the results of other parts are missing; run the workload again",
-                self.label(state.variant),
+                "repetition {} is left out, because the results of other parts are missing; run the workload again",
                 state.number + 1
             );
-            self.warn([warnings::remark(&text)]);
+            self.warn([Warning::new(Kind::RepetitionLeftOut, text)
+                .at(&self.label(state.variant), None)
+                .spoiling(&[])]);
         }
         gathered
     }
@@ -221,7 +221,7 @@ impl Run<'_> {
         let (mut told, mut missing, mut ended) = (Vec::new(), Vec::new(), Vec::new());
         for rank in 1..parts.size() {
             let (known, count) = (&mut state.known, self.plan.keys.count);
-            let Some(contribution) = parts.collect(rank, self.begun, known, count)? else {
+            let Some(contribution) = parts.results_of(rank, self.begun, known, count)? else {
                 if !parts.is_lost(rank) {
                     parts.report_missing(rank)?;
                     missing.push(parts.describe(rank));
@@ -232,7 +232,12 @@ impl Run<'_> {
                 .map_err(|error| RunEnd::Failed(RunError::Target(error.to_string())))?;
             ended.push(contribution.repetition.phases.len());
             add_taken(&mut state.taken, &contribution.taken);
-            told.extend(named_warnings(&parts.describe(rank), contribution));
+            told.extend(
+                contribution
+                    .warnings
+                    .into_iter()
+                    .map(|one| one.coming_from(&parts.describe(rank))),
+            );
         }
         if !parts.lost().is_empty() {
             // The requests of a lost part are unknown, so its increments would look like duplicates.
@@ -248,7 +253,7 @@ impl Run<'_> {
         self.warn(told);
         let is_vague = self.plan.survival.probe && clock_error > CLOCK_ERROR_MAX;
         self.warn(is_vague.then(|| {
-            warnings::remark(&format!(
+            Warning::remark(&format!(
                 "the order of accesses from different parts is known only to within {}, so survival by last access and the agreement \
                  with LRU are as exact as that. Use a meeting server that is closer to all parts",
                 seconds(clock_error.as_secs_f64())
@@ -287,7 +292,7 @@ impl Run<'_> {
             seconds(late.as_secs_f64())
         );
         Some(match parts.is_first() {
-            true => of_part(&parts.own_name(), text.into()),
+            true => Warning::from(text).coming_from(&parts.own_name()),
             false => text.into(),
         })
     }
@@ -303,7 +308,7 @@ impl Run<'_> {
             None => warnings::phase(label, record),
             Some(parts) if parts.is_first() => warnings::of_generator(label, record)
                 .into_iter()
-                .map(|warning| of_part(&parts.describe(0), warning))
+                .map(|warning| warning.coming_from(&parts.describe(0)))
                 .collect(),
             Some(_) => warnings::of_generator(label, record),
         }
@@ -351,20 +356,4 @@ fn add_taken(mine: &mut Vec<Vec<u64>>, theirs: &[Vec<u64>]) {
             *mine += theirs;
         }
     }
-}
-
-/// Returns the warnings of another part, with its name.
-fn named_warnings(part: &str, contribution: Contribution) -> Vec<Warning> {
-    let Contribution {
-        warnings, doubts, ..
-    } = contribution;
-    let of = |(index, text): (usize, &String)| {
-        let about: Vec<Doubt> = doubts
-            .iter()
-            .filter(|doubt| doubt.warning == index)
-            .cloned()
-            .collect();
-        named(part, text, about)
-    };
-    warnings.iter().enumerate().flat_map(of).collect()
 }

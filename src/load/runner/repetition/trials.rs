@@ -86,7 +86,7 @@ impl Run<'_> {
         };
         let end = self.keep_phase(state, index, &phase, driven, seen);
         if let Some(record) = state.repetition.phases.last_mut() {
-            record.set_search(Some(&judge.record(trials, conclusion)));
+            record.search = Some(judge.record(trials, conclusion));
         }
         let label = self.label(state.variant);
         self.warn(conclusion.and_then(|one| warning(&label, &search.phase, one)));
@@ -106,11 +106,7 @@ impl Run<'_> {
             name: &format!("{name}, trial {} at {}/s", state.trial, format::short(rate)),
             extent: PhaseLength::Seconds(length.as_secs_f64()),
         });
-        let phase = Phase {
-            name: name.to_owned(),
-            action: Action::Load(load.clone()),
-            beside: false,
-        };
+        let phase = Phase::new(name.to_owned(), false, Action::Load(load.clone()));
         let before = Counters::of(&mut state.server);
         let driven = self.drive(state, index, std::slice::from_ref(&phase));
         let driven =

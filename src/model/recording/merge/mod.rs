@@ -8,11 +8,12 @@ mod timeline;
 
 use std::collections::BTreeMap;
 
+use super::counts::Merge;
 use super::latency;
 use super::packed_columns;
 use super::records::{
-    ClusterRecord, Drawn, EventRecord, FanOutRecord, Latency, Outcome, PhaseRecord, Reads,
-    Recording, Repetition,
+    ClusterRecord, Drawn, EventRecord, FanOutRecord, Latency, Outcome, PhaseRecord, Recording,
+    Repetition,
 };
 use crate::model::plan::metric::{AnyMetric, PhaseMeasure, Topic};
 use crate::model::plan::{Metric, Plan, Rate};
@@ -35,15 +36,21 @@ pub enum Damaged {
 /// # Errors
 ///
 /// When a latency histogram cannot be decoded.
-pub fn add_repetition(
+pub(crate) fn add_repetition(
     plan: &Plan,
     whole: &mut Repetition,
     other: &Repetition,
 ) -> Result<(), Damaged> {
+    #[rustfmt::skip]
+    let Repetition {
+        phases, cluster: their_cluster, timeline: _,
+        // The first part of a run has these for all. For separate runs, `add_recording` decides.
+        started_s: _, maxmemory_bytes: _, capacity_keys: _, events: _, samples: _, survival: _, read_back: _,
+    } = other;
     let began =
         [&*whole, other].map(|one| one.phases.iter().map(|phase| phase.started_s).collect());
     let hottest = cluster::hottest(plan, whole, other);
-    for (index, theirs) in other.phases.iter().enumerate() {
+    for (index, theirs) in phases.iter().enumerate() {
         match whole.phases.get_mut(index) {
             None => whole.phases.push(theirs.clone()),
             Some(mine) => {
@@ -60,7 +67,7 @@ pub fn add_repetition(
     }
     whole.timeline = timeline::merged(whole, other, &began);
     if let Some(mine) = &mut whole.cluster {
-        if let Some(theirs) = &other.cluster {
+        if let Some(theirs) = their_cluster {
             cluster::add(mine, theirs)?;
         }
         mine.hottest = hottest;
@@ -82,55 +89,66 @@ fn per_second(count: u64, elapsed_s: f64) -> f64 {
 }
 
 fn add_phase(mine: &mut PhaseRecord, theirs: &PhaseRecord) -> Result<(), Damaged> {
-    let end_s = |phase: &PhaseRecord| phase.started_s + phase.elapsed_s;
-    let ended_s = end_s(mine).max(end_s(theirs));
-    mine.started_s = mine.started_s.min(theirs.started_s);
+    #[rustfmt::skip]
+    let PhaseRecord {
+        started_s, elapsed_s, operations, operations_by_kind, latency_by_kind, connect, tls_handshake, errors, unspecific_error, due,
+        in_flight, hits, misses, reads_by_space, bytes, value_bytes, transactions, missing_fields, left_out, moved_keys, replica_lag,
+        verified, fan_out, applied, latency, service_time, lateness, queued, client_threads, client_cpu_s, client_spin_s,
+        client_delayed_s, reconnects, cluster,
+        // These follow from the sums.
+        throughput: _, offered_rate: _,
+        // The first part of a run has these for all. For separate runs, `leave_out` removes them.
+        application: _, server_cpu_s: _, drawn: _, search: _, name: _,
+    } = theirs;
+    let ended_s = (mine.started_s + mine.elapsed_s).max(started_s + elapsed_s);
+    mine.started_s = mine.started_s.min(*started_s);
     mine.elapsed_s = ended_s - mine.started_s;
-    // Without other operations, the latency of the only one is that of the phase.
-    let is_mixed = !(mine.latency_by_kind.is_empty() && theirs.latency_by_kind.is_empty());
-    if is_mixed {
-        add_latencies(&mut mine.latency_by_kind, &theirs.latency_by_kind)?;
-    }
-    add_counts(&mut mine.operations_by_kind, &theirs.operations_by_kind);
-    add_counts(&mut mine.errors, &theirs.errors);
-    let reads = theirs.reads_by_space.iter();
-    for (space, reads) in reads {
+    add_latencies(&mut mine.latency_by_kind, latency_by_kind)?;
+    add_counts(&mut mine.operations_by_kind, operations_by_kind);
+    add_counts(&mut mine.errors, errors);
+    for (space, reads) in reads_by_space {
         let sum = mine.reads_by_space.entry(space.clone()).or_default();
-        *sum = Reads {
-            hits: sum.hits.saturating_add(reads.hits),
-            misses: sum.misses.saturating_add(reads.misses),
-        };
+        *sum = sum.merged(*reads);
     }
-    if let (Some(mine), Some(theirs)) = (&mut mine.verified, &theirs.verified) {
+    if let (Some(mine), Some(theirs)) = (&mut mine.verified, verified) {
         mine.add(theirs);
     }
-    match (&mut mine.applied, &theirs.applied) {
+    match (&mut mine.applied, applied) {
         (Some(mine), Some(theirs)) => mine.add(theirs),
         // If one recording lacks the comparison of its counters, the sum is unknown.
         (mine, _) => *mine = None,
     }
     if mine.unspecific_error.is_none() {
-        mine.unspecific_error.clone_from(&theirs.unspecific_error);
+        mine.unspecific_error.clone_from(unspecific_error);
     }
-    add(&mut mine.operations, theirs.operations);
-    add(&mut mine.due, theirs.due);
-    add(&mut mine.in_flight, theirs.in_flight);
-    add(&mut mine.hits, theirs.hits);
-    add(&mut mine.misses, theirs.misses);
-    add(&mut mine.queued, theirs.queued);
-    add(&mut mine.reconnects, theirs.reconnects);
-    add(&mut mine.client_threads, theirs.client_threads);
-    mine.client_cpu_s += theirs.client_cpu_s;
-    mine.client_spin_s += theirs.client_spin_s;
-    mine.client_delayed_s += theirs.client_delayed_s;
+    add(&mut mine.operations, *operations);
+    add(&mut mine.due, *due);
+    add(&mut mine.in_flight, *in_flight);
+    add(&mut mine.hits, *hits);
+    add(&mut mine.misses, *misses);
+    add(&mut mine.missing_fields, *missing_fields);
+    add(&mut mine.queued, *queued);
+    add(&mut mine.reconnects, *reconnects);
+    add(&mut mine.client_threads, *client_threads);
+    mine.bytes = mine.bytes.merged(*bytes);
+    mine.value_bytes = mine.value_bytes.merged(*value_bytes);
+    mine.transactions = mine.transactions.merged(*transactions);
+    mine.left_out = mine.left_out.merged(*left_out);
+    mine.moved_keys = mine.moved_keys.merged(*moved_keys);
+    mine.replica_lag = mine.replica_lag.merged(*replica_lag);
+    mine.client_cpu_s += client_cpu_s;
+    mine.client_spin_s += client_spin_s;
+    mine.client_delayed_s += client_delayed_s;
     mine.throughput = per_second(mine.operations, mine.elapsed_s);
-    mine.latency = sum(&mine.latency, &theirs.latency)?;
-    mine.service_time = sum_if_any(mine.service_time.take(), theirs.service_time.as_ref())?;
-    mine.lateness = sum_if_any(mine.lateness.take(), theirs.lateness.as_ref())?;
-    if let (Some(mine), Some(theirs)) = (&mut mine.cluster, &theirs.cluster) {
+    mine.latency = sum(&mine.latency, latency)?;
+    mine.service_time = sum_if_any(mine.service_time.take(), service_time.as_ref())?;
+    mine.lateness = sum_if_any(mine.lateness.take(), lateness.as_ref())?;
+    mine.connect = sum_if_any(mine.connect.take(), connect.as_ref())?;
+    mine.tls_handshake = sum_if_any(mine.tls_handshake.take(), tls_handshake.as_ref())?;
+    if let (Some(mine), Some(theirs)) = (&mut mine.cluster, cluster) {
         add_cluster(mine, theirs);
     }
-    if let (Some(mine), Some(theirs)) = (&mut mine.fan_out, &theirs.fan_out) {
+    if let (Some(mine), Some(theirs)) = (&mut mine.fan_out, fan_out) {
         add_deliveries(mine, theirs)?;
     }
     Ok(())
@@ -210,13 +228,20 @@ fn sum(mine: &Latency, theirs: &Latency) -> Result<Latency, Damaged> {
 /// # Errors
 ///
 /// When `other` has data that cannot be decoded.
-pub fn add_recording(whole: &mut Recording, other: &Recording) -> Result<(), Damaged> {
+pub(crate) fn add_recording(whole: &mut Recording, other: &Recording) -> Result<(), Damaged> {
+    #[rustfmt::skip]
+    let Recording {
+        outcome, variants, parts,
+        // The caller has compared these, or adds them with the names of the files.
+        schema: _, cachebench: _, plan: _, server: _, servers: _, machine: _, started_at: _, command: _, merged: _, warnings: _,
+        expectations: _,
+    } = other;
     if whole.outcome == Outcome::Complete {
-        whole.outcome = other.outcome.clone();
+        whole.outcome = outcome.clone();
     }
     let are_parts = have_common_run(whole, other);
-    for (mine, theirs) in whole.variants.iter_mut().zip(&other.variants) {
-        let plan = &whole.plan.of_label(&mine.label);
+    for (mine, theirs) in whole.variants.iter_mut().zip(variants) {
+        let plan = whole.plan.of_label(&mine.label);
         for (index, theirs) in theirs.repetitions.iter().enumerate() {
             match mine.repetitions.get_mut(index) {
                 None => mine.repetitions.push(theirs.clone()),
@@ -234,14 +259,14 @@ pub fn add_recording(whole: &mut Recording, other: &Recording) -> Result<(), Dam
             }
         }
     }
-    whole.parts.extend(other.parts.iter().cloned());
+    whole.parts.extend(parts.iter().cloned());
     whole.parts.sort_by_key(|part| part.part);
     Ok(())
 }
 
 /// Whether both recordings contain parts of the same run.
 #[must_use]
-pub fn have_common_run(one: &Recording, other: &Recording) -> bool {
+pub(crate) fn have_common_run(one: &Recording, other: &Recording) -> bool {
     let mut parts = one.parts.iter();
     parts.any(|part| other.parts.iter().any(|other| other.run == part.run))
 }
@@ -293,7 +318,7 @@ fn leave_out(mine: &mut Repetition, theirs: &Repetition) {
         // Each recording has the CPU time during its own phase, which includes an unknown share of the requests of the others.
         phase.server_cpu_s = None;
         // Searches of different processes tried different rates at each moment.
-        phase.set_search(None);
+        phase.search = None;
         phase.drawn = phase.drawn.take().map(|_| Drawn {
             requests: phase.due,
             census: None,

@@ -8,6 +8,7 @@ use crate::output::plot::axis::Axis;
 use crate::output::plot::canvas::{self, Align, Canvas, PlotError, Rect, Stroke, Text};
 use crate::output::plot::labels::{self, Entry, Swatch};
 use crate::output::plot::panel::{Panel, draw_x_axis_name};
+use crate::output::plot::svg::Svg;
 use crate::output::plot::text_width;
 use crate::output::plot::theme;
 use crate::output::plot::theme::Ink;
@@ -26,7 +27,7 @@ const VALUE_DISTANCE: f64 = 6.0;
 ///
 /// # Errors
 /// When the SVG cannot be written, which would be a bug.
-pub(super) fn draw(answer: &Answer) -> Result<Option<String>, PlotError> {
+pub(super) fn draw(answer: &Answer) -> Result<Option<Svg>, PlotError> {
     if !selection::is_movable(answer) {
         return Ok(None);
     }

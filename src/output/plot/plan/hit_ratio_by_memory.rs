@@ -10,6 +10,7 @@ use crate::output::plot::canvas::{self, Align, Canvas, PlotError, Rect, Stroke, 
 use crate::output::plot::labels;
 use crate::output::plot::labels::Entry;
 use crate::output::plot::panel::{Panel, draw_x_axis_name, draw_y_axis_name};
+use crate::output::plot::svg::Svg;
 use crate::output::plot::theme;
 use crate::output::plot::theme::Ink;
 use crate::prediction::sizing::answer::{Answer, Order};
@@ -42,7 +43,7 @@ struct Line {
 ///
 /// # Errors
 /// When the SVG cannot be written, which would be a bug.
-pub(super) fn draw(answer: &Answer, details: &Details) -> Result<Option<String>, PlotError> {
+pub(super) fn draw(answer: &Answer, details: &Details) -> Result<Option<Svg>, PlotError> {
     let (Some((from, to)), false) = (memory_range(answer, details), answer.sale.points.is_empty())
     else {
         return Ok(None);
@@ -101,7 +102,7 @@ fn lay_out(canvas: &mut Canvas, answer: &Answer, details: &Details, (from, to): 
 }
 
 /// Draws only the model's curve for today's traffic, and today's server. Returns `None` if the position of that is unknown.
-pub(super) fn draw_mismatch(mismatch: &Mismatch) -> Option<String> {
+pub(super) fn draw_mismatch(mismatch: &Mismatch) -> Option<Svg> {
     let (bytes, hit_ratio) = today(&mismatch.check)?;
     let lay_out = |canvas: &mut Canvas| {
         let (left, right) = (canvas.left() + theme::AXIS_ROOM, canvas.right());

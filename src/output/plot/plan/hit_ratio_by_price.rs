@@ -7,6 +7,7 @@ use crate::output::plot::axis::Axis;
 use crate::output::plot::canvas::{self, Align, Canvas, PlotError, Rect, Stroke, Text};
 use crate::output::plot::labels::{self, Entry};
 use crate::output::plot::panel::{Panel, draw_x_axis_name, draw_y_axis_name};
+use crate::output::plot::svg::Svg;
 use crate::output::plot::theme;
 use crate::output::plot::theme::Ink;
 use crate::prediction::sizing::answer::{Answer, Order};
@@ -24,7 +25,7 @@ type Priced<'a> = (f64, &'a Order);
 ///
 /// # Errors
 /// When the SVG cannot be written, which would be a bug.
-pub(super) fn draw(answer: &Answer) -> Result<Option<String>, PlotError> {
+pub(super) fn draw(answer: &Answer) -> Result<Option<Svg>, PlotError> {
     let orders: Vec<Priced<'_>> = selection::orders(answer)
         .into_iter()
         .filter_map(priced)

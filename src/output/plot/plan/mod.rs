@@ -20,11 +20,12 @@ pub(crate) mod words;
 
 use super::Plot;
 use super::canvas::PlotError;
+use crate::output::plot::svg::Svg;
 use crate::prediction::sizing::answer::Answer;
 use crate::prediction::sizing::details::{Details, Mismatch};
 
 /// Draws a plot, or returns `None` if the answer has no data for it.
-type Draw = fn(&Answer) -> Result<Option<String>, PlotError>;
+type Draw = fn(&Answer) -> Result<Option<Svg>, PlotError>;
 
 /// The plots that follow the hit ratio by memory, in the order in which the page shows them.
 const PLOTS: [(&str, Draw); 5] = [
@@ -39,7 +40,7 @@ const PLOTS: [(&str, Draw); 5] = [
 ///
 /// # Errors
 /// When an SVG cannot be written, which would be a bug.
-pub fn all(answer: &Answer) -> Result<Vec<Plot>, PlotError> {
+pub(crate) fn all(answer: &Answer) -> Result<Vec<Plot>, PlotError> {
     with_details(answer, &Details::default())
 }
 

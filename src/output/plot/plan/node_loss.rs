@@ -7,6 +7,7 @@ use crate::output::plot::canvas::{self, Canvas, PlotError, Stroke};
 use crate::output::plot::labels;
 use crate::output::plot::labels::{Entry, Swatch};
 use crate::output::plot::panel::{Panel, draw_x_axis_name, draw_y_axis_name};
+use crate::output::plot::svg::Svg;
 use crate::output::plot::theme;
 use crate::output::plot::theme::Ink;
 use crate::prediction::sizing::answer::{Answer, Goal, LossPoint, NodeLoss};
@@ -32,7 +33,7 @@ const PROMOTED_REPLICA: Way = (5, "its replica takes over", |point| {
 ///
 /// # Errors
 /// When the SVG cannot be written, which would be a bug.
-pub(super) fn draw(answer: &Answer) -> Result<Option<String>, PlotError> {
+pub(super) fn draw(answer: &Answer) -> Result<Option<Svg>, PlotError> {
     let series = &shown(&answer.node_loss);
     let (Some(first), Some(last)) = (series.first(), series.last()) else {
         return Ok(None);

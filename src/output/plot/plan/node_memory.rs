@@ -3,6 +3,7 @@
 use crate::model::stats::format;
 use crate::output::plot::canvas::{self, Canvas, PlotError, Rect, Text};
 use crate::output::plot::labels::{self, Entry, Swatch};
+use crate::output::plot::svg::Svg;
 use crate::output::plot::text_width;
 use crate::output::plot::theme;
 use crate::output::plot::theme::Ink;
@@ -16,7 +17,7 @@ const BAR_HEIGHT: f64 = 26.0;
 ///
 /// # Errors
 /// When the SVG cannot be written, which would be a bug.
-pub(super) fn draw(answer: &Answer) -> Result<Option<String>, PlotError> {
+pub(super) fn draw(answer: &Answer) -> Result<Option<Svg>, PlotError> {
     let total: f64 = answer
         .node_memory
         .iter()

@@ -7,6 +7,7 @@ use crate::output::plot::canvas::{self, Canvas, PlotError, Stroke};
 use crate::output::plot::labels;
 use crate::output::plot::labels::Entry;
 use crate::output::plot::panel::{Panel, draw_x_axis_name, draw_y_axis_name};
+use crate::output::plot::svg::Svg;
 use crate::output::plot::theme;
 use crate::output::plot::theme::Ink;
 use crate::prediction::sizing::answer::{Answer, SelfTestPoint};
@@ -21,7 +22,7 @@ const PREDICTED: (Ink, &str) = (Ink::Shade(0), "predicted");
 ///
 /// # Errors
 /// When the SVG cannot be written, which would be a bug.
-pub(super) fn draw(answer: &Answer) -> Result<Option<String>, PlotError> {
+pub(super) fn draw(answer: &Answer) -> Result<Option<Svg>, PlotError> {
     let points = &answer.self_test;
     let (Some(first), Some(last)) = (points.first(), points.last()) else {
         return Ok(None);

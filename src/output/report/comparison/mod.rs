@@ -25,10 +25,10 @@ use super::unit::Unit;
 use crate::model::plan::metric::AnyMetric;
 use crate::model::recording::records::{Recording, VariantRecord};
 use crate::model::recording::starved::suffers;
-use crate::model::recording::write::write_file;
 use crate::model::stats::format;
 use crate::output::plot;
 use crate::output::plot::{Plot, PlotError};
+use crate::stored::write::write_file;
 use crate::verdicts::gate::comparable::{Difference, differences, matching_variants};
 use crate::verdicts::gate::side_by_side::merge;
 
@@ -171,7 +171,7 @@ impl Row {
 impl ComparisonFigures {
     /// Compares `recordings`, given with the names of their files.
     #[must_use]
-    pub fn of(recordings: &[(String, Recording)]) -> Self {
+    pub(crate) fn new(recordings: &[(String, Recording)]) -> Self {
         let first = recordings.first().map(|(_, one)| one);
         let compared = recordings
             .iter()
@@ -185,7 +185,7 @@ impl ComparisonFigures {
                 differences: first
                     .map(|first| differences(first, one))
                     .unwrap_or_default(),
-                warnings: one.warnings.clone(),
+                warnings: one.warning_sentences(),
             });
         let rows = rows(recordings);
         let unmeasured = (0..recordings.len()).filter_map(|index| unmeasured(&rows, index));
@@ -374,7 +374,7 @@ pub(crate) struct Overlay {
 ///
 /// # Errors
 /// When a file cannot be written or a plot cannot be drawn.
-pub fn write(
+pub(crate) fn write(
     recordings: &[(String, Recording)],
     figures: &ComparisonFigures,
     folder: &Path,
@@ -387,7 +387,7 @@ pub fn write(
                 .join("plots")
                 .join(format!("{}-{}.svg", number + 1, plot.name));
             files.push(write_file(&path, |out| {
-                out.write_all(plot::for_file(&plot.svg).as_bytes())
+                out.write_all(plot.svg.for_file().as_bytes())
             })?);
         }
     }
@@ -478,14 +478,14 @@ fn change_texts(row: &Row, other: usize) -> ChangeTexts {
 mod tests {
     use super::*;
     use crate::model::recording::fixture::{deliveries, failover, hostile, lru_flood, zipf_read};
-    use crate::model::recording::records::{AppliedRecord, Doubt, FigureKind};
+    use crate::model::recording::records::{AppliedRecord, FigureKind};
 
     fn compared(a: Recording, b: Recording) -> (Vec<(String, Recording)>, ComparisonFigures) {
         let recordings = vec![
             ("a/recording.json".to_owned(), a),
             ("b/recording.json".to_owned(), b),
         ];
-        let figures = ComparisonFigures::of(&recordings);
+        let figures = ComparisonFigures::new(&recordings);
         (recordings, figures)
     }
 
@@ -544,9 +544,8 @@ mod tests {
             repetition.samples.last_mut().unwrap().evicted_keys += 900;
         }
         let (_, without) = compared(lru_flood(), b.clone());
-        b.warnings = vec!["the client was busy".to_owned()];
-        b.doubts = vec![Doubt {
-            warning: 0,
+        b.warnings = vec!["the client was busy".to_owned().into()];
+        b.warnings[0].concerns = vec![crate::model::recording::warning::Concern {
             variant: Some("allkeys-lru".to_owned()),
             phase: Some("read".to_owned()),
             figures: vec![FigureKind::Speed],
@@ -568,7 +567,7 @@ mod tests {
         let page = std::fs::read_to_string(folder.path().join(PAGE_FILE)).unwrap();
         assert!(page.contains("the client was busy") && !page.contains("<b>+50%"));
         // Older recordings do not say which metrics a warning concerns. Their warnings concern all metrics.
-        b.doubts.clear();
+        b.warnings[0].concerns.clear();
         assert!(sure(&compared(lru_flood(), b).1).is_empty());
     }
 

@@ -212,7 +212,7 @@ fn speeds(plan: &Plan, phase: &Phase) -> Vec<PhaseMeasure> {
 fn subjects(recording: &Recording) -> Vec<Subject<'_>> {
     use PhaseMeasure as Of;
     let plan = &recording.plan;
-    let named = plan.answer_metrics().into_iter();
+    let named = plan.answer_metrics();
     let mut subjects: Vec<Subject<'_>> = named.filter_map(|one| Subject::of(plan, one)).collect();
     let has_named = !subjects.is_empty();
     let of_run = |measure| Subject::of_run(plan, measure);

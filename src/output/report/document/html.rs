@@ -110,7 +110,7 @@ fn contents(outline: &Outline<'_>) -> Markup {
                 @for part in &outline.parts {
                     @if !part.name.is_empty() { li { a href={ "#" (part.id) } { (part.name) } } }
                     @for one in &part.figures {
-                        li class=[(!part.name.is_empty()).then_some("inner")] { a href={ "#" (one.id) } { (PreEscaped(one.svg.title)) } }
+                        li class=[(!part.name.is_empty()).then_some("inner")] { a href={ "#" (one.id) } { (PreEscaped(&one.svg.title)) } }
                     }
                 }
             }
@@ -121,10 +121,10 @@ fn contents(outline: &Outline<'_>) -> Markup {
 fn figure(figure: &Figure<'_>, has_title: bool) -> Markup {
     let svg = &figure.svg;
     html! {
-        figure id=(figure.id) data-head=(svg.head) {
-            @if has_title { h3 { (PreEscaped(svg.title)) } }
-            (PreEscaped(svg.layouts))
-            figcaption.caption { (PreEscaped(svg.how_to_read)) }
+        figure id=(figure.id) data-head=(svg.head()) {
+            @if has_title { h3 { (PreEscaped(&svg.title)) } }
+            (PreEscaped(svg.layouts()))
+            figcaption.caption { (PreEscaped(&svg.how_to_read)) }
         }
     }
 }
@@ -151,7 +151,7 @@ fn part(part: &Part<'_>) -> Markup {
         }
         @for one in &part.figures {
             @if title.is_on_pages() {
-                details.fold { summary { h3 { (PreEscaped(one.svg.title)) } } (figure(one, false)) }
+                details.fold { summary { h3 { (PreEscaped(&one.svg.title)) } } (figure(one, false)) }
             } @else {
                 (figure(one, true))
             }
@@ -184,7 +184,7 @@ fn block(one: &Block, is_folded: bool) -> Markup {
             Block::Listing(code) => pre { (code) },
             Block::Indented(inner) => (block(inner, is_folded)),
             Block::Folded(summary, inner) => details.more { summary { (summary) } (block(inner, true)) },
-            Block::Plot { svg, .. } => (PreEscaped(svg)),
+            Block::Plot { svg, .. } => (PreEscaped(&svg.document)),
         }
     }
 }

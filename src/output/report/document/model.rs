@@ -4,6 +4,7 @@ use super::mark::Mark;
 use super::table::{Table, TableOf};
 use super::text::{Shown, Text};
 use crate::output::plot::Plot;
+use crate::output::plot::Svg;
 
 #[derive(Debug, Clone, Default)]
 pub(crate) struct Document {
@@ -221,7 +222,7 @@ pub(crate) enum Block {
     /// Only HTML shows it. Its texts are already escaped.
     Plot {
         id: Option<&'static str>,
-        svg: String,
+        svg: Svg,
     },
 }
 

@@ -4,7 +4,7 @@
 use std::collections::HashSet;
 
 use super::model::{Block, Document, Role, Section};
-use crate::output::plot;
+use crate::output::plot::Svg;
 
 pub(super) struct Outline<'a> {
     pub(super) tiles: Option<&'a Block>,
@@ -15,7 +15,7 @@ pub(super) struct Outline<'a> {
 
 pub(super) struct Figure<'a> {
     pub(super) id: String,
-    pub(super) svg: plot::Parts<'a>,
+    pub(super) svg: &'a Svg,
 }
 
 /// A section without what stands at the top of the page.
@@ -38,8 +38,7 @@ impl<'a> Outline<'a> {
                 match block {
                     Block::Tiles(_) if tiles.is_none() => tiles = Some(block),
                     Block::Plot { id, svg } => {
-                        let svg = plot::Parts::of(svg);
-                        let id = ids.unique(id.unwrap_or(svg.title));
+                        let id = ids.unique(id.unwrap_or(&svg.title));
                         match lead {
                             None => lead = Some(Figure { id, svg }),
                             Some(_) => figures.push(Figure { id, svg }),

@@ -12,6 +12,7 @@ use super::{candidate, incomparable, objective, passage, unchecked};
 use crate::model::plan::Plan;
 use crate::model::recording::provenance::Provenance;
 use crate::model::recording::records::{Outcome, Recording};
+use crate::model::recording::warning;
 use crate::output::report::figures::Figures;
 use crate::requests::workload::tolerance::Allowance;
 use crate::verdicts::gate::comparable::{Aspect, Difference};
@@ -68,7 +69,9 @@ impl Explained {
     pub(crate) fn of(parts: &Parts<'_>, basis: &Basis<'_>) -> Self {
         let many = parts.recording.is_some_and(|one| one.variants.len() > 1);
         let mut context = Context::of(parts, basis);
-        context.has_evicted_others = parts.recording.is_some_and(Recording::has_evicted_others)
+        context.has_evicted_others = parts
+            .recording
+            .is_some_and(|one| one.has_warning(warning::Kind::EvictedOthers))
             || basis.ab_test.is_some_and(|one| !one.evictions.is_empty());
         let (inherited, unexpected) = unexpected(parts, basis);
         let unexpected = unexpected.iter().map(|one| failures::unexpected(one, many));
@@ -82,7 +85,7 @@ impl Explained {
         let compared = parts.baseline.zip(parts.recording);
         checks.extend(compared.and_then(|(baseline, one)| incomparable(parts, baseline, one)));
         if let Some(recording) = parts.recording {
-            let expected = Figures::of(recording).expectations;
+            let expected = Figures::new(recording).expectations;
             checks.extend(expected.iter().map(|one| objective(one, many)));
             checks.extend(unexpected);
             checks.extend(unchecked::of_run(recording));
@@ -262,9 +265,15 @@ fn other_notes(parts: &Parts<'_>) -> Vec<String> {
     if parts.baseline.is_some() {
         notes.push(SPEED_NOTE.to_owned());
     }
-    let warnings = parts.recording.map_or(&[][..], |one| &one.warnings);
-    notes.extend_from_slice(warnings);
-    let of_baseline = parts.baseline.into_iter().flat_map(|one| &one.warnings);
+    let warnings = parts
+        .recording
+        .map(Recording::warning_sentences)
+        .unwrap_or_default();
+    notes.extend_from_slice(&warnings);
+    let of_baseline = parts
+        .baseline
+        .into_iter()
+        .flat_map(Recording::warning_sentences);
     let of_baseline = of_baseline.filter(|warning| !warnings.contains(warning));
     notes.extend(of_baseline.map(|warning| format!("Warning in the baseline: {warning}")));
     notes

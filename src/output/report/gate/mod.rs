@@ -24,8 +24,8 @@ use serde::Serialize;
 use super::ReportError;
 use super::figures::ExpectationFigures;
 use crate::model::recording::records::{Outcome, Recording};
-use crate::model::recording::write::write_file;
 use crate::output::plot;
+use crate::stored::write::write_file;
 use crate::verdicts::gate::Contested;
 use crate::verdicts::gate::exact::{ExactGate, nondeterminism_reason_of_pair};
 
@@ -122,7 +122,7 @@ impl Kind {
 
 /// The results of all steps of a gate, from which [`GateFigures`] are computed.
 #[derive(Debug, Clone, Copy, Default)]
-pub struct Parts<'a> {
+pub(crate) struct Parts<'a> {
     /// The recording of the checked run, if there is one.
     pub recording: Option<&'a Recording>,
     /// The recording of the baseline, if there is one.
@@ -152,7 +152,7 @@ impl Parts<'_> {
 impl GateFigures {
     /// Computes the checks and the verdict from the results of all steps.
     #[must_use]
-    pub fn of(parts: &Parts<'_>) -> Self {
+    pub(crate) fn new(parts: &Parts<'_>) -> Self {
         Explained::of(parts, &Basis::default()).figures
     }
 
@@ -219,7 +219,7 @@ pub(crate) fn write_page(
     if let Some(svg) = &svg {
         let path = folder.join("plots").join("pairs.svg");
         files.push(write_file(&path, |out| {
-            out.write_all(plot::for_file(svg).as_bytes())
+            out.write_all(svg.for_file().as_bytes())
         })?);
     }
     let page = super::document::html::render(&figures.explain(context, svg));

@@ -3,6 +3,7 @@
 use super::baseline::with_table;
 use super::{Check, Context, GateFigures, Kind, Passage};
 use crate::model::recording::provenance::Provenance;
+use crate::output::plot::Svg;
 use crate::output::report::document::{
     self, Block, Column, Document, Mark, Notice, Section, TableOf, Text, Tone, detail, literal,
 };
@@ -14,12 +15,12 @@ pub(super) const PASSED_SHOWN: usize = 12;
 
 impl GateFigures {
     /// `svg` is the plot of the A/B test's pairs.
-    pub(crate) fn describe(&self, svg: Option<String>) -> Document {
+    pub(crate) fn describe(&self, svg: Option<Svg>) -> Document {
         self.explain(&Context::default(), svg)
     }
 
     /// Like [`Self::describe`], with what explains the verdict.
-    pub(crate) fn explain(&self, context: &Context, svg: Option<String>) -> Document {
+    pub(crate) fn explain(&self, context: &Context, svg: Option<Svg>) -> Document {
         let title = match self.verdict {
             Passage::Passed => "Passed",
             Passage::Failed => "Failed",
@@ -74,7 +75,7 @@ impl GateFigures {
         }
     }
 
-    fn results(&self, context: &Context, svg: Option<String>) -> Vec<Section> {
+    fn results(&self, context: &Context, svg: Option<Svg>) -> Vec<Section> {
         let checks = |kind: Kind| with_checks(Section::headed(kind.name()), self.of_kind(kind));
         let plot = svg.map(|svg| Block::Plot {
             id: Some("pairs"),

@@ -48,7 +48,7 @@ fn whole_gate(cost: f64) -> GateFigures {
         .unwrap()
         .evicted_keys += 3;
     let exact = exact::decide(&baseline, &recording, &[]);
-    GateFigures::of(&Parts {
+    GateFigures::new(&Parts {
         recording: Some(&recording),
         baseline: Some(&baseline),
         exact: &exact,
@@ -73,7 +73,7 @@ fn the_page_lists_failed_checks_and_plots_the_pairs() {
     ] {
         assert!(page.contains(words), "no {words}");
     }
-    let hostile = GateFigures::of(&Parts {
+    let hostile = GateFigures::new(&Parts {
         recording: Some(&hostile()),
         ..Parts::default()
     });
@@ -127,7 +127,7 @@ fn every_format_names_the_errors_of_an_ab_test() {
         .pairs
         .iter_mut()
         .for_each(|pair| pair.candidate.errors = 50_000);
-    let figures = GateFigures::of(&Parts {
+    let figures = GateFigures::new(&Parts {
         contest: Some(&contest),
         ..Parts::default()
     });
@@ -146,7 +146,7 @@ fn every_format_names_the_errors_of_an_ab_test() {
 
 #[test]
 fn inconclusive_checks_fail_only_with_strict() {
-    let figures = GateFigures::of(&Parts {
+    let figures = GateFigures::new(&Parts {
         contest: Some(&contested(1.03)),
         ..Parts::default()
     });
@@ -171,7 +171,7 @@ fn an_incomplete_gate_does_not_pass() {
     recording.expectations.clear();
     let mut contest = contested(1.0);
     let verdict = |contest: &Contested, stopped| {
-        let figures = GateFigures::of(&Parts {
+        let figures = GateFigures::new(&Parts {
             recording: Some(&recording),
             contest: Some(contest),
             stopped,
@@ -199,7 +199,7 @@ fn a_tolerance_is_recommended_only_if_none_was_given() {
     let clock = crate::model::plan::ClockKind::Real;
     recording.plan.target = crate::model::plan::Target::Embedded { clock };
     let advice = |has_tolerance| {
-        let figures = GateFigures::of(&Parts {
+        let figures = GateFigures::new(&Parts {
             recording: Some(&recording),
             baseline: Some(&recording),
             has_tolerance,
@@ -225,7 +225,7 @@ fn a_noisy_machine_makes_the_verdict_inconclusive() {
         pair.again.as_mut().unwrap().throughput *= 0.8;
     }
     contest.decision = decide(&contest.pairs);
-    let figures = GateFigures::of(&Parts {
+    let figures = GateFigures::new(&Parts {
         contest: Some(&contest),
         ..Parts::default()
     });
@@ -252,7 +252,7 @@ fn a_machine_is_quiet_only_if_it_can_show_small_changes() {
                 1.0 + spread * (f64::from(index) * 2.4).sin();
         }
         contest.decision = decide(&contest.pairs);
-        let figures = GateFigures::of(&Parts {
+        let figures = GateFigures::new(&Parts {
             contest: Some(&contest),
             ..Parts::default()
         });
@@ -270,7 +270,7 @@ fn a_machine_is_quiet_only_if_it_can_show_small_changes() {
 #[test]
 fn names_are_escaped_in_every_format() {
     let recording = hostile();
-    let figures = GateFigures::of(&Parts {
+    let figures = GateFigures::new(&Parts {
         recording: Some(&recording),
         ..Parts::default()
     });
@@ -297,7 +297,7 @@ fn a_gate_names_differences_in_the_configuration() {
     let configuration = &mut recording.server.configuration;
     configuration.insert("maxmemory-samples".to_owned(), "64".to_owned());
     let figures = |recording| {
-        GateFigures::of(&Parts {
+        GateFigures::new(&Parts {
             recording: Some(recording),
             baseline: Some(&baseline),
             ..Parts::default()

@@ -9,6 +9,7 @@ use super::{hit_ratio, lost_writes, outage, phases, speed};
 use crate::model::plan::Unit;
 use crate::model::plan::metric::PhaseMeasure;
 use crate::model::recording::metric::Scope;
+use crate::model::recording::warning;
 use crate::model::stats::format;
 use crate::verdicts::gate::exact::SAMPLE;
 
@@ -31,14 +32,14 @@ pub(super) fn tell(run: &Run<'_>, draft: &mut Draft) {
     } else if draft.is_empty() {
         draft.say("The measured phases have no result.".to_owned());
     }
-    if run.recording.has_evicted_others() {
+    if run.recording.has_warning(warning::Kind::EvictedOthers) {
         draft.begin_with(EVICTED_OTHERS.to_owned());
     }
     if let Some((variant, pause_s)) = draft.pause.take().filter(|_| draft.starved.is_none()) {
         let pause = Unit::Seconds.format(pause_s);
         draft.say(format!("{variant} is behind only because of one pause of {pause}; `repeat` shows whether it comes again."));
     }
-    if run.recording.has_unequal_starts() {
+    if run.recording.has_warning(warning::Kind::UnequalStarts) {
         draft.say("The variants had different amounts of free memory, so none is ranked; see the warning.".to_owned());
     } else if let Some(share) = draft.starved {
         draft.say(format!(

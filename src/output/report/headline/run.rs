@@ -7,6 +7,7 @@ use crate::model::plan::{Phase, Plan, compared::Matrix};
 use crate::model::recording::metric::{Scope, Selector};
 use crate::model::recording::pauses::single_pause_s;
 use crate::model::recording::records::{Outcome, Recording, VariantRecord};
+use crate::model::recording::warning;
 use crate::output::report::figures::{LoadFigures, VariantFigures};
 use crate::verdicts::gate::exact::SIMULATED;
 
@@ -48,7 +49,7 @@ impl<'a> Run<'a> {
         Self {
             recording,
             plan: &recording.plan,
-            matrix: recording.plan.matrix(),
+            matrix: recording.plan.matrix().clone(),
             variants: variants.collect(),
             is_compared: recording.variants.len() > 1,
         }
@@ -60,7 +61,7 @@ impl<'a> Run<'a> {
 
     /// Whether all variants had the same chance, so that one may be called the best.
     pub(super) fn is_fair(&self) -> bool {
-        self.is_complete() && !self.recording.has_unequal_starts()
+        self.is_complete() && !self.recording.has_warning(warning::Kind::UnequalStarts)
     }
 
     pub(super) fn is_simulated(&self) -> bool {

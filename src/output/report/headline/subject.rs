@@ -34,7 +34,7 @@ pub(in crate::output::report) struct Subject<'a> {
 impl<'a> Subject<'a> {
     /// Returns the metrics that the workload names as its `answer`.
     pub(super) fn named_by(plan: &'a Plan) -> Vec<Self> {
-        let metrics = plan.answer_metrics().into_iter();
+        let metrics = plan.answer_metrics();
         metrics.filter_map(|one| Self::of(plan, one)).collect()
     }
 

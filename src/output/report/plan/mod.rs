@@ -16,10 +16,10 @@ use std::path::{Path, PathBuf};
 
 use super::ReportError;
 use super::document::Document;
-use crate::model::recording::write::write_file;
 use crate::output::plot::{self, Plot};
 use crate::prediction::sizing::answer::Answer;
 use crate::prediction::sizing::details::Details;
+use crate::stored::write::write_file;
 
 /// The file name of the HTML page.
 pub const PAGE_FILE: &str = "plan.html";
@@ -53,7 +53,7 @@ fn write_page(
     for plot in plots {
         let path = folder.join("plots").join(format!("{}.svg", plot.name));
         files.push(write_file(&path, |out| {
-            out.write_all(plot::for_file(&plot.svg).as_bytes())
+            out.write_all(plot.svg.for_file().as_bytes())
         })?);
     }
     Ok(files)

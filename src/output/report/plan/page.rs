@@ -8,7 +8,7 @@ use crate::prediction::sizing::details::Details;
 
 /// Returns the HTML page of an answer with its `plots`.
 #[must_use]
-pub fn page(answer: &Answer, plots: &[Plot]) -> String {
+pub(crate) fn page(answer: &Answer, plots: &[Plot]) -> String {
     html::render(&super::sections::describe(
         answer,
         &Details::default(),

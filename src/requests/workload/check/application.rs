@@ -341,7 +341,7 @@ fn check_target(plan: &mut Plan, workload: &Workload, cx: &Context<'_>) {
         }
     } else if is_endpoint && places.contains(&CachePlace::Distributed) {
         let note = "the `distributed` cache is a cluster of embedded servers, because the target is a single server";
-        plan.notes.push(note.to_owned());
+        plan.warnings.push(note.to_owned());
     }
     let variants = plan.variants.iter_mut();
     let variants = variants.filter_map(|variant| variant.application.as_mut());
@@ -360,5 +360,5 @@ fn check_target(plan: &mut Plan, workload: &Workload, cx: &Context<'_>) {
             .retain(|event| !event.action.stops_cache());
     }
     let note = "the run ignores the events that stop the cache or start it again, because that is only possible with the embedded server";
-    plan.notes.push(note.to_owned());
+    plan.warnings.push(note.to_owned());
 }

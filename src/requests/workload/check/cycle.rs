@@ -39,8 +39,9 @@ pub(super) fn keep(plan: &mut Plan, workload: &Workload, cx: &Context<'_>) {
             splits_keys: written.split_keys.value(),
             has_same_keys: written.same_keys.value(),
         };
-        let name = phase.name.clone();
-        plan.keep_cycle(&name, &cycle);
+        if let Some(load) = plan.phases[index].load_mut() {
+            load.cycle = Some(cycle);
+        }
     }
 }
 

@@ -1,8 +1,7 @@
 //! Targets with several servers outside a cluster: servers that the client shards, and a master with replicas and Sentinels.
 
 use crate::model::plan::{
-    self, Capacity, Deployment, Hashing, KeyHash, Phase, Plan, SENTINEL_DIRECTIVES, Servers,
-    Sharding,
+    self, Capacity, Hashing, KeyHash, Phase, Plan, SENTINEL_DIRECTIVES, Servers, Sharding,
 };
 use crate::requests::workload::context::Context;
 use crate::requests::workload::from_yaml::Spanned;
@@ -104,20 +103,14 @@ pub(super) fn of_target(target: &plan::Target, written: Servers, cx: &Context<'_
         Some((option, _)) => option.is_spawned(),
     };
     match target {
-        plan::Target::Endpoint(endpoint) => endpoint.deployment().servers,
+        plan::Target::Endpoint(endpoint) => endpoint.deployment.servers.clone(),
         _ if is_kept => written,
         _ => Servers::Plain,
     }
 }
 
-/// Keeps `servers` in the plan, and reports settings that they do not allow.
-pub(super) fn keep(plan: &mut Plan, servers: &Servers, workload: &Workload, cx: &Context<'_>) {
-    if !plan.target.is_external() {
-        plan.keep_deployment(&Deployment {
-            servers: servers.clone(),
-            ..Deployment::default()
-        });
-    }
+/// Reports settings that `servers` do not allow.
+pub(super) fn check(plan: &mut Plan, servers: &Servers, workload: &Workload, cx: &Context<'_>) {
     let report = |message: &str| cx.report(cx.target_span(workload), message);
     if !matches!(servers, Servers::Replicated { sentinels: 1.. }) {
         let is_for_sentinels =

@@ -55,7 +55,7 @@ pub(super) fn endpoint(written: &Endpoint, cx: &Context<'_>) -> Option<plan::End
 /// Permissions are not among them, because they were given for another server.
 pub(super) fn inherit(option: &mut plan::Endpoint, written: &plan::Endpoint) {
     option.cluster =
-        written.cluster && !matches!(option.deployment().servers, plan::Servers::Sentinel(_));
+        written.cluster && !matches!(option.deployment.servers, plan::Servers::Sentinel(_));
     option.protocol = written.protocol;
     option.client_name.clone_from(&written.client_name);
     if option.password.is_empty() && !written.password_env.is_empty() {
@@ -66,7 +66,7 @@ pub(super) fn inherit(option: &mut plan::Endpoint, written: &plan::Endpoint) {
     }
     // Certificates belong to a host, and `verify: none` must not spread to another one.
     let is_same_host = matches!(
-        (option.first_address(), written.first_address()),
+        (option.address.clone(), written.address.clone()),
         (Address::Tcp { host, .. }, Address::Tcp { host: other, .. }) if host == other
     );
     if is_same_host && option.tls == Tls::On(Box::default()) && written.tls != Tls::Off {

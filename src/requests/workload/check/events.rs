@@ -312,7 +312,7 @@ fn action(
 
 fn resized(node: ClusterNode, adds: bool) -> ClusterAction {
     let (ClusterNode::Master(server) | ClusterNode::Replica(server)) = node;
-    Resize { server, adds }.into()
+    ClusterAction::Resize(Resize { server, adds })
 }
 
 fn slot_move(

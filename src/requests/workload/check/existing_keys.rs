@@ -26,7 +26,7 @@ pub(super) fn prefix(usual: String, workload: &Workload) -> String {
 pub(super) fn keep(plan: &mut Plan, workload: &Workload, cx: &Context<'_>) {
     let (search, keys) = match written(workload) {
         None => return,
-        Some((Existing::Named(_), ..)) => return plan.keep_existing_keys(&ExistingKeys::Named),
+        Some((Existing::Named(_), ..)) => return plan.existing_keys = Some(ExistingKeys::Named),
         Some((Existing::Found(search), _, keys)) => (search, keys),
     };
     if let Some(span) = keys.name.span() {
@@ -60,7 +60,7 @@ pub(super) fn keep(plan: &mut Plan, workload: &Workload, cx: &Context<'_>) {
         key_type: search.key_type.get().map(|(name, _)| name.clone()),
         each_once: endless.map(|(phase, _)| phase.name.clone()).collect(),
     };
-    plan.keep_existing_keys(&ExistingKeys::Found(search));
+    plan.existing_keys = Some(ExistingKeys::Found(search));
 }
 
 /// For a phase, or for each phase in `parallel`, whether it has neither `count` nor `for`.

@@ -1,7 +1,8 @@
 //! Expectations: their expressions, and the variants to which they apply.
 
 use super::compare::parts_of_label;
-use crate::model::plan::{Expectation, Measure, Metric, Operand, Plan, Variant};
+use crate::model::plan::metric::{AnyMetric, PhaseMeasure, RunMeasure, Topic};
+use crate::model::plan::{Expectation, Plan, Variant};
 use crate::requests::workload::context::Context;
 use crate::requests::workload::directives::as_servers_read;
 use crate::requests::workload::expression;
@@ -94,27 +95,20 @@ fn expectation(
 
 /// Whether the expectation uses `read_back.lost` or `duplicates`, for which the run must read all acknowledged writes again.
 pub(crate) fn needs_read_back(expectation: &Expectation) -> bool {
-    let sides = [expectation.left, expectation.right];
-    let mut metrics = sides.iter();
-    metrics.any(|side| {
+    expectation.metrics().any(|metric| {
         matches!(
-            side,
-            Operand::Metric(Metric::LostWrites | Metric::Phase(_, Measure::Duplicates))
+            metric,
+            AnyMetric::Run(RunMeasure::LostWrites)
+                | AnyMetric::Phase(_, _, PhaseMeasure::Duplicates)
         )
     })
 }
 
 /// Whether the expectation uses a metric of `survival`, for which the run must check which keys are still present.
 pub(crate) fn needs_survival(expectation: &Expectation) -> bool {
-    let is_survival = |operand: &Operand| {
-        matches!(
-            operand,
-            Operand::Metric(Metric::GroupSurvival(_) | Metric::Fidelity)
-        )
-    };
-    [expectation.left, expectation.right]
-        .iter()
-        .any(is_survival)
+    expectation
+        .metrics()
+        .any(|metric| metric.definition().topic == Topic::Survival)
 }
 
 #[cfg(test)]

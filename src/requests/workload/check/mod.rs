@@ -42,8 +42,10 @@ pub(crate) use target::cluster_conflicts;
 use super::context::Context;
 use super::quantity::Title;
 use super::syntax::{Timeouts, Workload};
+use crate::model::plan::clean_up::CleanUp;
 use crate::model::plan::metric::Topic;
 use crate::model::plan::{self, Plan};
+use crate::model::plan::{RateSource, Servers, ValueOptions};
 
 /// Checks `workload` and returns its plan.
 pub(super) fn check(workload: &Workload, cx: &Context<'_>) -> Plan {
@@ -52,7 +54,7 @@ pub(super) fn check(workload: &Workload, cx: &Context<'_>) -> Plan {
     let values = values::values(&workload.values, cx);
     let mut traffic = traffic::Described::of(workload, cx);
     let keys = keys::keys(workload, &values, &traffic, cx);
-    let (phases, options) = phases::phases(workload, &keys, &values, &traffic, cx);
+    let phases = phases::phases(workload, &keys, &values, &traffic, cx);
     let application = application::application(workload, &phases, cx);
     let driven = target::target(&workload.target, &phases, application.is_some(), cx);
     let (target, servers) = (driven.target, driven.servers);
@@ -64,6 +66,7 @@ pub(super) fn check(workload: &Workload, cx: &Context<'_>) -> Plan {
     let prefix = existing_keys::prefix(target::key_prefix(&target, &name, workload, cx), workload);
     let (capacity, capacity_tolerance) = target::capacity(&workload.capacity, cx);
     let survival = survival::survival(&workload.survival, &keys, cx);
+    let is_external = target.is_external();
     let mut plan = Plan {
         question: workload.question.value(),
         seed: workload.seed.value().0,
@@ -87,32 +90,62 @@ pub(super) fn check(workload: &Workload, cx: &Context<'_>) -> Plan {
         variants,
         repeat: workload.repeat.value().0 as u32,
         expect: Vec::new(),
-        notes: Vec::new(),
+        rate_source: RateSource::Assumed,
+        servers: if is_external {
+            Servers::Plain
+        } else {
+            servers.clone()
+        },
+        allows_evict: false,
+        allows_overwrite: false,
+        is_on_replica: false,
+        chosen_prefix: workload.key_prefix.value(),
+        clean_up: if is_external {
+            workload.clean_up.value()
+        } else {
+            CleanUp::Always
+        },
+        scaling: None,
+        key_traffic: None,
+        existing_keys: None,
+        found_keys: None,
+        value_options: ValueOptions::default(),
+        has_traces_with_replies: false,
+        key_statistics: workload.key_statistics.value(),
+        survival_csv: survival::csv(workload),
+        answer: Vec::new(),
+        compared: None,
+        ignored_settings: Vec::new(),
+        warnings: Vec::new(),
+        unknown_settings: Vec::new(),
     };
-    deployment::keep(&mut plan, &servers, workload, cx);
+    deployment::check(&mut plan, &servers, workload, cx);
     target::set_nominal_rate(&mut plan, workload);
     traffic.keep(&mut plan);
-    keep_options(&mut plan, &options, workload, cx);
-    target::set_allow_evict(&mut plan, workload, cx);
-    search::keep(&mut plan, workload, cx);
-    target::keep_key_prefix(&mut plan, workload);
-    scaling::decide(&mut plan, workload, cx);
-    scaling::keep_floods(&mut plan, workload);
-    plan.expect = expectations::expectations(&workload.expect, &plan, cx);
-    answer::keep(&mut plan, workload, cx);
-    plan.survival.probe |=
-        plan.expect.iter().any(needs_survival) || plan.answers_with(Topic::Survival);
-    if !workload.key_statistics.value() {
-        plan.choose(crate::model::plan::Choice::NoKeyStatistics);
-    }
-    survival::choose_csv(&mut plan, workload);
-    survival::check_key_count(&plan, workload, cx);
-    read_back::decide(&mut plan, workload, cx);
-    application::check(&mut plan, workload, cx);
+    complete(&mut plan, workload, cx);
     traffic.check(&plan, cx);
     check_against_target(&mut plan, workload, cx);
-    plan.notes.splice(..0, cx.warnings.take());
+    plan.ignored_settings = cx.warnings.take();
     plan
+}
+
+/// Adds the settings whose checks need the rest of the plan.
+fn complete(plan: &mut Plan, workload: &Workload, cx: &Context<'_>) {
+    cycle::keep(plan, workload, cx);
+    value_options::keep(plan, workload, cx);
+    existing_keys::keep(plan, workload, cx);
+    transactions::check_clients(plan, workload, cx);
+    target::set_allow_evict(plan, workload, cx);
+    search::keep(plan, workload, cx);
+    scaling::decide(plan, workload, cx);
+    scaling::keep_floods(plan, workload);
+    plan.expect = expectations::expectations(&workload.expect, plan, cx);
+    answer::keep(plan, workload, cx);
+    plan.survival.probe |=
+        plan.expect.iter().any(needs_survival) || plan.answers_with(Topic::Survival);
+    survival::check_key_count(plan, workload, cx);
+    read_back::decide(plan, workload, cx);
+    application::check(plan, workload, cx);
 }
 
 /// Reports the settings of a complete plan that do not fit its target or each other.
@@ -126,25 +159,6 @@ fn check_against_target(plan: &mut Plan, workload: &Workload, cx: &Context<'_>) 
         target::check_permissions(plan, workload, cx);
     }
     target::check_cluster(plan, workload, cx);
-}
-
-/// Keeps the settings of phases, values and keys for which the types of the plan have no fields.
-fn keep_options(
-    plan: &mut Plan,
-    of_phases: &[(String, plan::PhaseOptions)],
-    workload: &Workload,
-    cx: &Context<'_>,
-) {
-    for (phase, options) in of_phases {
-        plan.keep_phase_options(phase, options);
-    }
-    cycle::keep(plan, workload, cx);
-    if plan.target.is_external() {
-        plan.set_clean_up(workload.clean_up.value());
-    }
-    value_options::keep(plan, workload, cx);
-    existing_keys::keep(plan, workload, cx);
-    transactions::check_clients(plan, workload, cx);
 }
 
 fn timeouts(timeouts: &Timeouts) -> plan::Timeouts {

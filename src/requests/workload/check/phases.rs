@@ -1,6 +1,5 @@
 //! The phases of a workload: their names, their ends, and their requests.
 
-use std::cell::RefCell;
 use std::collections::BTreeSet;
 use std::ops::Range;
 use std::time::Duration;
@@ -13,7 +12,7 @@ use super::traffic::Described;
 use super::values::largest;
 use super::{fan_out, replay, search};
 use crate::model::limits;
-use crate::model::plan::{Action, Effect, KeyChoice, Load, Operation, Phase, PhaseOptions, Values};
+use crate::model::plan::{Action, Effect, KeyChoice, Load, Operation, Phase, Values};
 use crate::requests::workload::context::Context;
 use crate::requests::workload::from_yaml::Spanned;
 use crate::requests::workload::problem::Span;
@@ -33,21 +32,19 @@ struct Data<'a> {
     verifies: bool,
     /// Whether the requests go to an application. Users do not wait for each other, so it gets many clients by default.
     has_application: bool,
-    /// The names and options of the phases that were checked so far.
-    options: RefCell<Vec<(String, PhaseOptions)>>,
 }
 
 /// The default number of requests that an application gets at the same time.
 const USERS: u32 = 1000;
 
-/// Checks the phases of a workload, and converts them to the form of the plan. The second result has their options by name.
+/// Checks the phases of a workload, and converts them to the form of the plan.
 pub(super) fn phases(
     workload: &Workload,
     keys: &Keys,
     values: &Values,
     traffic: &Described,
     cx: &Context<'_>,
-) -> (Vec<Phase>, Vec<(String, PhaseOptions)>) {
+) -> Vec<Phase> {
     let list = workload.phases.value_or(Vec::new);
     let mut list = steps(&list, cx);
     let span = workload.phases.span().unwrap_or_default();
@@ -60,15 +57,13 @@ pub(super) fn phases(
         largest_value: of_spaces.fold(largest(values), u64::max),
         verifies: values.are_verified(),
         has_application: workload.has_application(),
-        options: RefCell::default(),
     };
     let phases = list.iter().zip(names(&list, cx));
-    let phases = phases.map(|((phase, beside), name)| Phase {
-        action: action(phase, &name, &data, cx),
-        beside: *beside,
-        name,
+    let phases = phases.map(|((phase, beside), name)| {
+        let action = action(phase, &name, &data, cx);
+        Phase::new(name, *beside, action)
     });
-    (phases.collect(), data.options.take())
+    phases.collect()
 }
 
 /// A phase, and whether it starts together with the phase before it, as in `parallel`.
@@ -251,9 +246,6 @@ fn load(
         scattered,
     } = drawn(phase, data.keys, cx);
     let (operations, options) = operations(default_operation, phase, &data.keys.spaces, named, cx);
-    data.options
-        .borrow_mut()
-        .push((named.0.to_owned(), options));
     let pace = phase.rate.value().pace;
     let each_key_once = keys.end.saturating_sub(keys.start).max(1);
     // A changing rate also gives the end of the phase. If the rate is invalid, a missing end is therefore not reported.
@@ -274,6 +266,7 @@ fn load(
         ttl: phase.ttl.value(),
         read_from: phase.read_from.value(),
         lost_replies: phase.lost_replies.value(),
+        options,
         ..Load::of(operations, keys)
     };
     if let (false, Some((_, span))) = (load.reads(), followers(&phase.on_miss)) {

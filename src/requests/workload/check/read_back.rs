@@ -42,7 +42,7 @@ pub(super) fn decide(plan: &mut Plan, workload: &Workload, cx: &Context<'_>) {
         (Err(why), Some(span)) => {
             cx.report(span, format!("lost writes cannot be found: {why}"));
         }
-        (Err(why), None) => plan.notes.push(format!(
+        (Err(why), None) => plan.warnings.push(format!(
             "the run does not look for lost writes: {why}, or write read_back: false to remove this warning"
         )),
     }

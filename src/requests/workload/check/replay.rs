@@ -39,7 +39,7 @@ const FILLED: [&str; 3] = ["get", "mget", "getex"];
 pub(super) fn replay(phase: &syntax::Replay, keys: u64, cx: &Context<'_>) -> Load {
     let format = format(phase, cx);
     let recorded = RecordedTrace {
-        file: file(&phase.file, cx),
+        files: files(&phase.file, cx),
         speed: speed(&phase.speed, &format, cx),
         format,
         prefix: String::new(),
@@ -65,10 +65,10 @@ pub(super) fn replay(phase: &syntax::Replay, keys: u64, cx: &Context<'_>) -> Loa
     }
 }
 
-/// The path of the trace file. A relative path starts at the folder of the workload file.
-fn file(file: &Spanned<TraceFiles>, cx: &Context<'_>) -> PathBuf {
+/// The paths of the trace files. A relative path starts at the folder of the workload file.
+fn files(file: &Spanned<TraceFiles>, cx: &Context<'_>) -> Vec<PathBuf> {
     let Some((TraceFiles(files), span)) = file.get() else {
-        return PathBuf::new();
+        return Vec::new();
     };
     if files.is_empty() || files.iter().any(String::is_empty) {
         cx.report(
@@ -80,7 +80,7 @@ fn file(file: &Spanned<TraceFiles>, cx: &Context<'_>) -> PathBuf {
         true => file.into(),
         false => cx.folder.join(file),
     };
-    RecordedTrace::joined(&files.iter().map(path).collect::<Vec<_>>())
+    files.iter().map(path).collect()
 }
 
 fn format(phase: &syntax::Replay, cx: &Context<'_>) -> TraceFormat {
@@ -135,10 +135,9 @@ fn columns(phase: &syntax::Replay, span: Span, cx: &Context<'_>) -> TraceColumns
         operation: column(|columns| &columns.operation),
         ttl: column(|columns| &columns.ttl),
         count: column(|columns| &columns.count),
-        time_unit: None,
+        time_unit: phase.time_unit.get().map(|(unit, _)| *unit),
         operations: meanings.collect(),
     }
-    .with_time_notation(phase.time_unit.get().map(|(unit, _)| *unit))
 }
 
 /// The speed of the replay. By default, requests are sent at their recorded times if the trace has them.

@@ -54,17 +54,18 @@ pub(super) fn decide(plan: &mut Plan, workload: &Workload, cx: &Context<'_>) {
     }
     plan.capacity = plan::Capacity::AsConfigured;
     let up_to_bytes = limit.up_to.value().0;
-    plan.set_scaling(Scaling { keys, up_to_bytes });
+    plan.scaling = Some(Scaling { keys, up_to_bytes });
 }
 
-/// Notes the `flood` phases that have a name of their own, from which the plan could not tell their kind.
+/// Marks the `flood` phases that have a name of their own.
 pub(super) fn keep_floods(plan: &mut Plan, workload: &Workload) {
     let phases = workload.phases.value_or(Vec::new);
     for (phase, _) in phases.iter().filter_map(|phase| phase.get()) {
         if let Phase::Flood(flood) = phase
             && let Some((name, _)) = flood.name.get()
         {
-            plan.keep("flood", &name.0);
+            let named = plan.phases.iter_mut().filter(|phase| phase.name == name.0);
+            named.for_each(|phase| phase.is_named_flood = true);
         }
     }
 }

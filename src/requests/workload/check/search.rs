@@ -3,10 +3,11 @@
 use std::time::Duration;
 
 use crate::model::limits;
+use crate::model::plan::Side;
 use crate::model::plan::metric::{AnyMetric, PhaseMeasure, Topic};
 use crate::model::plan::{Action, Expectation, PhaseEnd, Plan, search::Search};
 use crate::requests::workload::context::Context;
-use crate::requests::workload::expression::{self, Side};
+use crate::requests::workload::expression;
 use crate::requests::workload::from_yaml::Spanned;
 use crate::requests::workload::problem::Span;
 use crate::requests::workload::quantity::{Count, PositiveDuration};
@@ -84,7 +85,7 @@ pub(super) fn keep(plan: &mut Plan, workload: &Workload, cx: &Context<'_>) {
             continue;
         };
         let search = search(settings, phase.name.clone(), span, cx);
-        plan.add_search(&search);
+        plan.phases[index].search = Some(search);
         check_objective(settings, index, plan, cx);
         check_surroundings(index, plan, span, cx);
         if !connections.iter().any(|one| one.is_written()) && plan.application.is_none() {

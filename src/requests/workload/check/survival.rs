@@ -67,13 +67,12 @@ fn group(
 }
 
 /// Adds the form of `survival.csv` to the plan, unless it is the default.
-pub(super) fn choose_csv(plan: &mut Plan, workload: &Workload) {
-    let written = workload.survival.get();
-    if let Some((form, _)) = written.and_then(|(survival, _)| survival.csv.get())
-        && *form != SurvivalCsv::Plain
-    {
-        plan.set_survival_csv(*form);
-    }
+pub(super) fn csv(workload: &Workload) -> SurvivalCsv {
+    let written = workload
+        .survival
+        .get()
+        .and_then(|(survival, _)| survival.csv.get());
+    written.map_or(SurvivalCsv::Plain, |(form, _)| *form)
 }
 
 /// Reports a survival check of too many keys, because the run stores data about each key.

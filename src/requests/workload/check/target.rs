@@ -5,9 +5,10 @@ use std::path::PathBuf;
 use super::deployment;
 use super::endpoint::{endpoint, inherit};
 use crate::model::limits;
+use crate::model::plan::RateSource;
 use crate::model::plan::{
-    self, Action, Choice, ClockKind, Deployment, Directive, Operation, Phase, PhaseEnd, Plan,
-    Servers, Template,
+    self, Action, ClockKind, Deployment, Directive, Operation, Phase, PhaseEnd, Plan, Servers,
+    Template,
 };
 use crate::requests::workload::context::Context;
 use crate::requests::workload::directives;
@@ -101,7 +102,7 @@ pub(super) fn set_nominal_rate(plan: &mut Plan, workload: &Workload) {
         _ => None,
     };
     if given.is_some() {
-        plan.choose(Choice::NominalRate);
+        plan.rate_source = RateSource::Workload;
     }
     plan.nominal_rate = Some(given.map_or_else(|| nominal_rate::assumed(plan), |(rate, _)| rate.0));
 }
@@ -118,10 +119,10 @@ pub(super) fn set_allow_evict(plan: &mut Plan, workload: &Workload, cx: &Context
         (None, _) => false,
     };
     if is_allowed(Permission::Evict) {
-        plan.choose(Choice::AllowEvict);
+        plan.allows_evict = true;
     }
     if is_allowed(Permission::Overwrite) {
-        plan.choose(Choice::AllowOverwrite);
+        plan.allows_overwrite = true;
     }
 }
 
@@ -138,7 +139,7 @@ fn replaced(
         (_, plan::Target::Endpoint(option))
             if written.is_cluster() && *servers == Servers::Plain =>
         {
-            option.cluster = option.allow_cluster && option.deployment() == Deployment::default();
+            option.cluster = option.allow_cluster && option.deployment == Deployment::default();
         }
         _ => {}
     }
@@ -302,14 +303,6 @@ pub(super) fn key_prefix(
     }
 }
 
-/// Notes in the plan the prefix that the user has chosen.
-pub(super) fn keep_key_prefix(plan: &mut Plan, workload: &Workload) {
-    let text = workload.key_prefix.value();
-    if !text.is_empty() {
-        plan.keep("key_prefix", &text);
-    }
-}
-
 /// Reports directives that the embedded server does not accept, and warns about those that have no effect there. In `compare`,
 /// these are a problem too: the variants would have the same results, apart from noise. If the embedded server comes from the
 /// command line, the directives of the target were written for another server, and the user gets only warnings.
@@ -455,7 +448,7 @@ fn has_replicas(plan: &Plan) -> bool {
         .map(|variant| plan.target_of(Some(variant)));
     targets.all(|target| match target {
         plan::Target::Endpoint(endpoint) => {
-            let Deployment { wire, servers } = endpoint.deployment();
+            let Deployment { wire, servers } = endpoint.deployment;
             !wire.is_memcached() && !matches!(servers, Servers::Sharded(_))
         }
         target => target

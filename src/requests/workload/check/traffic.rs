@@ -7,9 +7,10 @@ use super::key_classes::{setting_for_traffic, space_traffic};
 use super::load::{Named, check_bytes_in_flight, clients};
 use super::values::largest;
 use crate::model::limits;
+use crate::model::plan::RateSource;
 use crate::model::plan::{
-    Capacity, Choice, KeyClass, KeyDistribution, KeyTraffic, KeyType, Load, Members, Operation,
-    PhaseEnd, Plan, Rate, RateStep, Space, SpaceTraffic, Ttl,
+    Capacity, KeyClass, KeyDistribution, KeyTraffic, KeyType, Load, Members, Operation, PhaseEnd,
+    Plan, Rate, RateStep, Space, SpaceTraffic, Ttl,
 };
 use crate::requests::workload::context::Context;
 use crate::requests::workload::from_yaml::Spanned;
@@ -150,12 +151,12 @@ impl Described {
                 start = class.keys.end;
             }
         }
-        plan.keep_key_traffic(&self.traffic);
+        plan.key_traffic = Some(self.traffic.clone());
         let rate = self.traffic.rate();
-        if plan.nominal_rate.is_some() && !plan.has(Choice::NominalRate) && rate > 0.0 {
+        if plan.nominal_rate.is_some() && !plan.has_given_rate() && rate > 0.0 {
             // Reports show this rate, and a sum of rates has many digits.
             plan.nominal_rate = Some(format!("{rate:.4e}").parse().unwrap_or(rate));
-            plan.choose(Choice::NominalRate);
+            plan.rate_source = RateSource::KeyTraffic;
         }
     }
 

@@ -74,7 +74,8 @@ pub(super) fn check_clients(plan: &Plan, workload: &Workload, cx: &Context<'_>) 
     let is_wait = |one: &Operation| {
         one.share == 0.0 && one.command().to_ascii_lowercase().starts_with("wait")
     };
-    for (phase, options) in plan.phases.iter().zip(plan.all_phase_options()) {
+    for phase in &plan.phases {
+        let options = phase.options();
         let what = if options.reconnect_every.is_some() {
             "`reconnect_every`"
         } else if !options.commands.is_empty() {
@@ -97,7 +98,8 @@ pub(super) fn check_clients(plan: &Plan, workload: &Workload, cx: &Context<'_>) 
 
 /// A message if the keys of a transaction can be in different hash slots.
 pub(super) fn slot_conflict(plan: &Plan) -> Option<String> {
-    for (phase, options) in plan.phases.iter().zip(plan.all_phase_options()) {
+    for phase in &plan.phases {
+        let options = phase.options();
         let operations = phase.load().map_or(&[][..], |load| &load.operations);
         let begins = |index: &usize| {
             matches!(

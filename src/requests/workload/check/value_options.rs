@@ -36,7 +36,7 @@ pub(super) fn keep(plan: &mut Plan, workload: &Workload, cx: &Context<'_>) {
     if let Some(message) = conflict(plan, workload, &options) {
         cx.report(span.or(workload.keys.span()).unwrap_or_default(), message);
     }
-    plan.keep_value_options(&options);
+    plan.value_options = options;
 }
 
 /// Why the rest of the workload cannot have values with these options.

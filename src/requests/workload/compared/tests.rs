@@ -36,7 +36,7 @@ fn a_variant_has_the_plan_of_the_workload_with_its_values_written_out() {
             label: "run".to_owned(),
             ..Variant::default()
         }],
-        ..plan.of_variant(63).into_owned()
+        ..plan.of_variant(63).clone()
     };
     assert_eq!(own, parse(written).unwrap());
 }
@@ -161,5 +161,5 @@ fn the_command_line_replaces_compared_values() {
         plan.loads()
             .all(|load| (load.clients, load.pipeline) == (3, 7))
     );
-    assert_eq!(plan.warning_notes().count(), 2);
+    assert_eq!(plan.ignored_settings.len() + plan.warnings.len(), 2);
 }

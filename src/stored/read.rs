@@ -7,9 +7,10 @@ use serde::Deserialize;
 use serde_json::Value;
 use serde_json::error::Category;
 
-use super::provenance::Provenance;
-use super::records::{Recording, SCHEMA};
 use super::write::RECORDING_FILE;
+use crate::model::recording::provenance::Provenance;
+use crate::model::recording::records::{Recording, SCHEMA};
+use crate::stored::recording::StoredRecording;
 use crate::support::input::{self, decode, is_stdin};
 
 /// Maximum size of a recording in bytes. One million keys need about 10 MB per repetition.
@@ -131,7 +132,7 @@ fn cure(error: &std::io::Error) -> &'static str {
 ///
 /// # Errors
 /// When the file cannot be read, is too large, truncated, not a recording, or of a newer schema.
-pub fn read(path: &Path) -> Result<Recording, ReadError> {
+pub(crate) fn read(path: &Path) -> Result<Recording, ReadError> {
     Ok(with_provenance(path)?.0)
 }
 
@@ -150,7 +151,7 @@ pub(crate) fn with_provenance(path: &Path) -> Result<(Recording, Provenance), Re
 ///
 /// # Errors
 /// When `text` is truncated, corrupt, not a recording, or of a newer schema.
-pub fn parse(text: &[u8], path: &Path) -> Result<Recording, ReadError> {
+pub(crate) fn parse(text: &[u8], path: &Path) -> Result<Recording, ReadError> {
     Ok(parse_all(text, path)?.0)
 }
 
@@ -160,14 +161,15 @@ fn parse_all(text: &[u8], path: &Path) -> Result<(Recording, Provenance), ReadEr
     let text = decoded.as_deref().map_or(text, str::as_bytes);
     let head: Head = serde_json::from_slice(text).map_err(|error| syntax(path, text, &error))?;
     check_schema(&head, path)?;
-    let recording = serde_json::from_slice(text).map_err(|error| syntax(path, text, &error));
+    let recording = serde_json::from_slice::<StoredRecording<'_>>(text)
+        .map_err(|error| syntax(path, text, &error));
     let provenance = Provenance {
         behaviour: serde_json::from_value(head.behaviour).ok(),
         commit: serde_json::from_value(head.commit).ok(),
         branch: serde_json::from_value(head.branch).ok(),
     };
     Ok((
-        Recording::without_passwords(recording?),
+        Recording::from(recording?).without_passwords(),
         provenance.checked(),
     ))
 }

@@ -5,7 +5,7 @@
 
 use serde::{Deserialize, Deserializer};
 
-use super::operation::{Argument, ArgumentPart, Effect, Operation};
+use crate::model::plan::{Argument, ArgumentPart, Effect, Operation};
 
 /// An operation as any version of cachebench writes it to a recording.
 #[derive(Deserialize)]

@@ -7,9 +7,10 @@ use std::path::{Path, PathBuf};
 
 use serde::Deserialize;
 
-use super::provenance::{Provenance, RecordingFile};
-use super::records::{Outcome, Recording};
-use super::{latency, packed_columns};
+use crate::model::recording::provenance::Provenance;
+use crate::model::recording::records::{Outcome, Recording};
+use crate::model::recording::{latency, packed_columns};
+use crate::stored::recording::{RecordingFile, StoredRecording};
 
 /// The file name of a recording. All other result files can be created again from this file.
 pub const RECORDING_FILE: &str = "recording.json";
@@ -101,7 +102,11 @@ pub struct Saved {
 ///
 /// # Errors
 /// When writing fails in both folders. The returned error is the one for `folder`.
-pub fn save(recording: &Recording, folder: &Path, fallback: &Path) -> Result<Saved, WriteError> {
+pub(crate) fn save(
+    recording: &Recording,
+    folder: &Path,
+    fallback: &Path,
+) -> Result<Saved, WriteError> {
     save_with_provenance(recording, &Provenance::default(), folder, fallback)
 }
 
@@ -131,7 +136,7 @@ pub(crate) fn save_with_provenance(
 ///
 /// # Errors
 /// When the folder cannot be created or the file cannot be written.
-pub fn write_recording(recording: &Recording, folder: &Path) -> Result<PathBuf, WriteError> {
+pub(crate) fn write_recording(recording: &Recording, folder: &Path) -> Result<PathBuf, WriteError> {
     write_json(recording, &Provenance::default(), folder)
 }
 
@@ -144,7 +149,7 @@ fn write_json(
         serde_json::to_writer(
             &mut *out,
             &RecordingFile {
-                recording,
+                recording: StoredRecording::with_entries(recording),
                 provenance,
             },
         )?;

@@ -1,0 +1,253 @@
+//! All settings of a plan, and the code that must decide on each of them. That code names every field, so a new one does not compile
+//! until it is decided here and in `stored/plan/`.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use serde_json::{Map, Value, json};
+
+use super::clean_up::CleanUp;
+use super::compared::Compared;
+use super::masked::{mask_application, mask_directives, mask_target};
+use super::metric::AnyMetric;
+use super::{
+    Application, Capacity, Client, ClockKind, Directive, Event, ExistingKeys, Expectation,
+    KeySpace, KeyTraffic, Phase, Scaling, Servers, Survival, SurvivalCsv, Target, Threads,
+    Timeouts, ValueOptions, Values, Variant,
+};
+
+/// Everything that a run needs to know about its workload.
+#[derive(Debug, Clone, PartialEq)]
+pub(crate) struct Plan {
+    /// The short name of the workload, which appears in file names and titles.
+    pub(crate) name: String,
+    /// The question that the workload answers, in one sentence, or an empty text.
+    pub(crate) question: String,
+    /// The seed of all random choices in a run.
+    pub(crate) seed: u64,
+    /// The server that receives the load.
+    pub(crate) target: Target,
+    /// The number of requests after which the virtual clock advances by one second, if no rate and no trace give the
+    /// times of the requests. It is absent if the clock is real. In recordings without it, the virtual clock stood
+    /// still during a phase.
+    pub(crate) nominal_rate: Option<f64>,
+    /// Time limits for connecting, for a reply, and for a server that sends no replies at all.
+    pub(crate) timeouts: Timeouts,
+    /// The number of threads of the load generator.
+    pub(crate) threads: Threads,
+    /// The clients that send the requests.
+    pub(crate) client: Client,
+    /// The application servers that answer the requests of all phases. It is absent if the requests go to the cache
+    /// itself.
+    pub(crate) application: Option<Box<Application>>,
+    /// The server directives that apply to all variants. A variant can override them.
+    pub(crate) directives: Vec<Directive>,
+    /// The memory limit of the server.
+    pub(crate) capacity: Capacity,
+    /// How much the number of keys that fit into the server may differ from the number in `capacity`, as a share of
+    /// that number. A run with a larger difference is refused.
+    pub(crate) capacity_tolerance: f64,
+    /// The keys of the workload.
+    pub(crate) keys: KeySpace,
+    /// The values that are stored under the keys.
+    pub(crate) values: Values,
+    /// The pause between phases. It takes no real time on a virtual clock.
+    pub(crate) settle: Duration,
+    /// The phases in the order of the workload file.
+    pub(crate) phases: Vec<Phase>,
+    /// The actions on cluster nodes during the run, in order of phase and time.
+    pub(crate) events: Vec<Event>,
+    /// Whether all acknowledged writes are read again after the last phase, to find lost ones.
+    pub(crate) read_back: bool,
+    /// Whether the run checks which keys are still present after the last phase.
+    pub(crate) survival: Survival,
+    /// All variants of the `compare` matrix; there is at least one. Each variant starts with an empty server.
+    pub(crate) variants: Vec<Variant>,
+    /// The number of repetitions of each variant. Repetitions of different variants alternate.
+    pub(crate) repeat: u32,
+    /// The conditions that the results of the run must meet.
+    pub(crate) expect: Vec<Expectation>,
+    /// Where `nominal_rate` comes from.
+    pub(crate) rate_source: RateSource,
+    /// How the servers work together that cachebench starts. An [`Endpoint`](super::Endpoint) says that itself.
+    pub(crate) servers: Servers,
+    /// The permission `evict` on a server that was already running.
+    pub(crate) allows_evict: bool,
+    /// The permission `overwrite` there.
+    pub(crate) allows_overwrite: bool,
+    /// Whether the target has turned out to be a replica, on which the run only reads.
+    pub(crate) is_on_replica: bool,
+    /// The setting `key_prefix`. [`Self::key_prefix`] is the whole prefix.
+    pub(crate) chosen_prefix: String,
+    pub(crate) clean_up: CleanUp,
+    pub(crate) scaling: Option<Scaling>,
+    /// It is none unless the workload has a phase of the kind `traffic`.
+    pub(crate) key_traffic: Option<KeyTraffic>,
+    /// It is none if the keys belong to the run.
+    pub(crate) existing_keys: Option<ExistingKeys>,
+    /// The names that SCAN has found for existing keys. They may tell something about the users of the server, so no file gets them.
+    pub(crate) found_keys: Option<Arc<[Vec<u8>]>>,
+    pub(crate) value_options: ValueOptions,
+    /// Whether all traces have turned out to be from `cachebench record`, which have the sizes of all values.
+    pub(crate) has_traces_with_replies: bool,
+    pub(crate) key_statistics: bool,
+    pub(crate) survival_csv: SurvivalCsv,
+    /// The metrics that the workload names as its answer, each with its name as written. The first one decides.
+    pub(crate) answer: Vec<(String, AnyMetric)>,
+    /// It is none unless `compare` varies the load or the target. The other fields are then those of the first variant, and
+    /// [`Self::change_all`] changes a setting for all.
+    pub(crate) compared: Option<Arc<Compared>>,
+    /// Warnings about single settings that have no effect, one sentence each.
+    pub(crate) ignored_settings: Vec<String>,
+    /// Warnings about the workload as a whole, and about what the command line replaces in it.
+    pub(crate) warnings: Vec<String>,
+    /// What a stored plan says about settings that this version cannot read.
+    pub(crate) unknown_settings: Vec<String>,
+}
+
+/// Where the rate of the virtual clock comes from.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum RateSource {
+    Assumed,
+    /// The setting `nominal_rate`.
+    Workload,
+    /// The rates of the key spaces.
+    KeyTraffic,
+}
+
+impl Plan {
+    /// The settings that decide which requests are sent, by the names that a report gives them. Results can be compared and added
+    /// only if these are equal.
+    pub(crate) fn workload(&self) -> Map<String, Value> {
+        #[rustfmt::skip]
+        let Self {
+            timeouts, threads, application, capacity, keys, values, settle, phases, events, read_back, survival,
+            key_traffic, existing_keys, value_options, unknown_settings,
+            // Differences in these are of other kinds, and each variant is compared by its own plan.
+            seed: _, client: _, target: _, servers: _, is_on_replica: _, directives: _, nominal_rate: _, rate_source: _,
+            variants: _, compared: _,
+            // Their effect is in the keys and the phases.
+            scaling: _, chosen_prefix: _, found_keys: _, has_traces_with_replies: _,
+            // These change no request of a phase.
+            name: _, question: _, answer: _, expect: _, repeat: _, capacity_tolerance: _, allows_evict: _, allows_overwrite: _,
+            clean_up: _, key_statistics: _, survival_csv: _, ignored_settings: _, warnings: _,
+        } = self;
+        let mut value_options = value_options.clone();
+        // The hash of a file stands for it, wherever it is.
+        (value_options.files.iter_mut()).for_each(|file| file.path.clear());
+        let has_own_data = value_options != ValueOptions::default() || existing_keys.is_some();
+        // Types and TTLs are compared with the operations of the phases.
+        let classes = key_traffic
+            .as_ref()
+            .map(|traffic| traffic.classes().collect::<Vec<_>>());
+        let mut all = Map::new();
+        let mut add = |name: String, value: Value| {
+            if !value.is_null() {
+                all.insert(name, value);
+            }
+        };
+        for (name, value) in [
+            ("timeouts", json!(timeouts)),
+            ("threads", json!(threads)),
+            ("application", json!(application)),
+            ("capacity", json!(capacity)),
+            ("keys", json!(keys)),
+            ("values", json!(values)),
+            ("settle", json!(settle)),
+            ("phases", phases.iter().map(Phase::workload).collect()),
+            ("events", json!((!events.is_empty()).then_some(events))),
+            ("read_back", json!(read_back)),
+            ("survival", json!(survival)),
+            ("classes", json!(classes)),
+            (
+                "requests",
+                json!(
+                    has_own_data
+                        .then(|| json!({ "values": value_options, "existing": existing_keys }))
+                ),
+            ),
+            (
+                "unknown settings",
+                json!((!unknown_settings.is_empty()).then_some(unknown_settings)),
+            ),
+        ] {
+            add(name.to_owned(), value);
+        }
+        for search in self.searches() {
+            add(
+                format!("objective of {}", search.phase),
+                search.objective_text().into(),
+            );
+        }
+        all
+    }
+
+    /// The plan without what may differ between the machines of a run in parts. A file counts by its content, or by its path if the
+    /// plan does not have the content.
+    pub(crate) fn on_any_machine(mut self) -> Self {
+        #[rustfmt::skip]
+        let Self {
+            target, threads, phases, value_options,
+            // Each machine may reach another server first, or find other keys. Each variant is compared by its own plan.
+            is_on_replica, found_keys, compared,
+            name: _, question: _, seed: _, nominal_rate: _, rate_source: _, timeouts: _, client: _, application: _, directives: _,
+            capacity: _, capacity_tolerance: _, keys: _, values: _, settle: _, events: _, read_back: _, survival: _, variants: _,
+            repeat: _, expect: _, servers: _, allows_evict: _, allows_overwrite: _, chosen_prefix: _, clean_up: _, scaling: _,
+            key_traffic: _, existing_keys: _, has_traces_with_replies: _, key_statistics: _, survival_csv: _, answer: _,
+            ignored_settings: _, warnings: _, unknown_settings: _,
+        } = &mut self;
+        *target = Target::Embedded {
+            clock: ClockKind::Real,
+        };
+        (*threads, *is_on_replica, *found_keys, *compared) = (Threads::Auto, false, None, None);
+        phases.iter_mut().for_each(Phase::forget_machine);
+        let hashed = value_options
+            .files
+            .iter_mut()
+            .filter(|file| file.xxh128.is_some());
+        hashed.for_each(|file| file.path.clear());
+        self
+    }
+
+    /// The plan as it is shown and stored. It can no longer be run.
+    #[must_use]
+    pub(crate) fn masked(mut self) -> Self {
+        #[rustfmt::skip]
+        let Self {
+            target, application, directives, phases, variants, found_keys, compared,
+            // These hold no password, and no name of a user's key.
+            name: _, question: _, seed: _, nominal_rate: _, rate_source: _, timeouts: _, threads: _, client: _, capacity: _,
+            capacity_tolerance: _, keys: _, values: _, settle: _, events: _, read_back: _, survival: _, repeat: _, expect: _,
+            servers: _, allows_evict: _, allows_overwrite: _, is_on_replica: _, chosen_prefix: _, clean_up: _, scaling: _,
+            key_traffic: _, existing_keys: _, value_options: _, has_traces_with_replies: _, key_statistics: _, survival_csv: _,
+            answer: _, ignored_settings: _, warnings: _, unknown_settings: _,
+        } = &mut self;
+        mask_target(target);
+        mask_directives(directives);
+        mask_application(application);
+        for Variant {
+            directives,
+            application,
+            label: _,
+            masters: _,
+            replicas: _,
+            client: _,
+        } in variants
+        {
+            mask_directives(directives);
+            mask_application(application);
+        }
+        phases.iter_mut().for_each(Phase::mask);
+        *found_keys = None;
+        for own in compared
+            .iter_mut()
+            .flat_map(|one| &mut Arc::make_mut(one).plans)
+        {
+            *own = own.clone().masked();
+            if let Target::Endpoint(endpoint) = &mut own.target {
+                endpoint.password.clear();
+            }
+        }
+        self
+    }
+}

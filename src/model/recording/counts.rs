@@ -1,0 +1,125 @@
+//! Small results of a phase. Each knows how to add the result of another process.
+
+use std::time::Duration;
+
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
+use super::records::Reads;
+
+/// The bytes of commands and replies, without those that TLS and TCP add.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub(crate) struct Bytes {
+    /// Number of bytes that the clients sent.
+    pub(crate) sent: u64,
+    /// Number of bytes that the clients received.
+    pub(crate) received: u64,
+}
+
+/// The replies to EXEC.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub(crate) struct Transactions {
+    /// Number of all these replies.
+    pub(crate) count: u64,
+    /// Number of transactions that were not executed, because a watched key had changed.
+    pub(crate) aborts: u64,
+}
+
+/// Some of all commands or keys.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct Portion {
+    pub(crate) some: u64,
+    pub(crate) all: u64,
+}
+
+impl Portion {
+    pub(crate) fn of((some, all): (u64, u64)) -> Self {
+        Self { some, all }
+    }
+
+    pub(crate) fn share(self) -> Option<f64> {
+        (self.all > 0).then(|| self.some as f64 / self.all as f64)
+    }
+}
+
+/// How far the replicas were behind their master.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct Lag {
+    pub(crate) mean: Duration,
+    pub(crate) longest: Duration,
+    /// The number of processes whose means are in `mean`.
+    observers: u32,
+}
+
+impl Lag {
+    /// The times are cut to microseconds, which is what a file keeps of them.
+    pub(crate) fn new(mean: Duration, longest: Duration) -> Self {
+        let [mean, longest] =
+            [mean, longest].map(|time| Duration::from_micros(time.as_micros() as u64));
+        Self {
+            mean,
+            longest,
+            observers: 1,
+        }
+    }
+}
+
+/// A result of two processes that ran a phase at the same time. A corrupt recording may contain any number, so sums saturate.
+pub(super) trait Merge: Copy {
+    fn merged(self, other: Self) -> Self;
+}
+
+impl Merge for Reads {
+    fn merged(self, other: Self) -> Self {
+        Self {
+            hits: self.hits.saturating_add(other.hits),
+            misses: self.misses.saturating_add(other.misses),
+        }
+    }
+}
+
+impl Merge for Bytes {
+    fn merged(self, other: Self) -> Self {
+        Self {
+            sent: self.sent.saturating_add(other.sent),
+            received: self.received.saturating_add(other.received),
+        }
+    }
+}
+
+impl Merge for Transactions {
+    fn merged(self, other: Self) -> Self {
+        Self {
+            count: self.count.saturating_add(other.count),
+            aborts: self.aborts.saturating_add(other.aborts),
+        }
+    }
+}
+
+impl Merge for Portion {
+    fn merged(self, other: Self) -> Self {
+        Self {
+            some: self.some.saturating_add(other.some),
+            all: self.all.saturating_add(other.all),
+        }
+    }
+}
+
+/// The processes have watched the same replicas, so their lags do not add up.
+impl Merge for Lag {
+    fn merged(self, other: Self) -> Self {
+        let observers = self.observers.saturating_add(other.observers).max(1);
+        let sum = |lag: Self| lag.mean.saturating_mul(lag.observers);
+        Self {
+            mean: sum(self).saturating_add(sum(other)) / observers,
+            longest: self.longest.max(other.longest),
+            observers,
+        }
+    }
+}
+
+impl<T: Merge> Merge for Option<T> {
+    fn merged(self, other: Self) -> Self {
+        self.into_iter().chain(other).reduce(T::merged)
+    }
+}

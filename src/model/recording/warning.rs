@@ -1,0 +1,238 @@
+//! A warning about a run: what kind it is, where it arose, and which metrics it makes unreliable.
+
+use std::collections::BTreeSet;
+use std::fmt;
+
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
+use super::records::{FigureKind, Recording};
+
+pub(crate) const EVERYTHING: [FigureKind; 3] =
+    [FigureKind::Speed, FigureKind::Keys, FigureKind::Errors];
+
+/// A warning with its kind and its places. Its sentence is `lead` followed by `text`.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(default)]
+pub(crate) struct Warning {
+    /// What the warning is about. Later versions add kinds.
+    #[schemars(with = "String")]
+    pub(crate) kind: Kind,
+    /// What sets it apart from other warnings of its kind, such as the name of an event; mostly empty.
+    #[serde(skip_serializing_if = "String::is_empty")]
+    pub(crate) subject: String,
+    /// Where it arose; empty for the run as a whole.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub(crate) places: Vec<Place>,
+    /// The places in words.
+    #[serde(skip_serializing_if = "String::is_empty")]
+    pub(crate) lead: String,
+    /// What has happened, and what the user can do about it.
+    pub(crate) text: String,
+    /// Whether `text` has the figures of the first place, and other places had other ones.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub(crate) is_example: bool,
+    /// The metrics that it makes unreliable; empty for all. A file has them in `doubts`.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    #[schemars(skip)]
+    pub(crate) concerns: Vec<Concern>,
+}
+
+/// Warnings of one kind are told together. Files contain these names.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub(crate) enum Kind {
+    BusyGenerator,
+    BusyMachine,
+    BusySubscribers,
+    CoarseLruClock,
+    CountersReset,
+    EvictedOthers,
+    ForeignDeletions,
+    HeldBack,
+    Incident,
+    KeyCount,
+    LateRequests,
+    LfuDecay,
+    LittleMemoryForKeys,
+    LostDeliveries,
+    LostKeys,
+    MissedEvent,
+    NeverSent,
+    Queued,
+    Reconnected,
+    RepetitionLeftOut,
+    SavedMeanwhile,
+    SearchLimited,
+    Unanswered,
+    UnchosenPolicy,
+    UnclearReads,
+    UncountedEvictions,
+    UnequalStarts,
+    UnreadKeys,
+    WrongValues,
+    /// No code needs to tell it from others, or it is from another version.
+    #[default]
+    #[serde(other)]
+    Other,
+}
+
+/// Where a warning arose.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(default)]
+pub(crate) struct Place {
+    /// The part of the run or the merged recording; mostly empty.
+    #[serde(skip_serializing_if = "String::is_empty")]
+    pub(crate) origin: String,
+    /// The label of the variant.
+    #[serde(rename = "cell")]
+    pub(crate) variant: String,
+    /// The name of the phase; absent for the variant as a whole.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) phase: Option<String>,
+    /// The repetitions, counted from 0; empty if unknown.
+    #[serde(skip_serializing_if = "BTreeSet::is_empty")]
+    pub(crate) repetitions: BTreeSet<usize>,
+}
+
+/// Metrics that a warning makes unreliable. Without a variant or a phase, those of all.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct Concern {
+    pub(crate) variant: Option<String>,
+    pub(crate) phase: Option<String>,
+    pub(crate) figures: Vec<FigureKind>,
+}
+
+impl Concern {
+    pub(crate) fn everywhere(figures: &[FigureKind]) -> Self {
+        Self {
+            variant: None,
+            phase: None,
+            figures: figures.to_vec(),
+        }
+    }
+}
+
+/// A warning about the whole run, which concerns all metrics.
+impl From<String> for Warning {
+    fn from(text: String) -> Self {
+        Self::new(Kind::Other, text)
+    }
+}
+
+impl Warning {
+    pub(crate) fn new(kind: Kind, text: String) -> Self {
+        Self {
+            kind,
+            text,
+            ..Self::default()
+        }
+    }
+
+    /// A note for the user that makes no metric unreliable.
+    pub(crate) fn remark(text: &str) -> Self {
+        Self::from(text.to_owned()).spoiling(&[])
+    }
+
+    pub(crate) fn at(mut self, variant: &str, phase: Option<&str>) -> Self {
+        self.lead = match phase {
+            Some(phase) => format!("phase `{phase}` of `{variant}`: "),
+            None => format!("`{variant}`: "),
+        };
+        self.places = vec![Place {
+            variant: variant.to_owned(),
+            phase: phase.map(str::to_owned),
+            ..Place::default()
+        }];
+        self
+    }
+
+    /// Lets the warning concern only these metrics, and only at its place.
+    pub(crate) fn spoiling(mut self, figures: &[FigureKind]) -> Self {
+        let place = self.places.first();
+        self.concerns = vec![Concern {
+            variant: place.map(|place| place.variant.clone()),
+            phase: place.and_then(|place| place.phase.clone()),
+            figures: figures.to_vec(),
+        }];
+        self
+    }
+
+    /// Adds the name of the part or the recording that the warning comes from.
+    pub(crate) fn coming_from(mut self, origin: &str) -> Self {
+        self.lead.insert_str(0, &format!("{origin}: "));
+        for place in &mut self.places {
+            place.origin = match place.origin.as_str() {
+                "" => origin.to_owned(),
+                inner => format!("{origin}: {inner}"),
+            };
+        }
+        self
+    }
+
+    pub(crate) fn has_sentence_of(&self, other: &Self) -> bool {
+        (&self.lead, &self.text) == (&other.lead, &other.text)
+    }
+
+    /// Takes in the concerns of `other`. If it concerns everything, so does this warning from now on.
+    pub(crate) fn add_concerns(&mut self, other: &Self) {
+        let all = other
+            .concerns
+            .is_empty()
+            .then(|| Concern::everywhere(&EVERYTHING));
+        for concern in other.concerns.iter().cloned().chain(all) {
+            if !self.concerns.contains(&concern) {
+                self.concerns.push(concern);
+            }
+        }
+    }
+
+    /// The texts that can quote a server.
+    pub(super) fn texts(&mut self) -> [&mut String; 3] {
+        [&mut self.lead, &mut self.text, &mut self.subject]
+    }
+
+    /// Whether the warning concerns this kind of metric in a variant and, if given, in a phase.
+    pub(crate) fn is_about(&self, variant: &str, phase: Option<&str>, kind: FigureKind) -> bool {
+        self.concerns.is_empty()
+            || self.concerns.iter().any(|one| {
+                one.variant.as_deref().is_none_or(|one| one == variant)
+                    && (one.phase.is_none() || phase.is_none() || one.phase.as_deref() == phase)
+                    && one.figures.contains(&kind)
+            })
+    }
+}
+
+impl fmt::Display for Warning {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{}{}", self.lead, self.text)
+    }
+}
+
+impl Recording {
+    pub(crate) fn warn(&mut self, texts: impl IntoIterator<Item = String>) {
+        self.warnings.extend(texts.into_iter().map(Warning::from));
+    }
+
+    pub(crate) fn has_warning(&self, kind: Kind) -> bool {
+        self.warnings.iter().any(|warning| warning.kind == kind)
+    }
+
+    pub(crate) fn warning_sentences(&self) -> Vec<String> {
+        self.warnings.iter().map(Warning::to_string).collect()
+    }
+
+    /// The indices of the warnings that concern this kind of metric in a variant and, if given, in a phase.
+    pub(crate) fn warnings_about(
+        &self,
+        variant: &str,
+        phase: Option<&str>,
+        kind: FigureKind,
+    ) -> Vec<usize> {
+        let warnings = self.warnings.iter().enumerate();
+        warnings
+            .filter(|(_, one)| one.is_about(variant, phase, kind))
+            .map(|(index, _)| index)
+            .collect()
+    }
+}

@@ -1,0 +1,261 @@
+//! Converts a plan to and from its [`frozen`] form, which files contain and programs know.
+
+mod compared;
+mod first_version;
+pub(crate) mod frozen;
+mod later;
+pub(super) mod notes;
+mod parts;
+mod patch;
+
+use std::borrow::Cow;
+use std::path::PathBuf;
+use std::sync::Arc;
+
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize, Serializer};
+
+use crate::model::plan::clean_up::CleanUp;
+use crate::model::plan::{
+    Action, Deployment, Event, Phase, Plan, RateSource, Servers, SurvivalCsv, TraceColumns,
+    TraceFormat, ValueOptions,
+};
+use notes::{json_note, note, word_note};
+
+/// The settings that are newer than the frozen form. Each is absent while it has its default.
+#[derive(Default, PartialEq, Serialize, Deserialize, JsonSchema)]
+struct Later {
+    /// The traces whose paths or columns the fields of their phases do not tell beyond doubt.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    traces: Vec<ExactTrace>,
+}
+
+/// The names in a trace's settings, as they are.
+#[derive(PartialEq, Serialize, Deserialize, JsonSchema)]
+struct ExactTrace {
+    /// The index of the phase that replays the trace.
+    phase: usize,
+    /// The paths of its files.
+    files: Vec<PathBuf>,
+    /// The column with the times, if the phase has no `time_unit`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    time: Option<String>,
+}
+
+impl ExactTrace {
+    fn if_needed(index: usize, phase: &Phase) -> Option<Self> {
+        let trace = phase.load()?.recorded.as_deref()?;
+        let has_and = |file: &PathBuf| file.to_string_lossy().contains(parts::AND);
+        let is_misread = |columns: &TraceColumns| {
+            TraceColumns::from(&frozen::TraceColumns::from(columns)) != *columns
+        };
+        let time = match &trace.format {
+            TraceFormat::Csv(columns) if columns.time_unit.is_none() && is_misread(columns) => {
+                columns.time.clone()
+            }
+            _ => None,
+        };
+        (time.is_some() || trace.files.len() > 1 && trace.files.iter().any(has_and)).then(|| Self {
+            phase: index,
+            files: trace.files.clone(),
+            time,
+        })
+    }
+
+    /// A name that a program has changed since stays as it is.
+    fn restore(self, phases: &mut [Phase]) -> Option<()> {
+        let trace = phases
+            .get_mut(self.phase)?
+            .load_mut()?
+            .recorded
+            .as_deref_mut()?;
+        if parts::joined(&trace.files) == parts::joined(&self.files) {
+            trace.files = self.files;
+        }
+        if let TraceFormat::Csv(columns) = &mut trace.format
+            && self.time.is_some()
+            && let frozen::TraceColumns {
+                time,
+                time_unit: None,
+                ..
+            } = (&*columns).into()
+            && time == self.time
+        {
+            (columns.time, columns.time_unit) = (time, None);
+        }
+        Some(())
+    }
+}
+
+impl From<&Plan> for frozen::Plan {
+    fn from(plan: &Plan) -> Self {
+        let mut stored = stored_single(plan);
+        stored.notes.extend(
+            plan.compared
+                .iter()
+                .flat_map(|compared| compared::notes(plan, compared)),
+        );
+        stored
+    }
+}
+
+impl From<&frozen::Plan> for Plan {
+    fn from(stored: &frozen::Plan) -> Self {
+        let mut stored = stored.clone();
+        // The plan of a recording can be run again.
+        notes::take(&mut stored.notes, super::recording::SERVER);
+        let compared = compared::take_from(&mut stored).map(Arc::new);
+        Self {
+            compared,
+            ..single(stored)
+        }
+    }
+}
+
+/// The stored form of a plan without its compared plans.
+fn stored_single(plan: &Plan) -> frozen::Plan {
+    #[rustfmt::skip]
+    let Plan {
+        name, question, seed, target, nominal_rate, timeouts, threads, client, application, directives, capacity, capacity_tolerance,
+        keys, values, settle, phases, events, read_back, survival, variants, repeat, expect,
+        rate_source, servers, allows_evict, allows_overwrite, is_on_replica, chosen_prefix, clean_up, scaling, key_traffic,
+        existing_keys, value_options, has_traces_with_replies, key_statistics, survival_csv, answer, ignored_settings, warnings,
+        unknown_settings, found_keys: _, compared: _,
+    } = plan.clone();
+    let later = Later {
+        traces: (phases.iter().enumerate())
+            .filter_map(|(index, phase)| ExactTrace::if_needed(index, phase))
+            .collect(),
+    };
+    let of_phases = notes::OfPhases::of(&phases);
+    let rate = |source| (rate_source == source).then(|| notes::NOMINAL_RATE.to_owned());
+    let is_hashed = value_options.files.iter().any(|file| file.xxh128.is_some());
+    let options = (value_options != ValueOptions::default())
+        .then(|| json_note("values.options", &value_options));
+    let deployment = Deployment {
+        servers,
+        ..Deployment::default()
+    };
+    let mut notes = ignored_settings;
+    notes.extend(
+        (deployment.servers != Servers::Plain).then(|| json_note("deployment", &deployment)),
+    );
+    notes.extend(rate(RateSource::Workload));
+    notes.extend(key_traffic.map(|traffic| json_note("traffic", &traffic)));
+    notes.extend(rate(RateSource::KeyTraffic));
+    notes.extend(of_phases.commands);
+    notes.extend((clean_up != CleanUp::Always).then(|| word_note("clean_up", clean_up)));
+    notes.extend(options.clone().filter(|_| !is_hashed));
+    notes.extend(existing_keys.map(|keys| json_note("keys.existing", &keys)));
+    notes.extend(allows_evict.then(|| notes::EVICT.to_owned()));
+    notes.extend(allows_overwrite.then(|| note("allow", "overwrite")));
+    notes.extend(of_phases.searches);
+    notes.extend((!chosen_prefix.is_empty()).then(|| note("key_prefix", &chosen_prefix)));
+    notes.extend(scaling.map(|scaling| json_note("capacity.keys", &scaling.keys)));
+    notes.extend(scaling.map(|scaling| json_note("capacity.up_to", &scaling.up_to_bytes)));
+    notes.extend(of_phases.marks);
+    notes.extend(answer.iter().map(|(text, _)| note("answer", text)));
+    notes.extend((!key_statistics).then(|| note("key_statistics", "false")));
+    notes.extend(
+        (survival_csv != SurvivalCsv::Plain).then(|| word_note("survival.csv", survival_csv)),
+    );
+    notes.extend(warnings);
+    notes.extend(is_on_replica.then(|| note("target", "a replica")));
+    notes.extend(options.filter(|_| is_hashed));
+    notes.extend(has_traces_with_replies.then(|| note("file", "traces with replies")));
+    notes.extend(unknown_settings.into_iter().chain(later.note()));
+    let events = events
+        .into_iter()
+        .map(|Event { phase, at, deed }| frozen::Event {
+            phase,
+            at,
+            deed: (&deed).into(),
+        });
+    #[rustfmt::skip]
+    let converted = frozen::Plan {
+        name, question, seed, nominal_rate, timeouts, threads, client, application, directives, capacity, capacity_tolerance, keys,
+        values, settle, read_back, survival, variants, repeat, notes,
+        target: (&target).into(),
+        phases: phases.iter().map(Into::into).collect(),
+        events: events.collect(),
+        expect: expect.iter().map(Into::into).collect(),
+    };
+    converted
+}
+
+/// The plan of a stored one without notes about compared plans.
+fn single(stored: frozen::Plan) -> Plan {
+    #[rustfmt::skip]
+    let frozen::Plan {
+        name, question, seed, target, nominal_rate, timeouts, threads, client, application, directives, capacity, capacity_tolerance,
+        keys, values, settle, phases, events, read_back, survival, variants, repeat, expect, mut notes,
+    } = stored;
+    let Later { traces } = Later::take(&mut notes);
+    let events = events
+        .into_iter()
+        .map(|frozen::Event { phase, at, deed }| Event {
+            phase,
+            at,
+            deed: (&deed).into(),
+        });
+    #[rustfmt::skip]
+    let mut plan = Plan {
+        name, question, seed, nominal_rate, timeouts, threads, client, application, directives, capacity, capacity_tolerance, keys,
+        values, settle, read_back, survival, variants, repeat,
+        target: (&target).into(),
+        phases: phases.iter().map(Into::into).collect(),
+        events: events.collect(),
+        // The notes say where these differ.
+        rate_source: RateSource::Assumed, servers: Servers::Plain, allows_evict: false, allows_overwrite: false, is_on_replica: false,
+        chosen_prefix: String::new(), clean_up: CleanUp::Always, scaling: None, key_traffic: None, existing_keys: None,
+        found_keys: None, value_options: ValueOptions::default(), has_traces_with_replies: false, key_statistics: true,
+        survival_csv: SurvivalCsv::Plain, answer: Vec::new(), compared: None, ignored_settings: Vec::new(), warnings: Vec::new(),
+        unknown_settings: Vec::new(), expect: Vec::new(),
+    };
+    for trace in traces {
+        trace.restore(&mut plan.phases);
+    }
+    notes::read(&notes, &mut plan);
+    plan.expect = expect.iter().map(|one| one.in_plan(&plan)).collect();
+    plan
+}
+
+impl From<&Phase> for frozen::Phase {
+    fn from(phase: &Phase) -> Self {
+        let action = match &phase.action {
+            Action::Load(load) => frozen::Action::Load(load.into()),
+            Action::Pause(length) => frozen::Action::Pause(*length),
+        };
+        Self {
+            name: phase.name.clone(),
+            beside: phase.beside,
+            action,
+        }
+    }
+}
+
+impl From<&frozen::Phase> for Phase {
+    fn from(stored: &frozen::Phase) -> Self {
+        let action = match &stored.action {
+            frozen::Action::Load(load) => Action::Load(load.into()),
+            frozen::Action::Pause(length) => Action::Pause(*length),
+        };
+        Self::new(stored.name.clone(), stored.beside, action)
+    }
+}
+
+impl Serialize for Plan {
+    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        frozen::Plan::from(self).serialize(serializer)
+    }
+}
+
+impl JsonSchema for Plan {
+    fn schema_name() -> Cow<'static, str> {
+        frozen::Plan::schema_name()
+    }
+
+    fn json_schema(generator: &mut schemars::SchemaGenerator) -> schemars::Schema {
+        frozen::Plan::json_schema(generator)
+    }
+}

@@ -1,0 +1,180 @@
+//! Converts a recording to and from the form of `recording.json`.
+
+use std::borrow::Cow;
+
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
+use super::entries;
+use super::plan::{frozen, notes};
+use super::warnings::{self, Doubt};
+use crate::model::recording::provenance::Provenance;
+use crate::model::recording::records::{
+    Machine, MergedRecord, Outcome, PartRecord, PhaseRecord, Recording, Server, VariantRecord,
+    Verdict,
+};
+use crate::model::recording::warning::Warning;
+
+/// The key of the notes with the server of each compared target.
+pub(super) const SERVER: &str = "compare.server";
+
+/// The results of a run.
+#[derive(Serialize, Deserialize, JsonSchema)]
+#[schemars(rename = "Recording")]
+pub(crate) struct StoredRecording<'a> {
+    /// The version of the data model: `cachebench.recording/1`.
+    pub(crate) schema: String,
+    /// The version of cachebench that wrote the recording.
+    pub(crate) cachebench: String,
+    /// When the run started (RFC 3339, UTC).
+    pub(crate) started_at: String,
+    /// The command line of the run, without passwords.
+    pub(crate) command: Vec<String>,
+    /// How the run ended.
+    pub(crate) outcome: Outcome,
+    /// The workload, including all default values.
+    pub(crate) plan: frozen::Plan,
+    /// The server under test.
+    pub(crate) server: Server,
+    /// The machine that ran the load generator.
+    pub(crate) machine: Machine,
+    /// The parts of a run that several processes have run together; empty if one process ran it alone.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub(crate) parts: Vec<PartRecord>,
+    /// The recordings that `cachebench merge` has added up to this one; empty for the recording of a run.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub(crate) merged: Vec<MergedRecord>,
+    /// The results of each variant, in the order of the plan.
+    #[serde(rename = "cells")]
+    pub(crate) variants: Cow<'a, [VariantRecord]>,
+    /// The results of the workload's expectations, one per expectation and variant.
+    pub(crate) expectations: Vec<Verdict>,
+    /// Warnings that limit how far the results can be trusted, each with advice.
+    pub(crate) warnings: Vec<String>,
+    /// The metrics that each warning concerns. A warning without an entry here concerns all metrics.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub(crate) doubts: Vec<Doubt>,
+    /// The kind and the places of each warning, in the order of `warnings`; absent in recordings of earlier releases.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub(crate) warning_details: Vec<Warning>,
+}
+
+/// The results of a run.
+#[derive(Serialize, JsonSchema)]
+#[schemars(rename = "Recording")]
+pub(crate) struct RecordingFile<'a> {
+    #[serde(flatten)]
+    pub(crate) recording: StoredRecording<'a>,
+    #[serde(flatten)]
+    pub(crate) provenance: &'a Provenance,
+}
+
+/// Returns the JSON Schema (draft 7) of `recording.json`.
+#[must_use]
+pub fn schema() -> schemars::Schema {
+    schemars::generate::SchemaSettings::draft07()
+        .into_generator()
+        .into_root_schema_for::<RecordingFile<'_>>()
+}
+
+fn phases(variants: &mut [VariantRecord]) -> impl Iterator<Item = &mut PhaseRecord> {
+    let repetitions = variants.iter_mut().flat_map(|one| &mut one.repetitions);
+    repetitions.flat_map(|one| &mut one.phases)
+}
+
+impl<'a> StoredRecording<'a> {
+    /// The form with which a file is written.
+    pub(super) fn with_entries(recording: &'a Recording) -> Self {
+        let mut stored = Self::from(recording);
+        // The survival of keys can take hundreds of megabytes, so the variants are copied only if they must change.
+        let mut repetitions = recording.variants.iter().flat_map(|one| &one.repetitions);
+        if repetitions.any(|one| one.phases.iter().any(entries::has_any)) {
+            phases(stored.variants.to_mut()).for_each(entries::put_all);
+        }
+        stored
+    }
+}
+
+impl<'a> From<&'a Recording> for StoredRecording<'a> {
+    fn from(recording: &'a Recording) -> Self {
+        #[rustfmt::skip]
+        let Recording {
+            schema, cachebench, started_at, command, outcome, plan, server, servers, machine, parts, merged, variants, expectations,
+            warnings,
+        } = recording;
+        let mut plan = frozen::Plan::from(plan);
+        plan.notes.extend(
+            servers
+                .iter()
+                .map(|server| notes::json_note(SERVER, server)),
+        );
+        let without_concerns = |one: &Warning| Warning {
+            concerns: Vec::new(),
+            ..one.clone()
+        };
+        Self {
+            schema: schema.clone(),
+            cachebench: cachebench.clone(),
+            started_at: started_at.clone(),
+            command: command.clone(),
+            outcome: outcome.clone(),
+            server: server.clone(),
+            machine: machine.clone(),
+            parts: parts.clone(),
+            merged: merged.clone(),
+            expectations: expectations.clone(),
+            plan,
+            variants: Cow::Borrowed(variants),
+            warnings: recording.warning_sentences(),
+            doubts: warnings::doubts(warnings),
+            warning_details: warnings.iter().map(without_concerns).collect(),
+        }
+    }
+}
+
+impl From<StoredRecording<'_>> for Recording {
+    fn from(stored: StoredRecording<'_>) -> Self {
+        #[rustfmt::skip]
+        let StoredRecording {
+            schema, cachebench, started_at, command, outcome, mut plan, server, machine, parts, merged, variants, expectations, warnings,
+            doubts, warning_details,
+        } = stored;
+        let mut variants = variants.into_owned();
+        phases(&mut variants).for_each(entries::take_all);
+        let servers = notes::take(&mut plan.notes, SERVER);
+        let labels: Vec<&str> = variants.iter().map(|one| one.label.as_str()).collect();
+        Self {
+            plan: (&plan).into(),
+            servers: servers
+                .iter()
+                .map_while(|json| serde_json::from_str(json).ok())
+                .collect(),
+            warnings: warnings::read(&warnings, &doubts, warning_details, &labels),
+            schema,
+            cachebench,
+            started_at,
+            command,
+            outcome,
+            server,
+            machine,
+            parts,
+            merged,
+            variants,
+            expectations,
+        }
+    }
+}
+
+#[cfg(test)]
+impl Serialize for Recording {
+    fn serialize<S: serde::Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        StoredRecording::with_entries(self).serialize(serializer)
+    }
+}
+
+#[cfg(test)]
+impl<'de> Deserialize<'de> for Recording {
+    fn deserialize<D: serde::Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+        StoredRecording::deserialize(deserializer).map(Self::from)
+    }
+}
