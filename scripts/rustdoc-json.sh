@@ -8,4 +8,5 @@ for argument in "$@"; do
     if [ "$argument" != --test ]; then arguments+=("$argument"); fi
 done
 # The JSON output is unstable, and the variable allows it with a stable compiler.
-RUSTC_BOOTSTRAP=1 exec rustdoc "${arguments[@]}" -Z unstable-options --output-format json --document-hidden-items --out-dir "$CACHEBENCH_INTERFACE"
+RUSTC_BOOTSTRAP=1 exec rustdoc "${arguments[@]}" -Z unstable-options --output-format json --document-hidden-items --cap-lints allow \
+    --out-dir "$CACHEBENCH_INTERFACE"

@@ -4,7 +4,7 @@ use std::path::{Path, PathBuf};
 
 use super::terminal;
 use super::workload_source::{is_named_like_a_trace, is_workload};
-use crate::model::plan::{Action, Plan, RecordedTrace, Speed, TimeNotation, TraceFormat};
+use crate::model::plan::{Plan, RecordedTrace, Speed, TimeNotation, TraceFormat};
 use crate::requests::trace::recognize;
 use crate::requests::trace::replayed::is_of_a_cache;
 use crate::requests::traces;
@@ -65,14 +65,16 @@ pub(super) struct TraceSource {
 impl TraceSource {
     /// Lets the phases of `plan` replay this trace.
     pub(super) fn replayed_by(&self, mut plan: Plan) -> Plan {
-        for phase in &mut plan.phases {
-            if let Action::Load(load) = &mut phase.action
-                && let Some(recorded) = &mut load.recorded
-            {
-                recorded.files.clone_from(&self.files);
-                recorded.format = self.format.clone();
+        plan.change_all(|own| {
+            let traces = own
+                .phases
+                .iter_mut()
+                .filter_map(|phase| phase.load_mut()?.recorded.as_mut());
+            for trace in traces {
+                trace.files.clone_from(&self.files);
+                trace.format = self.format.clone();
             }
-        }
+        });
         plan
     }
 }

@@ -313,10 +313,14 @@ fn modules_of_the_server_depend_only_on_earlier_ones() {
 }
 
 #[test]
-fn a_forbidden_dependency_is_found_in_any_notation() {
+fn a_forbidden_dependency_of_the_server_is_found() {
     let in_server = |path: &str, text: &str| forbidden_uses(&sample(path, text), SERVER).len();
     assert_eq!(in_server("command::string", "use crate::net::Socket;"), 1);
     assert_eq!(in_server("command::string", "use crate::keyspace::Db;"), 0);
+}
+
+#[test]
+fn a_forbidden_dependency_is_found_in_any_notation() {
     let count = |path: &str, text: &str| forbidden_uses(&sample(path, text), ROOT).len();
     assert_eq!(
         count("load::loadgen::worker", "use crate::output::report;"),

@@ -14,7 +14,7 @@ fn readers() -> String {
         .filter(|module| module.path != "config::directives");
     let starter = modules_of("src")
         .into_iter()
-        .filter(|module| module.path == "cli::serve");
+        .filter(|module| module.path == "command_line::serve");
     let texts = server.chain(starter).map(|module| {
         let tests = module.text.find("#[cfg(test)]\nmod tests");
         module.text[..tests.unwrap_or(module.text.len())].to_owned()

@@ -27,7 +27,7 @@ pub(crate) fn modules_of(folder: &str) -> Vec<Module> {
             file,
         })
         .collect();
-    modules.retain(|module| !module.path.ends_with("tests") && module.path != "old_paths");
+    modules.retain(|module| !module.path.ends_with("tests") && !module.path.ends_with("old_paths"));
     assert!(
         !modules.is_empty(),
         "{} has no source files",

@@ -289,7 +289,14 @@ fn turn(measured: Measured, active_ns: u64) -> SliceResult {
 async fn side(job: &Job<'_>) -> Result<State, LoadError> {
     let connections = connect_all(job, job.traffic.load.clients.max(1) as usize).await?;
     let began_ns = nanoseconds(job.origin.elapsed());
-    let mut side = State::new(job, connections, KeyHistory::default(), began_ns, 0)?;
+    let mut side = State::new(
+        job,
+        job.traffic.source(0),
+        connections,
+        KeyHistory::default(),
+        began_ns,
+        0,
+    )?;
     side.engine.closing = true;
     Ok(side)
 }

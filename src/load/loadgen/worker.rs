@@ -126,6 +126,8 @@ pub(super) fn work(
         .build_local(LocalOptions::default())?;
     runtime.block_on(async {
         let connections = connect(job, line).await?;
+        // Its tables can take long to build, which must not delay the first requests.
+        let source = job.traffic.source(line.worker);
         let reconnects = job.traffic.load.options.reconnect_every.is_some();
         line.tell(Message::Ready);
         // Waiting for the start may block the thread, because the runtime has no active tasks yet.
@@ -133,7 +135,14 @@ pub(super) fn work(
         let before = ThreadUsage::now();
         socket_counters::start(reconnects);
         let shared = Rc::new(Shared {
-            state: RefCell::new(State::new(job, connections, known, began_ns, line.worker)?),
+            state: RefCell::new(State::new(
+                job,
+                source,
+                connections,
+                known,
+                began_ns,
+                line.worker,
+            )?),
             done: Notify::new(),
             room: Notify::new(),
         });

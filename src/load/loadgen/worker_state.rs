@@ -18,6 +18,7 @@ use super::schedule::nanoseconds;
 use super::socket_counters;
 use super::value_bytes::ValueBytes;
 use super::worker::WorkerResult;
+use crate::requests::phase::phase_traffic::Source;
 
 /// Size in bytes of the buffer for received data, which all connections of a worker share.
 const INPUT_BYTES: usize = 256 * 1024;
@@ -58,6 +59,7 @@ pub(super) enum Closed {
 impl State {
     pub(super) fn new(
         job: &Job<'_>,
+        source: Source,
         connections: Vec<Connection>,
         mut known: KeyHistory,
         began_ns: u64,
@@ -83,7 +85,7 @@ impl State {
         let engine = Engine {
             reads_contents: verifies || publisher.is_some(),
             publisher,
-            source: job.traffic.source(number),
+            source,
             schedule,
             time: job.time_teller(),
             tally,

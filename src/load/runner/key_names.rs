@@ -44,6 +44,11 @@ fn of_templates(
     load: &Load,
     tell: &mut dyn FnMut(&[u8]) -> ControlFlow<()>,
 ) -> ControlFlow<()> {
+    // The commands are asked for one by one, and not in the order of a cycle.
+    let load = &Load {
+        cycle: None,
+        ..load.clone()
+    };
     let mut commands = RegeneratedCommands::new(&PhaseTraffic::of(plan, load, 0, 0, 1));
     let writes = |(_, operation): &(usize, &Operation)| !operation.only_reads();
     for (index, operation) in load.operations.iter().enumerate().filter(writes) {

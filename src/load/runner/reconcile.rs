@@ -126,31 +126,24 @@ fn settle(
     let unexplained = gone.saturating_sub(account.explained());
     let (count, all) = (format::count(unexplained), format::count(gone));
     if let Some(incident) = account.incident {
-        let warning = doubt(
-            Kind::Incident,
-            match unexplained {
-                0 => format!(
-                    "{incident}, which may have cost hits and keys. Run the workload again when nobody else changes the server"
-                ),
-                _ => format!("{incident}, and {all} written keys are gone. {AGAIN}"),
-            },
-        );
-        return Some(Warning {
-            subject: incident.to_string(),
-            ..warning?
-        });
+        let text = match unexplained {
+            0 => format!(
+                "{incident}, which may have cost hits and keys. Run the workload again when nobody else changes the server"
+            ),
+            _ => format!("{incident}, and {all} written keys are gone. {AGAIN}"),
+        };
+        let subject = incident.to_string();
+        return doubt(Kind::Incident, text).map(|one| Warning { subject, ..one });
     }
     // Servers update some counters a little later than they remove the keys.
     if unexplained as f64 <= OFF * gone as f64 {
         return None;
     }
     if account.foreign_deletions > 0 {
-        return doubt(
-            Kind::ForeignDeletions,
-            format!(
-                "other clients sent commands that delete keys, and {count} written keys are gone that were neither evicted nor expired. {AGAIN}"
-            ),
+        let text = format!(
+            "other clients sent commands that delete keys, and {count} written keys are gone that were neither evicted nor expired. {AGAIN}"
         );
+        return doubt(Kind::ForeignDeletions, text);
     }
     let mut phases = repetition.phases.iter();
     let is_undisturbed = phases.all(|phase| phase.errors.is_empty() && phase.reconnects == 0);
@@ -184,13 +177,11 @@ fn settle(
              service, unless another client has deleted the keys"
         )));
     }
-    doubt(
-        Kind::LostKeys,
-        format!(
-            "the server's counts of evicted and expired keys are too low, or it has lost keys in another way: they do not explain {count} of \
+    let text = format!(
+        "the server's counts of evicted and expired keys are too low, or it has lost keys in another way: they do not explain {count} of \
          the {all} written keys that are gone. Look for a failover or an error in its log"
-        ),
-    )
+    );
+    doubt(Kind::LostKeys, text)
 }
 
 #[cfg(test)]

@@ -542,11 +542,9 @@ impl Run<'_> {
         let replays = jobs.iter().map(replaying).collect::<Result<Vec<_>, _>>()?;
         (replays.iter().flatten()).for_each(|replay| replay.share(&state.databases));
         let mut untimed = read_traces(&mut jobs, &replays, self.plan.nominal_rate);
-        let (is_first, data) = (
-            self.is_first(),
-            OwnData::of(self.plan).map_err(LoadError::Trace)?,
-        );
+        let data = OwnData::of(self.plan).map_err(LoadError::Trace)?;
         jobs.iter_mut().for_each(|job| job.data.clone_from(&data));
+        let is_first = self.is_first();
         let publishes = phases.iter().any(Phase::publishes);
         let parts = self.parts.as_deref_mut().filter(|_| publishes);
         let place = (self.begun, index);

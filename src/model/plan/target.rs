@@ -1,6 +1,6 @@
 //! The server that a workload drives: embedded, started from a program, or at an address that the user gives.
 
-use super::Deployment;
+use super::deployment::Deployment;
 use std::fmt;
 use std::path::PathBuf;
 

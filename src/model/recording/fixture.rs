@@ -11,6 +11,8 @@ use super::packed_columns::{pack_bits, pack_numbers};
 use super::records::*;
 use crate::model::plan::Side;
 use crate::model::plan::*;
+#[cfg(test)]
+use crate::requests::workload::parse;
 
 /// A random number generator with a fixed sequence (Knuth's MMIX constants), so that plots in tests never change.
 pub(crate) struct Dice(u64);
@@ -501,7 +503,7 @@ fn flood_plan(variants: &[VariantRecord]) -> Plan {
             .collect(),
         repeat: 3,
         expect: flood_expectations(),
-        ..crate::requests::workload::parse("{ keys: { count: 1 }, phases: [ save: {} ] }").unwrap()
+        ..parse("{ keys: { count: 1 }, phases: [ save: {} ] }").unwrap()
     }
 }
 

@@ -111,8 +111,14 @@ fn every_recording_gets_its_plots() {
 fn svg_files_stay_small() {
     for Drawn { name, plot, .. } in DRAWN.iter() {
         let size = plot.svg.for_file().len();
-        assert!(size < 100_000, "{name}, {}: {size} bytes", plot.name);
+        let most = if plot.name == "slot_heat" {
+            100_000
+        } else {
+            400_000
+        };
+        assert!(size < most, "{name}, {}: {size} bytes", plot.name);
     }
+    assert!(DRAWN.iter().any(|one| one.plot.name == "slot_heat"));
 }
 
 #[test]

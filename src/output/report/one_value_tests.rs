@@ -2,6 +2,7 @@
 //! recording has three very unequal repetitions, so that means, maxima and merged histograms all differ.
 
 use std::collections::BTreeMap;
+use std::time::Duration;
 
 use hdrhistogram::Histogram;
 use serde_json::Value;
@@ -13,6 +14,7 @@ use super::trend::{Question, TrendFigures};
 use crate::model::plan::metric::{AnyMetric, Part, PhaseMeasure, RunMeasure};
 use crate::model::plan::{Comparison, Expectation, Plan, Side};
 use crate::model::recording::application::{ApplicationRecord, CacheMemory};
+use crate::model::recording::counts::{Bytes, Lag, Portion, Transactions};
 use crate::model::recording::fixture;
 use crate::model::recording::records::*;
 use crate::requests::workload::objectives::{any_metric, objective};
@@ -62,34 +64,35 @@ fn application(k: u64) -> ApplicationRecord {
 
 fn times_by_name(k: u64) -> BTreeMap<String, Latency> {
     let gets = recorded(latencies(k).map(|ns| ns / 2));
-    [
-        ("get".to_owned(), gets),
-        (
-            "(connect)".to_owned(),
-            recorded(latencies(k).map(|ns| 3 * ns)),
-        ),
-        (
-            "(tls handshake)".to_owned(),
-            recorded(latencies(k).map(|ns| 2 * ns)),
-        ),
-    ]
-    .into()
+    [("get".to_owned(), gets)].into()
 }
 
-fn reads_by_space(k: u64) -> BTreeMap<String, Reads> {
-    let entries = [
-        ("users", k, 3),
-        ("(log)", 3, 1),
-        ("(bytes)", 700 * k, 900 * k),
-        ("(value bytes)", 80, 20),
-        ("(transactions)", 50 * k, 5 * k),
-        ("(fields)", 0, 11 * k),
-        ("(moved keys)", k, 10 - k),
-        ("(replica lag in microseconds)", 1000 * k, 5000 * k),
-    ];
-    entries
-        .map(|(name, hits, misses)| (name.to_owned(), Reads { hits, misses }))
-        .into()
+fn counts(k: u64) -> PhaseRecord {
+    PhaseRecord {
+        reads_by_space: [("users".to_owned(), Reads { hits: k, misses: 3 })].into(),
+        connect: Some(recorded(latencies(k).map(|ns| 3 * ns))),
+        tls_handshake: Some(recorded(latencies(k).map(|ns| 2 * ns))),
+        left_out: Some(Portion { some: 1, all: 4 }),
+        bytes: Some(Bytes {
+            sent: 700 * k,
+            received: 900 * k,
+        }),
+        value_bytes: Some(Reads {
+            hits: 80,
+            misses: 20,
+        }),
+        transactions: Some(Transactions {
+            count: 50 * k,
+            aborts: 5 * k,
+        }),
+        missing_fields: 11 * k,
+        moved_keys: Some(Portion { some: k, all: 10 }),
+        replica_lag: Some(Lag::new(
+            Duration::from_millis(k),
+            Duration::from_millis(5 * k),
+        )),
+        ..PhaseRecord::default()
+    }
 }
 
 fn phase(k: u64) -> PhaseRecord {
@@ -114,7 +117,6 @@ fn phase(k: u64) -> PhaseRecord {
         due: 1001 * k + 2,
         hits: 100 * k,
         misses: 100,
-        reads_by_space: reads_by_space(k),
         verified: Some(Verified {
             values: 90,
             corrupt: 4 * k,
@@ -145,7 +147,7 @@ fn phase(k: u64) -> PhaseRecord {
             }),
             left_out: None,
         }),
-        ..PhaseRecord::default()
+        ..counts(k)
     }
 }
 

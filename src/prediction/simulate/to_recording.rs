@@ -35,7 +35,7 @@ pub(super) fn recording(
     let mut plan = look.add_to(plan.clone());
     warnings.extend(left_out(&plan));
     warnings.extend(rejected(&plan, phases));
-    plan.expect.retain(|one| !is_about_speed(one));
+    plan.change_all(|own| own.expect.retain(|one| !is_about_speed(one)));
     let variants = plan.variants.iter().zip(settings).enumerate();
     let variants = variants.map(|(index, (variant, setting))| VariantRecord {
         label: variant.label.clone(),

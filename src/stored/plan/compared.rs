@@ -12,6 +12,7 @@ use serde_json::Value;
 
 use super::notes::{json_note, note, take};
 use super::{frozen, patch, single, stored_single};
+use crate::model::limits;
 use crate::model::plan::Plan;
 use crate::model::plan::compared::{Compared, Matrix};
 
@@ -101,6 +102,7 @@ pub(super) fn take_from(stored: &mut frozen::Plan) -> Option<Compared> {
     let mut base = stored.clone();
     let [dimensions, positions, changes] =
         [DIMENSION, POSITION, CHANGES].map(|key| take(&mut base.notes, key));
+    (changes.len() <= limits::VARIANTS).then_some(())?;
     let matrix = Matrix {
         dimensions: all(&dimensions)?,
         positions: all(&positions)?,

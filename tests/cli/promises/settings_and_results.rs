@@ -116,8 +116,11 @@ fn a_change_that_a_program_makes_reaches_every_compared_plan() {
 #[test]
 fn compared_servers_get_their_passwords_although_no_note_has_them() {
     let secrets = ["first-secret", "second-secret"];
-    let servers =
-        secrets.map(|secret| Server::start(Kind::Cachebench, &["--requirepass", secret]).unwrap());
+    let servers = secrets.map(|secret| {
+        let server = Server::start(Kind::Cachebench, &[]).unwrap();
+        server.ask::<()>(&format!("CONFIG SET requirepass {secret}"));
+        server
+    });
     let [first, second] = [0, 1].map(|index| {
         format!(
             "redis://:{}@127.0.0.1:{}",

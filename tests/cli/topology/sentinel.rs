@@ -219,10 +219,7 @@ fn reads_go_to_the_replica_of_a_master() {
     let place = Place::with(
         "keys: { count: 50 }\nphases: [ save: {}, read: { count: 300, read_from: replicas } ]",
     );
-    ask::<()>(
-        &master,
-        "CONFIG SET slowlog-log-slower-than 0 slowlog-max-len 100000",
-    );
+    master.ask::<()>("CONFIG SET slowlog-log-slower-than 0 slowlog-max-len 100000");
     assert_eq!(
         metrics(&place, &format!("--target {}", master.url()))("read.errors"),
         0.0

@@ -249,6 +249,6 @@ pub(in crate::command_line) fn run(arguments: &Arguments) -> anyhow::Result<Exit
             return Ok(exit);
         }
         is_first = false;
-        plan.seed = plan.seed.wrapping_add(1);
+        plan.change_all(|own| own.seed = own.seed.wrapping_add(1));
     }
 }

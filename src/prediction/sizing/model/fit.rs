@@ -130,11 +130,7 @@ struct Part {
 }
 
 /// Fits all `patterns` together in this number of `steps`.
-pub(in crate::prediction::sizing) fn fit(
-    patterns: &[Observed],
-    server: Option<&Server>,
-    steps: usize,
-) -> Fit {
+pub(crate) fn fit(patterns: &[Observed], server: Option<&Server>, steps: usize) -> Fit {
     let mut random = Random::seed_from_u64(SEED);
     let figures = server.map_or(&[][..], |server| &server.figures);
     let trust = if server.is_some_and(|server| server.is_measured) {

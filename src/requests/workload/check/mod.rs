@@ -66,7 +66,10 @@ pub(super) fn check(workload: &Workload, cx: &Context<'_>) -> Plan {
     let prefix = existing_keys::prefix(target::key_prefix(&target, &name, workload, cx), workload);
     let (capacity, capacity_tolerance) = target::capacity(&workload.capacity, cx);
     let survival = survival::survival(&workload.survival, &keys, cx);
-    let is_external = target.is_external();
+    let (own_servers, clean_up) = match target.is_external() {
+        true => (Servers::Plain, workload.clean_up.value()),
+        false => (servers.clone(), CleanUp::Always),
+    };
     let mut plan = Plan {
         question: workload.question.value(),
         seed: workload.seed.value().0,
@@ -91,20 +94,12 @@ pub(super) fn check(workload: &Workload, cx: &Context<'_>) -> Plan {
         repeat: workload.repeat.value().0 as u32,
         expect: Vec::new(),
         rate_source: RateSource::Assumed,
-        servers: if is_external {
-            Servers::Plain
-        } else {
-            servers.clone()
-        },
+        servers: own_servers,
         allows_evict: false,
         allows_overwrite: false,
         is_on_replica: false,
         chosen_prefix: workload.key_prefix.value(),
-        clean_up: if is_external {
-            workload.clean_up.value()
-        } else {
-            CleanUp::Always
-        },
+        clean_up,
         scaling: None,
         key_traffic: None,
         existing_keys: None,
@@ -119,18 +114,20 @@ pub(super) fn check(workload: &Workload, cx: &Context<'_>) -> Plan {
         warnings: Vec::new(),
         unknown_settings: Vec::new(),
     };
-    deployment::check(&mut plan, &servers, workload, cx);
-    target::set_nominal_rate(&mut plan, workload);
-    traffic.keep(&mut plan);
-    complete(&mut plan, workload, cx);
-    traffic.check(&plan, cx);
-    check_against_target(&mut plan, workload, cx);
-    plan.ignored_settings = cx.warnings.take();
+    complete(&mut plan, (&servers, &mut traffic), workload, cx);
     plan
 }
 
 /// Adds the settings whose checks need the rest of the plan.
-fn complete(plan: &mut Plan, workload: &Workload, cx: &Context<'_>) {
+fn complete(
+    plan: &mut Plan,
+    (servers, traffic): (&Servers, &mut traffic::Described),
+    workload: &Workload,
+    cx: &Context<'_>,
+) {
+    deployment::check(plan, servers, workload, cx);
+    target::set_nominal_rate(plan, workload);
+    traffic.keep(plan);
     cycle::keep(plan, workload, cx);
     value_options::keep(plan, workload, cx);
     existing_keys::keep(plan, workload, cx);
@@ -146,6 +143,9 @@ fn complete(plan: &mut Plan, workload: &Workload, cx: &Context<'_>) {
     survival::check_key_count(plan, workload, cx);
     read_back::decide(plan, workload, cx);
     application::check(plan, workload, cx);
+    traffic.check(plan, cx);
+    check_against_target(plan, workload, cx);
+    plan.ignored_settings = cx.warnings.take();
 }
 
 /// Reports the settings of a complete plan that do not fit its target or each other.
