@@ -118,7 +118,7 @@ fn join(plan: &Plan, written: Matrix, mut parts: Vec<(usize, Recording)>) -> Opt
             "`{name}` has no effect on a simulation, which has no connections; to compare its values, use `cachebench run`"
         ).into());
     }
-    whole.plan = Plan::of_matrix(matrix, plans)?;
+    whole.plan = Plan::of_matrix(matrix, plans)?.masked();
     Some(whole)
 }
 

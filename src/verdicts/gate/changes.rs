@@ -132,7 +132,8 @@ fn has_other_trace(baseline: &Recording, candidate: &Recording, phase: usize) ->
         return false;
     };
     if before.content.is_some() && now.content.is_some() {
-        return before.content != now.content || before.format != now.format;
+        return before.content != now.content
+            || before.format.as_stored() != now.format.as_stored();
     }
     // A simulation has no checksum of its trace, so the number of requests has to tell.
     let requests = |recording: &Recording, variant: usize| {

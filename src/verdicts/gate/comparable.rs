@@ -272,6 +272,7 @@ fn with_traces_as_in(mut plan: Plan, beside: &Plan) -> Plan {
             && let Some(recorded) = load.recorded.as_deref_mut()
         {
             recorded.prefix.clear();
+            recorded.format = recorded.format.as_stored();
             if other.is_some() && recorded.content.is_some() {
                 recorded.files.clear();
             } else {

@@ -17,7 +17,7 @@ use serde_json::Value;
 use super::stored_files::must_have_the_values_of;
 use super::{of_release, text_of_release};
 use crate::common::{Kind, Server};
-use crate::tool::{Ending, cachebench};
+use crate::tool::{Ending, Place, cachebench};
 
 /// The path of each workload with its stored plan.
 fn plans() -> Vec<(String, String)> {
@@ -216,5 +216,30 @@ fn merged_recordings_have_the_mean_and_the_longest_lag_of_the_replicas() {
     assert_eq!(
         serde_json::to_value(whole).unwrap().pointer(LAG),
         Some(&serde_json::json!({ "hits": 300, "misses": 900 }))
+    );
+}
+
+#[test]
+fn a_simulation_of_compared_servers_stores_nothing_about_their_passwords() {
+    let place = Place::with(
+        "keys: { count: 20 }\nphases: [ save: {}, read: {} ]\ncompare: { target: ['redis://:S3cretPw@127.0.0.1:1', embedded] }",
+    );
+    place.must_end(0, "simulate workload.yaml --capacity 10 --out out");
+    let text = place.text("out/recording.json");
+    assert!(
+        text.contains("compare.changes")
+            && !text.contains("compare.password")
+            && !text.contains("S3cretPw")
+    );
+}
+
+#[test]
+fn a_column_with_a_unit_in_its_name_is_that_of_an_earlier_release() {
+    let plan = parse("phases: [ replay: { file: t.csv, format: csv, columns: { key: key, time: time (in days) } } ]").unwrap();
+    let mut earlier = serde_json::to_value(&plan).unwrap();
+    assert!(earlier.as_object_mut().unwrap().remove("traces").is_some());
+    assert_eq!(
+        plan_differences(&serde_json::from_value(earlier).unwrap(), &plan),
+        []
     );
 }
