@@ -225,7 +225,7 @@ mod tests {
 
     #[test]
     fn the_workload_of_a_fitted_model_has_the_keys_and_the_rate_of_its_source() {
-        let source = "keys: { count: 500 }\nphases: [ mix: { operations: { get: 1 }, on_miss: set, rate: 2k/s, count: 20k } ]";
+        let source = "keys: { count: 500 }\nphases: [ mix: { order: uniform, operations: { get: 1 }, on_miss: set, rate: 2k/s, count: 20k } ]";
         let stated = Stated {
             server: None,
             is_for_sizes: false,

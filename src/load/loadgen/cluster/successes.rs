@@ -189,7 +189,8 @@ mod tests {
             .map(|slot| u16::from(slot >= 100))
             .collect();
         successes.begin(&owners);
-        let at = |ms| successes.began + Duration::from_millis(ms);
+        // `begin` has read the real clock, so the invented times lie far behind it.
+        let at = |ms| successes.began + Duration::from_secs(3600) + Duration::from_millis(ms);
         for (slot, wanted_ms, ms) in [(0, 9, 10), (100, 19, 20), (0, 900, 901), (100, 30, 3_000)] {
             successes.want_now(slot, at(wanted_ms));
             successes.count(slot, false);
