@@ -66,11 +66,7 @@ impl TraceSource {
     /// Lets the phases of `plan` replay this trace.
     pub(super) fn replayed_by(&self, mut plan: Plan) -> Plan {
         plan.change_all(|own| {
-            let traces = own
-                .phases
-                .iter_mut()
-                .filter_map(|phase| phase.load_mut()?.recorded.as_mut());
-            for trace in traces {
+            for trace in own.traces_mut() {
                 trace.files.clone_from(&self.files);
                 trace.format = self.format.clone();
             }

@@ -228,11 +228,7 @@ pub(super) fn read_example(
         &targets::directive_support,
     )?;
     plan.change_all(|own| {
-        let traces = own
-            .phases
-            .iter_mut()
-            .filter_map(|phase| phase.load_mut()?.recorded.as_mut());
-        for path in traces.flat_map(|trace| &mut trace.files) {
+        for path in own.traces_mut().flat_map(|trace| &mut trace.files) {
             if let Some(file) = built_in(path) {
                 *path = file.location();
             }

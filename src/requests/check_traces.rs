@@ -66,11 +66,7 @@ impl Look {
     pub(crate) fn add_to(self, mut plan: Plan) -> Plan {
         plan.change_all(|own| {
             own.has_traces_with_replies |= !self.lacks_replies && !self.contents.is_empty();
-            let traces = own
-                .phases
-                .iter_mut()
-                .filter_map(|phase| phase.load_mut()?.recorded.as_mut());
-            for (trace, content) in traces.zip(&self.contents) {
+            for (trace, content) in own.traces_mut().zip(&self.contents) {
                 trace.content = Some(content.clone());
             }
         });

@@ -83,7 +83,7 @@ impl Matrix {
         parts.collect::<Vec<_>>().join(SEPARATOR)
     }
 
-    /// Whether the dimension called `name` has several values.
+    /// Whether `compare` lists more than one value for the setting `name`.
     pub(crate) fn varies(&self, name: &str) -> bool {
         let mut dimensions = self.dimensions.iter();
         dimensions.any(|one| one.name == name && one.labels.len() > 1)
@@ -145,7 +145,7 @@ impl Plan {
         index.map_or(self, |index| self.of_variant(index))
     }
 
-    /// The different plans of all variants. There is at least one.
+    /// One plan for each combination of compared loads and targets, or only this plan if it compares none.
     pub(crate) fn own_plans(&self) -> &[Self] {
         (self.compared.as_ref()).map_or(std::slice::from_ref(self), |one| &one.plans)
     }

@@ -91,6 +91,11 @@ impl Plan {
         self.phases.iter().find(|phase| phase.name == name)
     }
 
+    pub(crate) fn traces_mut(&mut self) -> impl Iterator<Item = &mut RecordedTrace> {
+        let phases = self.phases.iter_mut();
+        phases.filter_map(|phase| phase.load_mut()?.recorded.as_deref_mut())
+    }
+
     pub(crate) fn is_warm_up(&self, phase: &str) -> bool {
         self.phase(phase).is_some_and(|phase| phase.is_warm_up)
     }

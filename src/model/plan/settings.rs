@@ -105,7 +105,7 @@ pub(crate) struct Plan {
     pub(crate) unknown_settings: Vec<String>,
 }
 
-/// Where the rate of the virtual clock comes from.
+/// What has set `nominal_rate`, the number of requests after which the virtual clock advances by one second.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum RateSource {
     Assumed,

@@ -25,7 +25,7 @@ pub(crate) struct Transactions {
     pub(crate) aborts: u64,
 }
 
-/// Some of all commands or keys.
+/// A count and the total that it is a part of.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Portion {
     pub(crate) some: u64,
@@ -64,7 +64,7 @@ impl Lag {
     }
 }
 
-/// A result of two processes that ran a phase at the same time. A corrupt recording may contain any number, so sums saturate.
+/// Combines the results of two load generators that ran a phase at the same time. Sums saturate, because a file may be corrupt.
 pub(super) trait Merge: Copy {
     fn merged(self, other: Self) -> Self;
 }

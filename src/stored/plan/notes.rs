@@ -117,7 +117,7 @@ pub(super) fn read(notes: &[String], plan: &mut Plan) {
         }
         follows_setting = true;
     }
-    // An answer can name a metric that only a setting in a later note brings.
+    // `answer` is read last, because its metrics depend on other settings. One whose phase a program has removed is dropped.
     for (_, text) in notes
         .iter()
         .filter_map(|note| setting(note))

@@ -19,7 +19,7 @@ const UNSTABLE_TRAITS: [&str; 2] = ["StructuralPartialEq", "TrivialClone"];
 /// The public interface of crates.
 #[derive(Default)]
 pub(super) struct Interface {
-    /// For each public path, the shortest one of the same item.
+    /// An item can be re-exported under several paths. This maps each of them to the shortest.
     shortest: BTreeMap<String, String>,
     /// The shortest public path of each item, by the place of its definition.
     defined: BTreeMap<String, String>,
@@ -104,7 +104,7 @@ fn walk(json: &Value, module: &Value, path: &str, paths: &mut BTreeMap<String, V
             if target["inner"].get("module").is_some() {
                 walk(json, target, &path, paths);
             }
-            // Two paths to one module promise nothing beyond the paths of its items.
+            // Each path of a module counts by itself: programs cannot tell whether two paths lead to the same module.
             let key = target["inner"].get("module").map_or(id, |_| path.clone());
             paths.entry(key).or_default().push(path);
         }
