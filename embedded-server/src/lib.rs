@@ -109,6 +109,7 @@ pub use log::{Level, Log};
 pub use server::listen::BindError;
 pub use server::{Options, Server};
 
+mod old_methods;
 mod old_paths;
 
 #[doc(hidden)]

@@ -7,13 +7,9 @@ use super::terminal;
 use crate::model::plan::Endpoint;
 use crate::model::stats::format;
 use crate::prediction::record::{Listen, Notice, Server, Summary, Totals};
+use crate::support::words::counted;
 
 const FOR_CLUSTERS: &str = "To record a whole cluster, use `cachebench capture URL --monitor`";
-
-fn counted(count: u64, noun: &str) -> String {
-    let ending = if count == 1 { "" } else { "s" };
-    format!("{} {noun}{ending}", format::count(count))
-}
 
 /// Warns about a server or an address with which the recording may not do what the user expects.
 pub(super) fn warn_about(server: &Server, endpoint: Option<&Endpoint>, address: &Listen) {

@@ -7,9 +7,10 @@ use crate::load::targets;
 use crate::model::plan::{Capacity, Plan, Target, TraceFormat};
 use crate::requests::workload::{self, Overrides, load_with_support};
 use crate::support::input::BadInput;
+use crate::support::yaml_text::Map;
 
 /// Enough for the recorded rate of most applications on a server nearby.
-const CLIENTS: u32 = 16;
+const CLIENTS: u64 = 16;
 
 #[derive(Debug, clap::Args)]
 pub(super) struct ReplayArgs {
@@ -49,18 +50,22 @@ impl ReplayArgs {
         let mut settings = self.settings()?;
         settings.extend((self.speed.iter()).map(|speed| format!("phases.replay.speed={speed}")));
         overrides.set.splice(..0, settings);
-        let yaml = format!(
-            "target: embedded\nphases:\n  - replay: {{ file: trace, format: {}, on_miss: {}, speed: {speed}, clients: {} }}\n",
-            // The real format replaces it below. Until then it only matters whether the trace has times.
-            if source.format.has_times() {
-                "monitor"
-            } else {
-                "ids"
-            },
-            source.on_miss.word(),
+        // The real format replaces this one below. Until then it only matters whether the trace has times.
+        let format = if source.format.has_times() {
+            "monitor"
+        } else {
+            "ids"
+        };
+        let replay = Map::of("file", "trace")
+            .with("format", format)
+            .with("on_miss", source.on_miss.word())
+            .with("speed", speed)
             // With one request in flight, the result is the same in every run.
-            if is_embedded { 1 } else { CLIENTS },
-        );
+            .with("clients", if is_embedded { 1 } else { CLIENTS });
+        let phases = vec![Map::block().with("replay", replay)];
+        let yaml = Map::of("target", "embedded").with("phases", phases).text()
+            + "
+";
         let no_file = |name: &str| Err(format!("{name} cannot be read without a workload file"));
         let name = format!("{}.yaml", source.name);
         let plan = load_with_support(

@@ -41,6 +41,8 @@ pub mod traffic;
 pub mod workload;
 
 mod convert;
+mod metric_methods;
+mod old_methods;
 mod old_paths;
 mod plan_methods;
 mod records;

@@ -41,7 +41,13 @@ pub mod merge {
     use crate::released::convert::changed;
     use crate::workload::plan::Plan;
 
-    pub use crate::model::recording::merge::{Damaged, is_left_out};
+    pub use crate::model::recording::merge::Damaged;
+
+    /// Whether no merged recording has the value of `metric`, because it cannot be computed from several recordings.
+    #[must_use]
+    pub fn is_left_out(metric: crate::workload::plan::Metric) -> bool {
+        crate::model::recording::merge::leaves_out(metric.into())
+    }
 
     /// Adds the results of `other`, a recording of the same workload at the same time, to those of `whole`. What cannot be added
     /// is left out, and stays so when further recordings are added.

@@ -77,6 +77,8 @@ pub mod gate {
     pub use crate::output::report::gate::{
         Check, GateFigures, Kind, Passage, SCHEMA, SPEED_NOTE, write,
     };
+    #[doc(hidden)]
+    pub use SPEED_NOTE as NO_TIMES;
 
     impl GateFigures {
         #[must_use]
@@ -203,6 +205,8 @@ pub mod text {
     use crate::report::Figures;
 
     pub use crate::output::report::text::wrap;
+    #[doc(hidden)]
+    pub use wrap as prose;
 
     /// Formats the summary of `recording` in lines of at most `columns` characters.
     #[must_use]

@@ -1,14 +1,37 @@
 //! The released items of `cachebench::simulate`.
 
+use crate::prediction::simulate::request::{Kind, Request};
 use crate::recording::model::Recording;
 use crate::sizing::server_memory::ServerMemory;
 use crate::workload::plan::Plan;
 
-pub use crate::prediction::simulate::{
-    CacheSetting, CacheSize, Classify, KeyAccess, KeyEvent, Policy, SimulateError,
-};
+pub use crate::prediction::simulate::{CacheSetting, CacheSize, Classify, Policy, SimulateError};
 #[doc(hidden)]
 pub use crate::released::old_paths::in_simulate::*;
+
+/// A read or write of a key in a plan.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct KeyAccess {
+    /// When the request is sent, in milliseconds since the start of the plan.
+    pub at_ms: u64,
+    /// The number of the key. Keys are numbered from 0.
+    pub key: u32,
+    /// Memory of the key with its value in bytes; 0 if the request does not tell the size of the value.
+    pub bytes: u32,
+    /// Whether the request is a read.
+    pub is_read: bool,
+    /// The class that the caller's function has returned for the key's name, or 0 without such a function.
+    pub class: u8,
+}
+
+/// An access to a key of a plan, or its removal.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum KeyEvent {
+    /// The key is read or written.
+    Access(KeyAccess),
+    /// The key with this number expires or is deleted.
+    Removal(u32),
+}
 
 pub fn for_each_event(
     plan: &Plan,
@@ -16,7 +39,25 @@ pub fn for_each_event(
     classes: Option<Classify<'_>>,
     accept: &mut impl FnMut(KeyEvent),
 ) -> Result<(), SimulateError> {
-    crate::prediction::simulate::for_each_event(&plan.into(), server, classes, accept)
+    crate::prediction::simulate::for_each_chunk(&plan.into(), server, classes, &mut |chunk| {
+        chunk.iter().filter_map(event).for_each(&mut *accept);
+    })
+}
+
+fn event(request: &Request) -> Option<KeyEvent> {
+    match request.kind {
+        Kind::Read | Kind::Peek | Kind::ReadAndFill | Kind::Write | Kind::Add => {
+            Some(KeyEvent::Access(KeyAccess {
+                at_ms: request.at_ms,
+                key: request.key,
+                bytes: request.bytes,
+                is_read: request.kind.is_read(),
+                class: request.class,
+            }))
+        }
+        Kind::Delete | Kind::Expire => Some(KeyEvent::Removal(request.key)),
+        Kind::SetTtl | Kind::Replace => None,
+    }
 }
 
 pub fn simulate(

@@ -141,14 +141,11 @@ impl From<StoredRecording<'_>> for Recording {
         } = stored;
         let mut variants = variants.into_owned();
         phases(&mut variants).for_each(entries::take_all);
-        let servers = notes::take(&mut plan.notes, SERVER);
+        let servers = take_servers(&mut plan.notes);
         let labels: Vec<&str> = variants.iter().map(|one| one.label.as_str()).collect();
         Self {
             plan: (&plan).into(),
-            servers: servers
-                .iter()
-                .map_while(|json| serde_json::from_str(json).ok())
-                .collect(),
+            servers,
             warnings: warnings::read(&warnings, &doubts, warning_details, &labels),
             schema,
             cachebench,
@@ -177,4 +174,16 @@ impl<'de> Deserialize<'de> for Recording {
     fn deserialize<D: serde::Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
         StoredRecording::deserialize(deserializer).map(Self::from)
     }
+}
+
+/// If one of the notes is damaged, all stay and so become unknown settings, because the others would name the wrong variants.
+fn take_servers(all: &mut Vec<String>) -> Vec<Option<Server>> {
+    let mut others = all.clone();
+    let taken = notes::take(&mut others, SERVER);
+    let servers = taken.iter().map(|json| serde_json::from_str(json).ok());
+    let Some(servers) = servers.collect() else {
+        return Vec::new();
+    };
+    *all = others;
+    servers
 }

@@ -7,3 +7,4 @@ pub(crate) mod system;
 pub(crate) mod test_runtime;
 pub(crate) mod url;
 pub(crate) mod words;
+pub(crate) mod yaml_text;

@@ -79,11 +79,6 @@ fn normalized(name: &str) -> String {
         .collect()
 }
 
-/// A number with its noun, such as `1 key` or `2 keys`.
-pub(crate) fn counted(count: u64, noun: &str) -> String {
-    format!("{count} {noun}{}", if count == 1 { "" } else { "s" })
-}
-
 /// The error message for a range whose `max` is below its `min`.
 pub(crate) fn max_below_min(max: &str, min: &str) -> String {
     format!("`max` is {max}, which is below `min` ({min}); swap them")
@@ -115,6 +110,37 @@ pub fn bytes(size: u64) -> String {
         Some((unit, name)) => format!("{}{name}", size / unit),
         None => format!("{size}b"),
     }
+}
+
+/// Formats a count with all digits: `12,345`.
+#[must_use]
+pub fn count(value: u64) -> String {
+    let digits = value.to_string();
+    let mut text = String::with_capacity(digits.len() + digits.len() / 3);
+    for (place, digit) in digits.chars().enumerate() {
+        if place > 0 && (digits.len() - place).is_multiple_of(3) {
+            text.push(',');
+        }
+        text.push(digit);
+    }
+    text
+}
+
+/// A count with its noun, such as `1 key`, `2,000 misses` or `3 GETS`.
+pub(crate) fn counted(number: u64, noun: &str) -> String {
+    let ending = match noun.chars().next_back() {
+        _ if number == 1 => "",
+        Some('S') => "",
+        Some('s') => "es",
+        _ => "s",
+    };
+    format!("{} {noun}{ending}", count(number))
+}
+
+/// A share as in a workload file, with at most this many `decimals`, such as `12.5%`.
+pub(crate) fn percent(share: f64, decimals: i32) -> String {
+    let steps = 10_f64.powi(decimals);
+    format!("{}%", (share * 100.0 * steps).round() / steps)
 }
 
 #[cfg(test)]

@@ -13,7 +13,7 @@ pub(crate) struct Module {
     pub(crate) text: String,
 }
 
-/// Returns the source files of the crate in `folder`, without test files, and without `old_paths.rs`, which only re-exports items of
+/// Returns the source files of the crate in `folder`, without test files, and without `old_paths.rs` and `old_methods.rs`, which only forward to
 /// all modules.
 pub(crate) fn modules_of(folder: &str) -> Vec<Module> {
     let folder = root().join(folder);
@@ -27,7 +27,11 @@ pub(crate) fn modules_of(folder: &str) -> Vec<Module> {
             file,
         })
         .collect();
-    modules.retain(|module| !module.path.ends_with("tests") && !module.path.ends_with("old_paths"));
+    modules.retain(|module| {
+        !["tests", "old_paths", "old_methods"]
+            .iter()
+            .any(|end| module.path.ends_with(end))
+    });
     assert!(
         !modules.is_empty(),
         "{} has no source files",

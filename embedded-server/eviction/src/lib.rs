@@ -26,6 +26,7 @@ mod lru;
 mod lru_clock;
 mod nodes;
 mod noeviction;
+mod old_methods;
 mod policy;
 mod policy_name;
 #[doc(hidden)]

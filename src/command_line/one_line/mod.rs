@@ -8,14 +8,12 @@ mod shown_address;
 mod template;
 mod totals;
 mod unsupported;
-mod yaml;
 
 use std::path::{Path, PathBuf};
 use std::time::SystemTime;
 
 use server::Server;
 use shown_address::{Shown, Source};
-use yaml::{Map, Yaml};
 
 use super::exit_code::Exit;
 use super::key_patterns::NameArgs;
@@ -35,6 +33,7 @@ use crate::requests::workload::Overrides;
 use crate::support::input::BadInput;
 use crate::support::input::read_text;
 use crate::support::mask;
+use crate::support::yaml_text::{Map, Yaml};
 
 /// The pipeline of a search for the highest rate, if the user gives none. An open loop needs room for requests that are due together.
 const SEARCH_PIPELINE: u64 = 16;
@@ -141,7 +140,7 @@ impl OwnArgs {
             )
             .and(translation.settings.clone())
             .with("phases", translation.phases.clone());
-        Ok(workload.lines(0).join("\n"))
+        Ok(workload.text())
     }
 
     /// Checks the workload in `text`, and tells its plan where the password comes from.

@@ -5,11 +5,11 @@ use std::path::PathBuf;
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
 
 use super::shown_address::{Shown, Source};
-use super::yaml::{Map, Yaml};
 use crate::requests::workload;
 use crate::requests::workload::target_url::scheme_with_tls;
 use crate::support::input::BadInput;
 use crate::support::url::{Url, decoded_or_literal, host_and_port};
+use crate::support::yaml_text::{Map, Yaml};
 
 /// The characters that are encoded in the name of a user and in a path.
 const ENCODED: &AsciiSet = &NON_ALPHANUMERIC

@@ -2,10 +2,10 @@
 
 use std::fmt::Write as _;
 
-use super::yaml::Map;
 use crate::model::command_table::Command as Known;
 use crate::model::limits;
 use crate::support::input::BadInput;
+use crate::support::yaml_text::Map;
 
 /// A part of an argument.
 #[derive(Debug, Clone, PartialEq, Eq)]

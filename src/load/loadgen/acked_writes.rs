@@ -140,10 +140,13 @@ impl AckedWrites {
             mine.merge(*theirs, 0);
         }
         self.acknowledged += other.acknowledged;
-        other.doubts.iter().for_each(|doubt| self.doubt(*doubt));
+        other
+            .doubts
+            .iter()
+            .for_each(|doubt| self.insert_uncertain(*doubt));
     }
 
-    fn doubt(&mut self, (key, version): (u64, u32)) {
+    fn insert_uncertain(&mut self, (key, version): (u64, u32)) {
         if self.doubts.len() < DOUBTS_MAX {
             self.doubts.insert((key, version));
         } else {
@@ -201,7 +204,7 @@ impl AckedWrites {
             if let Some((key, version)) = doubt.split_first_chunk()
                 && let Ok(version) = version.try_into()
             {
-                self.doubt((u64::from_le_bytes(*key), u32::from_le_bytes(version)));
+                self.insert_uncertain((u64::from_le_bytes(*key), u32::from_le_bytes(version)));
             }
         }
     }

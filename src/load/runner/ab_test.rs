@@ -12,7 +12,8 @@ use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
 
 use self::gauges::{Gauges, Usage};
-use super::repetition::{SERVER_DRAWS, replaying};
+use super::repetition::SERVER_DRAWS;
+use super::repetition::jobs::replaying;
 use super::{RunError, StopFlag, detect_cluster, free_memory, maxmemory};
 use crate::load::loadgen::{
     Access, InterleavedLoad, Job, KeyHistory, Limits, LoadError, SliceResult, ThreadUsage, drive,

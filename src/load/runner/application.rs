@@ -2,7 +2,8 @@
 
 use super::events::{TimedEvent, with_events};
 use super::last_second::LastSecond;
-use super::repetition::{RepetitionState, job};
+use super::repetition::RepetitionState;
+use super::repetition::jobs::job;
 use super::{Event, Run, RunEnd, RunError};
 use crate::load::application::Application;
 use crate::load::loadgen::{Access, LoadError, PhaseProgress, PhaseResult};

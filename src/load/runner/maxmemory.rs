@@ -37,7 +37,7 @@ pub(super) fn calibrate(
             load,
             count: stored.keys,
             requests: (stored.requests_for_wanted, stored.requests),
-            open: &repetition::replaying,
+            open: &repetition::jobs::replaying,
         })
     });
     let found = calibrate_maxmemory::calibrate(plan, wanted, trace, interrupt)?;

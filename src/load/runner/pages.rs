@@ -9,6 +9,7 @@ use crate::model::plan::Endpoint;
 use crate::model::recording::records::FigureKind;
 use crate::model::recording::warning::{Kind, Warning};
 use crate::model::stats::format;
+use crate::support::words::counted;
 
 /// More size classes than these are counted instead of named.
 const CLASSES_MAX: usize = 4;
@@ -84,11 +85,6 @@ impl Run<'_> {
     }
 }
 
-fn pages(count: u64) -> String {
-    let plural = if count == 1 { "" } else { "s" };
-    format!("{} page{plural}", format::count(count))
-}
-
 fn about_idle_pages(starts: &[Start]) -> Option<Warning> {
     let best = starts.iter().min_by_key(|one| one.pages.idle)?;
     let worst = starts.iter().filter(|one| one.lacks_more_than(0));
@@ -96,7 +92,7 @@ fn about_idle_pages(starts: &[Start]) -> Option<Warning> {
     let lack = format!(
         "memcached was full, while size classes that did not need them held {} of its {}",
         format::count(worst.pages.idle),
-        pages(worst.pages.limit)
+        counted(worst.pages.limit, "page")
     );
     let is_compared = starts.iter().any(|one| one.label != best.label);
     if is_compared && worst.lacks_more_than(best.pages.idle) {
@@ -131,7 +127,7 @@ fn about_left_pages(server: &Endpoint, left: &[(u64, u64)]) -> Option<Warning> {
     (count > 0).then(|| {
         Warning::remark(&format!(
             "the run leaves {} of 1 MiB on {server} empty, but reserved for items of {sizes}, so items of other sizes are evicted that much earlier. {why}",
-            pages(count)
+            counted(count, "page")
         ))
     })
 }

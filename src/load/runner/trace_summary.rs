@@ -11,6 +11,7 @@ use crate::model::plan::{Plan, RecordedTrace, TraceFormat};
 use crate::model::stats::format;
 use crate::requests::key_uses::key_uses;
 use crate::requests::traces::open;
+use crate::support::words::counted;
 
 /// Reading so many requests takes about a second.
 const REQUESTS_MAX: u64 = 2_000_000;
@@ -120,11 +121,6 @@ fn name(format: &TraceFormat) -> &'static str {
         TraceFormat::Ids => "ids",
         TraceFormat::Monitor => "monitor",
     }
-}
-
-fn counted(count: u64, noun: &str) -> String {
-    let ending = if count == 1 { "" } else { "s" };
-    format!("{} {noun}{ending}", format::count(count))
 }
 
 impl fmt::Display for TraceSummary {

@@ -12,6 +12,7 @@ use crate::model::plan::{Directive, Load, Plan, Target};
 use crate::model::recording::records::{FigureKind, PhaseRecord, Sample, SurvivalRecord};
 use crate::model::recording::warning::{EVERYTHING, Kind, Warning};
 use crate::model::stats::format;
+use crate::support::words::counted;
 
 /// Warns that the server's counters in INFO were reset during the run.
 pub(super) fn counters_reset() -> String {
@@ -255,11 +256,10 @@ fn not_delivered(record: &PhaseRecord) -> Option<String> {
              and received messages too".to_owned());
     }
     let cure = if fan_out.disconnected > 0 {
-        let plural = if fan_out.disconnected == 1 { "" } else { "s" };
         format!(
-            "{} subscriber{plural} lost the connection. If the server's log mentions output buffer limits, raise this limit in the \
+            "{} lost the connection. If the server's log mentions output buffer limits, raise this limit in the \
              server's configuration, as in `client-output-buffer-limit pubsub 256mb 64mb 60`",
-            fan_out.disconnected
+            counted(fan_out.disconnected, "subscriber")
         )
     } else {
         "Check the server's log for failovers and closed connections".to_owned()

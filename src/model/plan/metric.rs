@@ -67,15 +67,6 @@ pub enum FigureKind {
     Errors,
 }
 
-impl FigureKind {
-    /// Returns the kind of `metric`: whether it depends on the speed of replies, on which keys exist, or on whether
-    /// requests were answered.
-    #[must_use]
-    pub fn of(metric: Metric) -> Self {
-        metric.definition().kind
-    }
-}
-
 /// How the repetitions of a variant give one value.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Combine {
@@ -332,7 +323,7 @@ pub(crate) fn compared() -> impl Iterator<Item = PhaseMeasure> {
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct Exported {
     pub(crate) name: &'static str,
-    pub(crate) measure: Measure,
+    pub(crate) measure: PhaseMeasure,
     /// How the series differ from the metric.
     detail: &'static str,
 }
@@ -340,27 +331,27 @@ pub(crate) struct Exported {
 impl Exported {
     pub(crate) const REQUESTS: Self = Self {
         name: "cachebench_requests_total",
-        measure: Measure::Operations,
+        measure: PhaseMeasure::Operations,
         detail: "One series for each `operation`.",
     };
     pub(crate) const ERRORS: Self = Self {
         name: "cachebench_errors_total",
-        measure: Measure::Errors,
+        measure: PhaseMeasure::Errors,
         detail: "One series for each `kind`, without the requests that are in flight when the phase ends.",
     };
     pub(crate) const READS: Self = Self {
         name: "cachebench_reads_total",
-        measure: Measure::Hits,
+        measure: PhaseMeasure::Hits,
         detail: "Their `outcome` is `hit`, that of all other reads `miss`.",
     };
     pub(crate) const LATENCY: Self = Self {
         name: "cachebench_latency_seconds",
-        measure: Measure::LatencyPercentile(0.0),
+        measure: PhaseMeasure::LatencyPercentile(0.0),
         detail: "Use `histogram_quantile`. The sum is accurate to 3 %.",
     };
     pub(crate) const DELIVERY: Self = Self {
         name: "cachebench_delivery_seconds",
-        measure: Measure::DeliveryPercentile(0.0),
+        measure: PhaseMeasure::DeliveryPercentile(0.0),
         detail: "The buckets have only the deliveries that arrived. The sum is accurate to 3 %.",
     };
 
@@ -466,58 +457,6 @@ impl PhaseMeasure {
     }
 }
 
-impl Measure {
-    /// The unit of the measured value, such as seconds.
-    #[must_use]
-    pub fn unit(self) -> Unit {
-        self.definition().unit
-    }
-
-    /// Whether a higher or a lower measured value is better.
-    #[must_use]
-    pub fn better(self) -> Better {
-        self.definition().better
-    }
-
-    pub(crate) fn definition(self) -> Definition {
-        PhaseMeasure::from(self).definition()
-    }
-
-    fn topic(self) -> Topic {
-        self.definition().topic
-    }
-
-    /// Whether the measured value is about the delivery of published messages, such as `delivery.mean`.
-    #[must_use]
-    pub fn is_delivery(self) -> bool {
-        self.topic() == Topic::Delivery
-    }
-
-    /// Whether the measured value is about an application, its caches and its database.
-    #[must_use]
-    pub fn is_of_application(self) -> bool {
-        self.topic() == Topic::Application
-    }
-
-    /// Whether the measured value is about the recovery from an event.
-    #[must_use]
-    pub fn is_recovery(self) -> bool {
-        self.topic() == Topic::Recovery
-    }
-
-    /// Whether the measured value says how clients get over failures, so that it is rarely useful without events.
-    #[must_use]
-    pub fn is_of_failures(self) -> bool {
-        self.topic().is_of_failures()
-    }
-
-    /// Whether the measured value is a latency of requests, such as `latency.p99`.
-    #[must_use]
-    pub fn is_latency(self) -> bool {
-        self.topic() == Topic::Latency
-    }
-}
-
 /// A value measured in one variant, in the base unit. Over several repetitions it is the mean, for latencies the value
 /// from the merged histogram, and for a peak the largest value.
 #[derive(Debug, Clone, Copy, PartialEq, Serialize, Deserialize, JsonSchema)]
@@ -545,30 +484,6 @@ pub enum Metric {
     EvictedKeys,
     /// `server.used_memory`: the highest memory use of the server that was sampled, in bytes.
     UsedMemory,
-}
-
-impl Metric {
-    /// Whether the measured value says how clients get over failures: the recovery, duplicates and lost writes.
-    #[must_use]
-    pub fn is_of_failures(self) -> bool {
-        self.definition().topic.is_of_failures()
-    }
-
-    /// The unit of the measured value, such as seconds.
-    #[must_use]
-    pub fn unit(self) -> Unit {
-        self.definition().unit
-    }
-
-    /// Whether a higher or a lower value of the metric is better.
-    #[must_use]
-    pub fn better(self) -> Better {
-        self.definition().better
-    }
-
-    pub(crate) fn definition(self) -> Definition {
-        AnyMetric::from(self).definition()
-    }
 }
 
 #[cfg(test)]

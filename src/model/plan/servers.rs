@@ -1,6 +1,7 @@
 //! What a plan says about the servers of its target: their deployment, their number and their names.
 
 use super::{Capacity, ClockKind, Deployment, Plan, Resize, Servers, Target, memcached_options};
+use crate::support::words::counted;
 
 impl Plan {
     /// The protocol and the arrangement of the target's servers.
@@ -44,8 +45,7 @@ impl Plan {
         else {
             return self.target.name();
         };
-        let count =
-            |count: u32, noun: &str| format!("{count} {noun}{}", if count == 1 { "" } else { "s" });
+        let count = |count: u32, noun: &str| counted(count.into(), noun);
         match self.deployment().servers {
             Servers::Sharded(sharding) => {
                 format!(

@@ -160,8 +160,8 @@ impl<'a> Scope<'a> {
         Self { space, ..self }
     }
 
-    pub(crate) fn metric(self, measure: impl Into<PhaseMeasure>) -> Selector<'a> {
-        Selector::Requests(self, measure.into())
+    pub(crate) fn metric(self, measure: PhaseMeasure) -> Selector<'a> {
+        Selector::Requests(self, measure)
     }
 
     /// Returns the phases of `repetitions` that are in the scope.

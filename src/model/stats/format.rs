@@ -1,18 +1,6 @@
 //! Formats numbers for readers: with units, three significant digits and thousands separators.
 
-/// Formats a count with all digits: `12,345`.
-#[must_use]
-pub fn count(value: u64) -> String {
-    let digits = value.to_string();
-    let mut text = String::with_capacity(digits.len() + digits.len() / 3);
-    for (place, digit) in digits.chars().enumerate() {
-        if place > 0 && (digits.len() - place).is_multiple_of(3) {
-            text.push(',');
-        }
-        text.push(digit);
-    }
-    text
-}
+pub use crate::support::words::count;
 
 /// Formats a number with three significant digits: `850`, `12.3k`, `5M`.
 #[must_use]

@@ -13,7 +13,7 @@ use crate::model::plan::metric::{PhaseMeasure, RunMeasure};
 use crate::model::recording::metric::{Scope, Selector};
 use crate::model::recording::records::{PhaseRecord, Recording, VariantRecord};
 use crate::model::stats::{format, welch};
-use crate::verdicts::gate::ab_decision::Metric;
+use crate::verdicts::gate::ab::AbMetric;
 
 /// Confidence level of the intervals around the differences.
 const LEVEL: f64 = 0.95;
@@ -130,10 +130,14 @@ fn main_phase(recording: &Recording) -> Option<&str> {
 }
 
 fn of_phase(name: &str) -> [Figure<'_>; 3] {
+    let tolerated = |metric: AbMetric| metric.default_tolerance().share_of(1.0);
     let measures = [
         (PhaseMeasure::HitRatio, NEGLIGIBLE_SHARE),
-        (PhaseMeasure::Throughput, Metric::Throughput.floor()),
-        (PhaseMeasure::LatencyPercentile(99.0), Metric::P99.floor()),
+        (PhaseMeasure::Throughput, tolerated(AbMetric::Throughput)),
+        (
+            PhaseMeasure::LatencyPercentile(99.0),
+            tolerated(AbMetric::P99),
+        ),
     ];
     measures.map(|(measure, floor)| Figure {
         name: format!("{name}: {}", measure.title()),

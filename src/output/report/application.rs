@@ -7,7 +7,7 @@ use serde::Serialize;
 
 use super::document::{Column, MISSING, Section, TableOf, brief, either};
 use super::figures::{Estimate, LoadFigures, VariantFigures, estimate};
-use crate::model::plan::Measure;
+use crate::model::plan::metric::PhaseMeasure;
 use crate::model::recording::application::{ApplicationRecord, ApplicationServer};
 use crate::model::recording::metric::Scope;
 use crate::model::recording::records::{PhaseRecord, Recording, VariantRecord};
@@ -73,8 +73,8 @@ impl ApplicationFigures {
         let p95_s = |histogram: hdrhistogram::Histogram<u64>| percentile_s(&histogram, 95.0);
         let memory = |one: &ApplicationRecord| one.memory.local_bytes + one.memory.shared_bytes;
         Some(Self {
-            response_p95_s: value(Measure::LatencyPercentile(95.0)).unwrap_or(0.0),
-            failed_share: value(Measure::ErrorRate).unwrap_or(0.0),
+            response_p95_s: value(PhaseMeasure::LatencyPercentile(95.0)).unwrap_or(0.0),
+            failed_share: value(PhaseMeasure::ErrorRate).unwrap_or(0.0),
             objective_s: objective(recording).as_secs_f64(),
             miss_ratio: each(&|phase, _| share(phase.misses, phase.hits + phase.misses)),
             queries_per_s: each(&|phase, one| {
@@ -86,8 +86,8 @@ impl ApplicationFigures {
                 .map(|times| percentile_s(&times, 50.0)),
             connection_wait_p95_s: waits.filter(|waits| !waits.is_empty()).map(p95_s),
             stale_share: each(&|_, one| share(one.stale_reads?, views(one))),
-            stale_age_max_s: value(Measure::StaleAgeMax).filter(|age_s| *age_s > 0.0),
-            memory_bytes: Estimate::of(metric(Measure::CacheMemory), variant),
+            stale_age_max_s: value(PhaseMeasure::StaleAgeMax).filter(|age_s| *age_s > 0.0),
+            memory_bytes: Estimate::of(metric(PhaseMeasure::CacheMemory), variant),
             local_bytes: each(&|_, one| Some(one.memory.local_bytes as f64)),
             repeated_share: each(&|_, one| share(one.memory.repeated_bytes, memory(one))),
             largest_loss: each(&|_, one| {

@@ -3,8 +3,9 @@
 
 use super::document::{self, MISSING, Section, TableOf, either};
 use super::unit::Unit;
+use crate::model::plan::metric::PhaseMeasure;
 use crate::model::plan::metric::RunMeasure;
-use crate::model::plan::{Client, LostReplies, Measure, Phase, Plan, Variant};
+use crate::model::plan::{Client, LostReplies, Phase, Plan, Variant};
 use crate::model::recording::metric::{Scope, Selector};
 use crate::model::recording::records::{PhaseRecord, Recording, Repetition, VariantRecord};
 use crate::model::stats::format;
@@ -116,12 +117,12 @@ fn longest(phases: &Phases<'_>) -> String {
 
 /// Returns the mean time until requests succeeded again, or that they never did in a repetition.
 fn recovery(phases: &Phases<'_>) -> String {
-    time_or_never(mean_recovery_s(phases, Measure::Recovery))
+    time_or_never(mean_recovery_s(phases, PhaseMeasure::Recovery))
 }
 
 /// Returns the mean time until as many requests succeeded as before, or that they never did in a repetition.
 fn recovery_of_rate(phases: &Phases<'_>) -> String {
-    time_or_never(mean_recovery_s(phases, Measure::RecoveryOldRate))
+    time_or_never(mean_recovery_s(phases, PhaseMeasure::RecoveryOldRate))
 }
 
 fn time_or_never(time: Option<Option<f64>>) -> String {
@@ -134,7 +135,7 @@ fn time_or_never(time: Option<Option<f64>>) -> String {
 
 /// Returns how often the server executed requests without acknowledging them, on average.
 fn duplicates(phases: &Phases<'_>) -> String {
-    count(value(phases, Measure::Duplicates))
+    count(value(phases, PhaseMeasure::Duplicates))
 }
 
 /// Returns how many acknowledged writes were lost on average, in all phases of a repetition.
@@ -146,14 +147,14 @@ fn count(value: Option<f64>) -> String {
     value.map_or_else(|| MISSING.to_owned(), |value| Unit::Count.format(value))
 }
 
-fn value(phases: &Phases<'_>, measure: Measure) -> Option<f64> {
+fn value(phases: &Phases<'_>, measure: PhaseMeasure) -> Option<f64> {
     let metric = Scope::phase(&phases.first()?.1.name).metric(measure);
     metric.over(phases.iter().map(|(repetition, _)| *repetition))
 }
 
 /// Returns the mean `time` of a recovery in seconds. The inner value is none if there was no recovery in a repetition, and the outer one
 /// if no event happened.
-fn mean_recovery_s(phases: &Phases<'_>, time: Measure) -> Option<Option<f64>> {
+fn mean_recovery_s(phases: &Phases<'_>, time: PhaseMeasure) -> Option<Option<f64>> {
     value(phases, time).map(|time| time.is_finite().then_some(time))
 }
 

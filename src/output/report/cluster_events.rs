@@ -6,7 +6,7 @@ use serde::Serialize;
 
 use super::document::{Cell, Column, Section, TableOf};
 use super::figures::Estimate;
-use crate::model::plan::Measure;
+use crate::model::plan::metric::PhaseMeasure;
 use crate::model::recording::metric::Scope;
 use crate::model::recording::records::{EventRecord, Recording, RecoveryRecord, VariantRecord};
 use crate::model::stats::format;
@@ -32,10 +32,10 @@ impl RecoveryFigures {
         // A phase that runs in parallel with one with events would only repeat its recovery.
         phases.find(|(_, phase)| phase.name == name)?;
         let metric = |measure| Scope::phase(name).metric(measure);
-        metric(Measure::Recovery).value(variant)?;
+        metric(PhaseMeasure::Recovery).value(variant)?;
         Some(Self {
-            first_success_s: Estimate::of(metric(Measure::Recovery), variant),
-            old_rate_s: Estimate::of(metric(Measure::RecoveryOldRate), variant),
+            first_success_s: Estimate::of(metric(PhaseMeasure::Recovery), variant),
+            old_rate_s: Estimate::of(metric(PhaseMeasure::RecoveryOldRate), variant),
         })
     }
 }

@@ -4,6 +4,7 @@ use super::document::{Block, Section, Text, Tone, literal, time};
 use super::parts;
 use crate::model::recording::records::{Machine, Recording, Server};
 use crate::model::stats::format;
+use crate::support::words::counted;
 
 /// The whole plan is too long for a ticket, so only the page has it.
 pub(super) fn section(recording: &Recording, is_page: bool) -> Section {
@@ -21,8 +22,8 @@ pub(super) fn section(recording: &Recording, is_page: bool) -> Section {
         recording.of_all_servers(|server| format!("{}: {}", server.target, product(server))),
         policy(recording).map_or_else(String::new, |policy| format!(", {policy}")),
         recording.plan.seed,
-        counted(repetitions.max().unwrap_or_default(), "repetition"),
-        counted(recording.variants.len(), "variant"),
+        counted(repetitions.max().unwrap_or_default() as u64, "repetition"),
+        counted(recording.variants.len() as u64, "variant"),
         parts
             .as_ref()
             .map_or_else(String::new, |parts| format!("; {parts}")),
@@ -123,10 +124,6 @@ fn policy(recording: &Recording) -> Option<String> {
     let is_compared = variant.directives.iter().any(|one| one.name == NAME)
         || recording.compared_servers().len() > 1;
     super::sampled_lru::directive(recording, variant, NAME).filter(|_| is_limited && !is_compared)
-}
-
-fn counted(count: usize, what: &str) -> String {
-    format!("{count} {what}{}", if count == 1 { "" } else { "s" })
 }
 
 /// Returns the plan of the run as JSON, because the recording does not contain the original YAML.

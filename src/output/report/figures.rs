@@ -11,7 +11,7 @@ use super::key_frequency::DrawnFigures;
 use super::lost_writes::ReadBackFigures;
 use super::pubsub::DeliveryFigures;
 use super::verified_values::VerifiedFigures;
-use crate::model::plan::Measure;
+use crate::model::plan::metric::PhaseMeasure;
 use crate::model::plan::metric::RunMeasure;
 use crate::model::recording::metric::{Scope, Selector, Times, phase_names};
 use crate::model::recording::records::{
@@ -270,12 +270,12 @@ fn load_figures(name: &str, variant: &VariantRecord, scope: Scope<'_>) -> LoadFi
     let lateness = Times::merged(phases().filter_map(|phase| phase.lateness.as_ref()));
     LoadFigures {
         name: name.to_owned(),
-        operations: of(Measure::Operations),
-        throughput: of(Measure::Throughput),
+        operations: of(PhaseMeasure::Operations),
+        throughput: of(PhaseMeasure::Throughput),
         offered_rate: phases().find_map(|phase| phase.offered_rate),
-        hit_ratio: of(Measure::HitRatio),
-        errors: of(Measure::Errors),
-        unanswered: of(Measure::Unanswered),
+        hit_ratio: of(PhaseMeasure::HitRatio),
+        errors: of(PhaseMeasure::Errors),
+        unanswered: of(PhaseMeasure::Unanswered),
         errors_by_kind: errors_by_kind(phases()),
         unspecific_error: phases().find_map(|phase| phase.unspecific_error.clone()),
         latency: LatencyFigures::of(scope.latencies(&variant.repetitions)),
@@ -332,7 +332,7 @@ fn kinds(variant: &VariantRecord, scope: Scope<'_>) -> Vec<KindFigures> {
         let scope = scope.operation(name);
         KindFigures {
             name: name.clone(),
-            operations: Estimate::of(scope.metric(Measure::Operations), variant),
+            operations: Estimate::of(scope.metric(PhaseMeasure::Operations), variant),
             latency: LatencyFigures::of(scope.latencies(&variant.repetitions)),
         }
     };
@@ -351,9 +351,9 @@ fn spaces(variant: &VariantRecord, scope: Scope<'_>) -> Vec<SpaceFigures> {
         SpaceFigures {
             name: name.clone(),
             reads: estimate(variant, |one| {
-                Some(count(Measure::Hits, one)? + count(Measure::Misses, one)?)
+                Some(count(PhaseMeasure::Hits, one)? + count(PhaseMeasure::Misses, one)?)
             }),
-            hit_ratio: Estimate::of(metric(Measure::HitRatio), variant),
+            hit_ratio: Estimate::of(metric(PhaseMeasure::HitRatio), variant),
         }
     };
     names.into_iter().map(space).collect()

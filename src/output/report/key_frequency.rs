@@ -7,7 +7,7 @@ use super::cells::{count, mean, with_range};
 use super::document::{Cell, Column, Section, TableOf};
 use super::figures::{Estimate, VariantFigures, estimate};
 use super::phase_rows;
-use crate::model::plan::Measure;
+use crate::model::plan::metric::PhaseMeasure;
 use crate::model::recording::metric::Scope;
 use crate::model::recording::records::{Drawn, VariantRecord};
 use crate::model::stats::format;
@@ -48,15 +48,15 @@ impl DrawnFigures {
         };
         let of = |measure| Estimate::of(Scope::phase(name).metric(measure), variant);
         let (distinct, left_out) = (
-            of(Measure::Distinct),
+            of(PhaseMeasure::Distinct),
             all().find_map(|drawn| drawn.left_out.clone()),
         );
         (distinct.is_some() || left_out.is_some()).then(|| Self {
             distinct,
-            hottest_share: of(Measure::HottestShare),
+            hottest_share: of(PhaseMeasure::HottestShare),
             hottest_percent_share: each(&|drawn| Some(drawn.census?.hottest_percent_share)),
-            exponent: of(Measure::Exponent),
-            ideal_hit_ratio: of(Measure::IdealHitRatio),
+            exponent: of(PhaseMeasure::Exponent),
+            ideal_hit_ratio: of(PhaseMeasure::IdealHitRatio),
             ideal_room_keys: all().filter_map(|drawn| Some(drawn.ideal?.room_keys)).max(),
             left_out,
         })

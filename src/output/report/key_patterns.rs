@@ -10,7 +10,7 @@ use super::{PAGE_FILE, ReportError};
 use crate::model::stats::format;
 use crate::prediction::usage::table::{KeyTable, NamedKey, PatternRow};
 use crate::stored::write::write_file;
-use crate::verdicts::gate::traces::counted;
+use crate::support::words::counted;
 
 /// The terminal shows so many patterns, and pages fold the others.
 const PATTERNS_SHOWN: usize = 20;

@@ -2,7 +2,6 @@
 
 use super::document::{Block, Section, Tile};
 use super::headline::{Headline, Rating, Topic, resize};
-use crate::model::plan::Measure;
 use crate::model::plan::metric::{PhaseMeasure, RunMeasure};
 use crate::model::recording::metric::{Scope, Selector};
 use crate::model::recording::records::Recording;
@@ -32,10 +31,10 @@ pub(super) fn plots(recording: &Recording, headline: &Headline) -> Result<Vec<Pl
 
 /// Returns the metrics that tell variants apart in the topic of the answer, each with its title.
 fn metrics<'a>(recording: &Recording, headline: &'a Headline) -> Vec<(String, Selector<'a>)> {
-    use Measure::{DeliveryPercentile, Errors, LatencyPercentile};
+    use PhaseMeasure::{DeliveryPercentile, Errors, LatencyPercentile};
     let groups = recording.plan.survival.group_names();
     let of_run = |measure: RunMeasure| (measure.title(&groups), Selector::Run(measure));
-    let measures: &[Measure] = match headline.topic {
+    let measures: &[PhaseMeasure] = match headline.topic {
         Topic::Nothing => &[],
         Topic::Survival => {
             return (0..groups.len())
@@ -49,34 +48,34 @@ fn metrics<'a>(recording: &Recording, headline: &'a Headline) -> Vec<(String, Se
                 .into();
         }
         Topic::Resize => return metrics_of_resize(headline),
-        Topic::HitRatio => &[Measure::HitRatio, Errors],
-        Topic::Outage => &[Measure::Recovery, Errors, Measure::Duplicates],
-        Topic::Balance => &[Measure::BusiestNodeShare, Measure::BusiestNodeRate],
+        Topic::HitRatio => &[PhaseMeasure::HitRatio, Errors],
+        Topic::Outage => &[PhaseMeasure::Recovery, Errors, PhaseMeasure::Duplicates],
+        Topic::Balance => &[
+            PhaseMeasure::BusiestNodeShare,
+            PhaseMeasure::BusiestNodeRate,
+        ],
         Topic::Application => &[
             LatencyPercentile(95.0),
-            Measure::Queries,
-            Measure::CacheMemory,
+            PhaseMeasure::Queries,
+            PhaseMeasure::CacheMemory,
         ],
         Topic::Delivery => &[
             DeliveryPercentile(50.0),
             DeliveryPercentile(99.0),
-            Measure::Lost,
+            PhaseMeasure::Lost,
         ],
-        Topic::Errors => &[Errors, Measure::Corrupt],
+        Topic::Errors => &[Errors, PhaseMeasure::Corrupt],
         Topic::Speed => &[
-            Measure::Throughput,
+            PhaseMeasure::Throughput,
             LatencyPercentile(50.0),
             LatencyPercentile(99.0),
         ],
     };
-    let of_measure = |measure: &'a Measure| {
+    let of_measure = |measure: &'a PhaseMeasure| {
         headline.phases.iter().map(move |phase| {
             let selector = Scope::phase(phase).metric(*measure);
             (
-                format!(
-                    "{phase}: {}",
-                    PhaseMeasure::from(*measure).title().replace('_', " ")
-                ),
+                format!("{phase}: {}", measure.title().replace('_', " ")),
                 selector,
             )
         })
@@ -95,7 +94,7 @@ fn metrics<'a>(recording: &Recording, headline: &'a Headline) -> Vec<(String, Se
     let has_search = highest.clone().next().is_some();
     let measures = measures
         .iter()
-        .filter(|one| !has_search || **one != Measure::Throughput);
+        .filter(|one| !has_search || **one != PhaseMeasure::Throughput);
     highest.chain(measures.flat_map(of_measure)).collect()
 }
 

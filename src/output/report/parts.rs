@@ -1,6 +1,7 @@
 //! Describes the load generators that ran a workload together.
 
 use crate::model::recording::records::PartRecord;
+use crate::support::words::counted;
 
 /// Maximum number of machines that are named.
 const NAMED_MAX: usize = 8;
@@ -34,10 +35,9 @@ pub(super) fn describe(parts: &[PartRecord]) -> Option<String> {
         true => String::new(),
         false => format!("; lost: {}", lost.join(", ")),
     };
-    let plural = if parts.len() == 1 { "" } else { "s" };
     Some(format!(
-        "{} part{plural} with {workers} threads on {places}{lost}",
-        parts.len()
+        "{} with {workers} threads on {places}{lost}",
+        counted(parts.len() as u64, "part")
     ))
 }
 

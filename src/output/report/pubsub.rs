@@ -7,7 +7,7 @@ use super::cells::{count, with_latency, with_range};
 use super::document::Section;
 use super::figures::{Estimate, LatencyFigures, VariantFigures, estimate, latency};
 use super::phase_rows;
-use crate::model::plan::Measure;
+use crate::model::plan::metric::PhaseMeasure;
 use crate::model::recording::metric::Scope;
 use crate::model::recording::records::VariantRecord;
 use crate::model::stats::format;
@@ -49,10 +49,10 @@ impl DeliveryFigures {
             published: estimate(variant, |one| {
                 Some(scope.phases([one]).next()?.fan_out.as_ref()?.published as f64)
             })?,
-            delivered: of(Measure::Delivered)?,
-            lost: of(Measure::Lost),
-            undetermined: of(Measure::Undetermined),
-            out_of_order: of(Measure::OutOfOrder)?,
+            delivered: of(PhaseMeasure::Delivered)?,
+            lost: of(PhaseMeasure::Lost),
+            undetermined: of(PhaseMeasure::Undetermined),
+            out_of_order: of(PhaseMeasure::OutOfOrder)?,
             delivery: LatencyFigures::of(scope.deliveries(&variant.repetitions)),
             transit: latency(all().map(|one| &one.transit)),
             clock_error_s: all().filter_map(|one| one.clock_error_s).reduce(f64::max),

@@ -4,9 +4,9 @@ use std::collections::BTreeMap;
 
 use embedded_server::text::glob;
 
-use crate::prediction::sizing::access_log::KeyGrowth;
 use crate::prediction::sizing::capture::{Capture, largest};
 use crate::prediction::sizing::evidence::PatternOptions;
+use crate::prediction::sizing::key_growth::KeyGrowth;
 use crate::requests::key_pattern;
 use crate::requests::workload::objectives;
 use crate::support::input::BadInput;

@@ -16,48 +16,7 @@ use crate::prediction::sizing::touches::{Action, KeyUse};
 /// traffic.
 pub type Classify<'a> = &'a dyn Fn(&[u8]) -> u8;
 
-/// A read or write of a key in a plan.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct KeyAccess {
-    /// When the request is sent, in milliseconds since the start of the plan.
-    pub at_ms: u64,
-    /// The number of the key. Keys are numbered from 0.
-    pub key: u32,
-    /// Memory of the key with its value in bytes; 0 if the request does not tell the size of the value.
-    pub bytes: u32,
-    /// Whether the request is a read.
-    pub is_read: bool,
-    /// The class that the caller's function has returned for the key's name, or 0 without such a function.
-    pub class: u8,
-}
-
-/// An access to a key of a plan, or its removal.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum KeyEvent {
-    /// The key is read or written.
-    Access(KeyAccess),
-    /// The key with this number expires or is deleted.
-    Removal(u32),
-}
-
-/// Calls `accept` for each access to a key of `plan` and for each removal of a key, in time order. `classes` returns the class of
-/// a key from its name.
-///
-/// # Errors
-///
-/// When a trace of the plan is missing or invalid.
-pub(crate) fn for_each_event(
-    plan: &Plan,
-    server: ServerMemory,
-    classes: Option<Classify<'_>>,
-    accept: &mut impl FnMut(KeyEvent),
-) -> Result<(), SimulateError> {
-    for_each_chunk(plan, server, classes, &mut |chunk| {
-        chunk.iter().filter_map(event).for_each(&mut *accept);
-    })
-}
-
-/// Like [`for_each_event`], but with the TTLs instead of the expirations that they cause today. A key's class is its pattern.
+/// Calls `accept` for each use of a key of `plan`, in time order. It gets the TTLs instead of the expirations that they cause today.
 pub(crate) fn for_each_use(
     plan: &Plan,
     server: ServerMemory,
@@ -90,7 +49,7 @@ fn key_use(request: &Request) -> Option<KeyUse> {
     })
 }
 
-fn for_each_chunk(
+pub(crate) fn for_each_chunk(
     plan: &Plan,
     server: ServerMemory,
     classes: Option<Classify<'_>>,
@@ -151,22 +110,6 @@ fn read_all(
     Ok(())
 }
 
-fn event(request: &Request) -> Option<KeyEvent> {
-    match request.kind {
-        Kind::Read | Kind::Peek | Kind::ReadAndFill | Kind::Write | Kind::Add => {
-            Some(KeyEvent::Access(KeyAccess {
-                at_ms: request.at_ms,
-                key: request.key,
-                bytes: request.bytes,
-                is_read: request.kind.is_read(),
-                class: request.class,
-            }))
-        }
-        Kind::Delete | Kind::Expire => Some(KeyEvent::Removal(request.key)),
-        Kind::SetTtl | Kind::Replace => None,
-    }
-}
-
 /// Returns the number of different keys in the sample that `plan` requests. This reads its traces once. All keys that the plan can
 /// generate count, even if they are not in the sample.
 pub(super) fn count_sampled_keys(plan: &Plan, sampling: KeySampling) -> Result<u64, SimulateError> {
@@ -193,10 +136,8 @@ mod tests {
             format!(r#"{{ values: {{ template: "{{i}}" }}, phases: [ replay: {{ {replay} }} ] }}"#);
         let plan = crate::requests::workload::parse(&yaml).unwrap();
         let mut has_size = Vec::new();
-        for_each_event(&plan, ServerMemory::Redis82, None, &mut |event| {
-            if let KeyEvent::Access(access) = event {
-                has_size.push(access.bytes > 0);
-            }
+        for_each_use(&plan, ServerMemory::Redis82, &|_| 0, &mut |used| {
+            has_size.push(used.bytes > 0);
         })
         .unwrap();
         assert_eq!(has_size, [true, false, false]);

@@ -28,7 +28,7 @@ mod plan_steps;
 mod read_ahead;
 mod reading;
 mod recorded_steps;
-mod request;
+pub(crate) mod request;
 mod server_policy;
 mod setting;
 mod steps;
@@ -40,9 +40,8 @@ mod turns;
 mod value_sizes;
 pub(crate) mod variants;
 
-pub(crate) use accesses::for_each_event;
-pub(crate) use accesses::for_each_use;
-pub use accesses::{Classify, KeyAccess, KeyEvent};
+pub use accesses::Classify;
+pub(crate) use accesses::{for_each_chunk, for_each_use};
 pub(crate) use command_uses::{LogFindings, for_each_command_use};
 pub use setting::{CacheSetting, CacheSize, Policy};
 

@@ -6,42 +6,42 @@ use crate::requests::traffic::belady::Use;
 
 /// Number of requests whose keys are looked up at once, before the requests are processed one by one. The processor then overlaps
 /// the accesses to memory, which it cannot do while it waits for the result of the previous lookup.
-pub(super) const BLOCK: usize = 32;
+pub(crate) const BLOCK: usize = 32;
 
 /// Number of requests by which the memory of a key is prefetched before its request is processed.
-pub(super) const AHEAD: usize = 16;
+pub(crate) const AHEAD: usize = 16;
 
 /// A request for one key.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) struct Request {
+pub(crate) struct Request {
     /// When the request is sent, in milliseconds since the start of the simulation.
-    pub(super) at_ms: u64,
+    pub(crate) at_ms: u64,
     /// The number of the key. All keys of a simulation are numbered from 0.
-    pub(super) key: u32,
+    pub(crate) key: u32,
     /// The memory that the cache needs for the key with its value, in bytes.
-    pub(super) bytes: u32,
+    pub(crate) bytes: u32,
     /// The size of the value that a read asks for, for the byte miss ratio; 0 if it is unknown.
-    pub(super) value_bytes: u32,
+    pub(crate) value_bytes: u32,
     /// The TTL of the written key in milliseconds, or one of [`NEVER`] and [`KEEP`].
-    pub(super) ttl_ms: u32,
-    pub(super) kind: Kind,
+    pub(crate) ttl_ms: u32,
+    pub(crate) kind: Kind,
     /// The class that a [`Classify`](super::Classify) function has returned for the key's name, or 0 without such a
     /// function.
-    pub(super) class: u8,
+    pub(crate) class: u8,
     /// The same number for successive reads that are in flight together. If one of them misses, the write that follows comes too late
     /// for the others.
-    pub(super) batch: u8,
+    pub(crate) batch: u8,
 }
 
 /// The value of `ttl_ms` for a request after which the key never expires.
-pub(super) const NEVER: u32 = 0;
+pub(crate) const NEVER: u32 = 0;
 /// The value of `ttl_ms` for a request that does not change the expiration time of its key.
-pub(super) const KEEP: u32 = u32::MAX;
+pub(crate) const KEEP: u32 = u32::MAX;
 
 /// Converts a TTL for the field `ttl_ms` of a request. `None` stands for a request that keeps the TTL of its key. Keys
 /// whose TTL is longer than 49 days expire after 49 days.
 #[inline(always)]
-pub(super) fn ttl(ttl_ms: Option<u64>) -> u32 {
+pub(crate) fn ttl(ttl_ms: Option<u64>) -> u32 {
     ttl_ms.map_or(KEEP, |ttl_ms| {
         u32::try_from(ttl_ms).unwrap_or(KEEP).min(KEEP - 1)
     })
@@ -49,7 +49,7 @@ pub(super) fn ttl(ttl_ms: Option<u64>) -> u32 {
 
 /// What a request does with its key.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum Kind {
+pub(crate) enum Kind {
     /// The request reads the key.
     Read,
     /// The request asks whether the key exists, which is no access for the eviction policy.
@@ -74,7 +74,7 @@ impl Kind {
     /// Returns the kind of a request. `adds` tells whether it writes only a missing key, and `fills` whether the client writes the
     /// key after a miss.
     #[inline(always)]
-    pub(super) fn of(used: Option<Use>, adds: bool, fills: bool) -> Self {
+    pub(crate) fn of(used: Option<Use>, adds: bool, fills: bool) -> Self {
         match used {
             Some(Use::Write) if adds => Self::Add,
             Some(Use::Read) if fills => Self::ReadAndFill,
@@ -87,7 +87,7 @@ impl Kind {
 
     /// Returns the kind of a request in a trace without commands, and corrects `one` for it.
     #[inline(always)]
-    pub(super) fn of_access(access: trace::Kind, one: &mut KeyUse<'_>, fills: bool) -> Self {
+    pub(crate) fn of_access(access: trace::Kind, one: &mut KeyUse<'_>, fills: bool) -> Self {
         match access {
             trace::Kind::Replace | trace::Kind::Update => Self::Replace,
             // A new counter has one digit, and another value does not change.
@@ -99,12 +99,12 @@ impl Kind {
         }
     }
 
-    pub(super) fn is_read(self) -> bool {
+    pub(crate) fn is_read(self) -> bool {
         matches!(self, Self::Read | Self::Peek | Self::ReadAndFill)
     }
 
     /// Returns how the request uses its key, for computing the optimal hit ratio.
-    pub(super) fn used(self) -> Option<Use> {
+    pub(crate) fn used(self) -> Option<Use> {
         match self {
             Self::Read | Self::Peek | Self::ReadAndFill => Some(Use::Read),
             Self::Write | Self::Add => Some(Use::Write),

@@ -1,9 +1,9 @@
 //! Finds the assumptions that change the answer most: computes how much memory a node needs with a low and with a high value of
 //! each assumption.
 
-use super::access_log::KeyGrowth;
 use super::answer::{Assumption, AssumptionCase, AssumptionKind};
 use super::forecast::Scenario;
+use super::key_growth::KeyGrowth;
 use super::miss_curve::MissPoint;
 use super::orders::node_bytes_needed;
 use super::sale::{Sale, at_end};

@@ -1,10 +1,10 @@
 //! What other TTLs or another policy would change: those that the user asks for, and those that are worth proposing.
 
-use super::access_log::KeyGrowth;
 use super::answer::Goal;
 use super::details::Change;
 use super::fitted::FittedPattern;
 use super::forecast::Scenario;
+use super::key_growth::KeyGrowth;
 use super::policy::Policy;
 use super::questions::with_pattern;
 use super::situation::{Outcome, Situation};

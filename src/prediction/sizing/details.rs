@@ -4,8 +4,8 @@
 use schemars::JsonSchema;
 use serde::Serialize;
 
-use super::access_log::KeyGrowth;
 use super::answer::{Answer, Curve, Order};
+use super::key_growth::KeyGrowth;
 
 /// The answer to the question how much cache is needed for more traffic.
 #[derive(Debug, Clone, Serialize, JsonSchema)]

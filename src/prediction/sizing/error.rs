@@ -142,7 +142,7 @@ const TRAFFIC_FACTOR_MAX: f64 = 100.0;
 
 impl SizingError {
     /// Returns an error if the traffic factor is out of range.
-    pub(super) fn check_traffic_factor(factor: f64) -> Result<(), Self> {
+    pub(crate) fn check_traffic_factor(factor: f64) -> Result<(), Self> {
         let is_valid = (1.0..=TRAFFIC_FACTOR_MAX).contains(&factor);
         if is_valid {
             Ok(())

@@ -2,10 +2,10 @@
 
 use std::collections::BTreeMap;
 
-use super::access_log::KeyGrowth;
 use super::calibration::Calibration;
 use super::capture::{Capture, KeyKind};
 use super::error::SizingError;
+use super::key_growth::KeyGrowth;
 use super::key_sample::SampledKey;
 use super::key_shape::Measured;
 use super::log::{Log, Logged};
@@ -15,7 +15,7 @@ use super::sampled_ttls::{Aged, SampledTtls};
 use crate::model::server_memory::ServerVersion;
 
 /// The largest share of keys whose size may be unknown. They count with the mean size of the others, which may be far off.
-pub(super) const UNSIZED_MAX: f64 = 0.02;
+pub(crate) const UNSIZED_MAX: f64 = 0.02;
 /// The keys of a pattern with a TTL and those without one are two patterns if the sample has this number of each.
 const SPLIT_MIN: usize = 10;
 /// What follows the name of the second one.

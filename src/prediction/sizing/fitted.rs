@@ -2,7 +2,6 @@
 
 use std::cell::RefCell;
 
-use super::access_log::KeyGrowth;
 use super::answer::{Basis, SourceKind};
 use super::calibration::Calibration;
 use super::details::{Compared, TodayCheck};
@@ -10,6 +9,7 @@ use super::error::SizingError;
 use super::evidence::{self, Known, PatternOptions, Sources};
 use super::footprint_curve::Footprints;
 use super::forecast::Tables;
+use super::key_growth::KeyGrowth;
 use super::log::Log;
 use super::model::Shape;
 use super::model::fit::Quantity;

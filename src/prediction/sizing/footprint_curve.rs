@@ -4,9 +4,9 @@
 //! In the fitted model, a key that has gone out of use never returns. In real traces it does, so the geometric mean of both
 //! predictions is better than either.
 
-use super::access_log::KeyGrowth;
 use super::falling_fit::{Weighted, falling_fit};
 use super::footprint::{Gaps, Used, windows};
+use super::key_growth::KeyGrowth;
 use super::log::Log;
 use super::window_counts::{KeyGrowthCurve, KeyWindows, WindowCounts, log_growth_over_time};
 

@@ -2,9 +2,9 @@
 
 use std::rc::Rc;
 
-use super::access_log::KeyGrowth;
 use super::fitted::{Fitted, FittedPattern, Population};
 use super::footprint_curve::misses_with;
+use super::key_growth::KeyGrowth;
 use super::miss_curve::{MissCurve, MissPoint};
 use super::model::Class;
 use super::model::formulas::{

@@ -41,7 +41,7 @@ pub(super) struct Touch {
 #[derive(Debug, Clone)]
 pub(crate) struct Log {
     pub(crate) patterns: Vec<Logged>,
-    pub(super) keys: Vec<Key>,
+    pub(crate) keys: Vec<Key>,
     /// The touches of a random part of the keys, in the order of time, and the time that they cover.
     pub(super) touches: Vec<Touch>,
     pub(super) touches_s: f64,
@@ -78,11 +78,11 @@ pub(crate) struct Logged {
     /// Whether missing keys are stored without being read, because the miss of another key has shown that they are gone. Django does
     /// that with a page whose headers it has not found.
     is_refilled_unread: bool,
-    pub(super) keys: f64,
+    pub(crate) keys: f64,
     /// Number of keys whose touches [`Log::touches`] contains.
     pub(super) sampled_keys: f64,
     /// The memory of the keys for which it is known, in ascending order.
-    pub(super) bytes: Vec<f64>,
+    pub(crate) bytes: Vec<f64>,
     /// The known TTLs in ascending order, each with the number of keys for which it stands.
     ttls_s: Vec<(f64, f64)>,
 }
@@ -144,7 +144,7 @@ impl Log {
     }
 
     /// Returns an error if the log is too short to predict `traffic_factor` times its traffic.
-    pub(super) fn check_length(&self, traffic_factor: f64) -> Result<(), SizingError> {
+    pub(crate) fn check_length(&self, traffic_factor: f64) -> Result<(), SizingError> {
         let needed = (REQUESTS_MIN * traffic_factor).ceil() as u64;
         if self.requests < needed {
             return Err(SizingError::TooFewRequests {

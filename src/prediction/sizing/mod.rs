@@ -4,7 +4,6 @@
 //! `model` to that, and check it against `today`. `forecast` computes caches of all sizes from the model, and [`plan::plan`] the
 //! [`answer`]. Nothing here uses files, sockets or clocks.
 
-pub(crate) mod access_log;
 pub(crate) mod answer;
 mod assumptions;
 mod by_pattern;
@@ -21,6 +20,7 @@ pub(crate) mod fixture;
 mod footprint;
 mod footprint_curve;
 mod forecast;
+pub(crate) mod key_growth;
 pub(crate) mod key_sample;
 mod key_shape;
 pub(crate) mod log;
@@ -43,15 +43,10 @@ pub(crate) mod sampled_keys;
 mod sampled_ttls;
 mod self_test;
 mod situation;
-pub(crate) mod source;
 mod source_notes;
 pub(crate) mod today;
 pub(crate) mod touches;
 mod traffic_model;
 mod uncertainty;
-pub(crate) mod usage_profile;
 mod warming;
 mod window_counts;
-
-#[cfg(test)]
-mod tests;

@@ -1,9 +1,9 @@
 //! The notes below the answer of `cachebench plan`: what the order does not achieve, and which keys it keeps or loses.
 
-use super::access_log::KeyGrowth;
 use super::answer::{Goal, SourceKind};
 use super::changes::EVICTED_MIN;
 use super::details::{Details, PatternResult};
+use super::key_growth::KeyGrowth;
 use super::orders::{too_slow, unknown_network};
 use super::questions::names;
 use super::situation::{Outcome, Situation};

@@ -260,3 +260,34 @@ fn order(sale: &Sale, goal: Goal, offer: &Offer, load: Load, replicas_per_master
         satisfies_goal: sale.satisfies(goal, cache_bytes),
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_high_load_on_a_network_of_unknown_speed_is_told() {
+        let mut order = crate::prediction::sizing::fixture::answer().order;
+        let nodes = |network: &str| {
+            let prices = format!(
+                "name,memory,price,network\n{},26 GB,10,{network}\n",
+                order.node_type
+            );
+            let node = crate::prediction::sizing::price_list::read_price_list(prices)
+                .unwrap()
+                .remove(0);
+            [Offer {
+                node,
+                usable_bytes: None,
+            }]
+        };
+        let (unknown, known) = (nodes(""), nodes("5000"));
+        assert_eq!(unknown_network(&unknown, &order), None);
+        order.busiest_master_mbit_per_s = 2340.0;
+        assert_eq!(unknown_network(&known, &order), None);
+        for nodes in [&unknown[..], &[]] {
+            let note = unknown_network(nodes, &order).unwrap();
+            assert!(note.contains("2.3 Gbit/s"), "{note}");
+        }
+    }
+}

@@ -1,15 +1,15 @@
 //! Computes the answer of `cachebench plan`: which nodes to order, and what they achieve.
 
-use super::access_log::KeyGrowth;
 use super::answer::{Answer, Goal, Question, SCHEMA, VisitorCase};
 use super::assumptions::assumptions;
 use super::by_pattern::by_pattern;
 use super::changes::changes;
 use super::details::{Details, OpenQuestion};
 use super::error::SizingError;
-use super::evidence::{Given, PatternOptions, Sources};
+use super::evidence::Sources;
 use super::fitted::Fitted;
 use super::forecast::Scenario;
+use super::key_growth::KeyGrowth;
 use super::model::Model;
 use super::node_loss::node_loss;
 use super::notes::notes;
@@ -19,7 +19,6 @@ use super::price_list::NodeType;
 use super::questions::worst_case;
 use super::self_test::self_test;
 use super::situation::{Outcome, Situation};
-use super::source::Source;
 use super::warming::warming;
 use crate::model::server_memory::ServerMemory;
 
@@ -29,7 +28,7 @@ const NEAR_BEST: f64 = 0.01;
 /// The question of the user: the expected traffic, the limit of the database, and the nodes that can be ordered.
 #[derive(Debug, Clone)]
 pub struct PlanRequest {
-    /// The requests at the sale divided by today's, the same as for [`super::usage_profile::UsageProfile::new`].
+    /// The requests at the sale divided by today's.
     pub traffic_factor: f64,
     /// The highest number of requests per second that the database can answer.
     pub database_limit_per_s: Option<f64>,
@@ -62,65 +61,6 @@ pub(crate) struct Planned {
     pub(crate) details: Details,
     /// The traffic of the sale for which the order is.
     pub(crate) sale: Model,
-}
-
-/// Says how much cache is needed for the expected traffic. Keys that are requested again soon are taken to be requested by
-/// different visitors. If the model does not reproduce today's server, no order satisfies the goal, and the first note says why.
-///
-/// # Errors
-///
-/// When a number of the request is out of range, when the source does not say how many requests there are, or when no node is
-/// large enough.
-pub fn plan(source: &Source, request: &PlanRequest) -> Result<Answer, SizingError> {
-    check(request)?;
-    let (log, capture) = match source {
-        Source::Requests(profile) => (Some(profile.log()), None),
-        Source::Keys(keys) => (None, Some(&*keys.capture)),
-    };
-    let sources = Sources {
-        log: log.as_deref(),
-        capture,
-        is_dump: false,
-        is_for_sizes: false,
-        given: Given {
-            requests_per_s: request.requests_per_s,
-            ..Given::default()
-        },
-        server: request.server.into(),
-        // A `KeySample` does not tell the types of its keys.
-        convert: |_, _, _, _| None,
-        options: &|pattern| PatternOptions {
-            growth: source.growth(pattern),
-            ..PatternOptions::default()
-        },
-    };
-    let wishes = Wishes {
-        visitors_repeat: Some(false),
-        ..Wishes::default()
-    };
-    let fitted = Fitted::new(&sources, request.traffic_factor)?;
-    let Planned {
-        mut answer,
-        details,
-        ..
-    } = plan_with(&sources, &fitted, request, &wishes)?;
-    answer
-        .notes
-        .extend(details.open_questions.iter().map(|open| {
-            format!(
-                "{} The order is for the worse answer: {}.",
-                open.question, open.answers[0].answer
-            )
-        }));
-    if let Some(disagreement) = fitted.disagreement {
-        answer
-            .notes
-            .insert(0, format!("Order nothing by this answer: {disagreement}."));
-        (answer.needed_cache_bytes, answer.cautious_order) = (None, None);
-        let orders = answer.candidates.iter_mut().chain([&mut answer.order]);
-        orders.for_each(|order| order.satisfies_goal = false);
-    }
-    Ok(answer)
 }
 
 /// Computes the order from the model that was fitted to `sources`.

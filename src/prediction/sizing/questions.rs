@@ -1,9 +1,9 @@
 //! What no source shows: each such question gets two answers, and the order is for the worse one.
 
-use super::access_log::KeyGrowth;
 use super::details::{OpenQuestion, PossibleAnswer};
 use super::fitted::{Fitted, FittedPattern};
 use super::forecast::{DAY_S, Scenario};
+use super::key_growth::KeyGrowth;
 use super::plan::Wishes;
 use super::policy::Policy;
 use super::situation::{Outcome, Situation};

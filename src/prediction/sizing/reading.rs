@@ -1,8 +1,8 @@
 //! Turns the sources into the counts that the model is fitted to. Where they can be read in several ways, the way that fits best is
 //! taken.
 
-use super::access_log::KeyGrowth;
 use super::evidence::{Known, Sources};
+use super::key_growth::KeyGrowth;
 use super::log::{Log, Logged};
 use super::model::fit::{Figure, Fit, Limit, Observed, Quantity, Server, fit};
 use super::model::formulas::EXPIRED_KEPT;

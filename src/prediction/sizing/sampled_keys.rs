@@ -1,9 +1,6 @@
-//! A sample of a server's keys as the only source of a plan, and what it must contain for that.
+//! What a sample of a server's keys must contain to be the only source of a plan.
 
-use std::collections::BTreeMap;
-
-use super::access_log::KeyGrowth;
-use super::capture::{Capture, largest};
+use super::capture::Capture;
 use super::error::SizingError;
 use super::evidence::Given;
 use super::key_sample::KeySample;
@@ -17,44 +14,8 @@ const RECENT_KEYS: usize = 100;
 /// The highest plausible number of accesses (reads and writes) per read.
 const WRITES_MAX: f64 = 5.0;
 
-/// A sample of keys with idle times.
-#[derive(Debug, Clone)]
-pub struct SampledKeys {
-    pub(super) capture: Box<Capture>,
-    pub(super) growth: BTreeMap<String, KeyGrowth>,
-}
-
-impl SampledKeys {
-    /// Prepares a sample. `growth` says for a pattern of key names how the number of such keys grows with traffic.
-    ///
-    /// # Errors
-    ///
-    /// When the keys have no idle times, when there are too few keys, or when the sample does not say how many reads miss today.
-    pub fn new(
-        sample: &KeySample,
-        growth: impl Fn(&str) -> KeyGrowth,
-    ) -> Result<Self, SizingError> {
-        let mut capture = Capture::from(sample.clone());
-        check_sample(&capture, &Given::default())?;
-        let shares = capture.shares();
-        let large = largest(&shares);
-        let name = |pattern: &str| match large.iter().any(|large| large == pattern) {
-            true => pattern.to_owned(),
-            false => format!("other keys {}", growth(pattern) as u8),
-        };
-        capture.rename(name);
-        let growth = shares
-            .keys()
-            .map(|pattern| (name(pattern), growth(pattern)));
-        Ok(Self {
-            growth: growth.collect(),
-            capture: Box::new(capture),
-        })
-    }
-}
-
 /// Returns an error if a sample with the `given` figures is not enough for a plan without a log.
-pub(super) fn check_sample(capture: &Capture, given: &Given) -> Result<(), SizingError> {
+pub(crate) fn check_sample(capture: &Capture, given: &Given) -> Result<(), SizingError> {
     let sample = &capture.sample;
     let policy = Policy(
         given

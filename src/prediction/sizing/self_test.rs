@@ -1,10 +1,10 @@
 //! Tests the method on the user's own trace: predicts today's hit ratios from a random part of today's requests.
 
-use super::access_log::KeyGrowth;
 use super::answer::SelfTestPoint;
 use super::evidence::{Given, PatternOptions, Sources};
 use super::fitted::Fitted;
 use super::footprint_curve::misses_with;
+use super::key_growth::KeyGrowth;
 use super::popularity::scattered;
 
 /// The sizes of the caches whose hit ratios are predicted, as shares of the memory of all keys.

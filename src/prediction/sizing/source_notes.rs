@@ -1,7 +1,7 @@
 //! The notes about the sources of a plan: what they do not show, and what was assumed to explain them.
 
-use super::access_log::KeyGrowth;
 use super::fitted::{Fitted, MISFIT_NOTED};
+use super::key_growth::KeyGrowth;
 use super::popularity::ASSUMED_HOTTEST;
 use super::questions::names;
 use super::reading::{Attempt, Reader};

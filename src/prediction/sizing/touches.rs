@@ -182,10 +182,10 @@ impl Tallies {
 
 /// What is remembered of a key.
 #[derive(Debug, Clone, Copy, Default)]
-pub(super) struct Key {
+pub(crate) struct Key {
     pub(super) pattern: u8,
     pub(super) requests: u32,
-    pub(super) bytes: u32,
+    pub(crate) bytes: u32,
     /// The last TTL that the key has got; 0 if the log shows none.
     pub(super) ttl_s: f32,
     pub(super) first_ms: u64,
@@ -204,7 +204,7 @@ pub(super) struct Key {
 pub(crate) struct TouchCollector {
     /// See [`Log::is_of_server`].
     pub(super) is_of_server: bool,
-    pub(super) keys: Vec<Key>,
+    pub(crate) keys: Vec<Key>,
     pub(super) patterns: Vec<Tallies>,
     /// The touches of the keys for which [`Self::is_sampled`] is true, with times in milliseconds.
     pub(super) touches: Vec<Touch>,
@@ -262,7 +262,7 @@ impl TouchCollector {
     }
 
     /// Notes that a key is gone, at the time of the last request.
-    pub(super) fn remove(&mut self, key: u32) {
+    pub(crate) fn remove(&mut self, key: u32) {
         if let Some(key) = self.keys.get_mut(key as usize).filter(|key| key.is_stored)
             && let Some(tallies) = self.patterns.get_mut(usize::from(key.pattern))
         {

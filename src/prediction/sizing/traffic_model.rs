@@ -1,8 +1,8 @@
 //! Picks one member of the fit as a [`Model`], from which traffic can be generated.
 
-use super::access_log::KeyGrowth;
 use super::fitted::{Fitted, FittedPattern};
 use super::forecast::Forecast;
+use super::key_growth::KeyGrowth;
 use super::model::members::{MEMBERS, Members};
 use super::model::{Class, Model, Pattern, Usage};
 use super::policy::Policy;

@@ -6,6 +6,7 @@ use super::timing::{self, Timing};
 use super::{Prediction, Purpose, SALE, Space, Traffic};
 use crate::model::stats::format;
 use crate::prediction::sizing::model::Pattern;
+use crate::support::yaml_text::Yaml;
 
 /// The hit ratio of a scaled-down sale may be outside the predicted interval by this much, because it has few keys.
 const SMALL_MARGIN: f64 = 0.01;
@@ -16,14 +17,15 @@ const DEVIATIONS: f64 = 3.0;
 /// A key space with fewer reads in the measured phase gets no expectation.
 const READS_MIN: f64 = 100.0;
 
-pub(super) fn lines(
+/// Returns the items of `expect`; none for the traffic of today, for which nothing is predicted.
+pub(super) fn of(
     traffic: &Traffic<'_>,
     purpose: Purpose<'_>,
     timing: Timing,
     spaces: &[Space<'_>],
-) -> Vec<String> {
+) -> Option<Vec<Yaml>> {
     let (prediction, share, margin, widened) = match purpose {
-        Purpose::Today => return Vec::new(),
+        Purpose::Today => return None,
         Purpose::Sale(prediction) => (prediction, 1.0, 0.0, ""),
         Purpose::SmallSale(prediction, share) => (
             prediction,
@@ -34,56 +36,52 @@ pub(super) fn lines(
     };
     let (hit_ratio, database) = (prediction.order.hit_ratio, prediction.order.database_per_s);
     let counted_s = timing.measured_s * share;
-    let mut lines = vec![
-        String::new(),
-        "expect:".to_owned(),
-        format!(
-            "  # The plan predicts {}. This is its 90% interval{widened}.",
-            format::percent(hit_ratio.value)
-        ),
-    ];
+    let mut lines = vec![Yaml::comment(&format!(
+        "The plan predicts {}. This is its 90% interval{widened}.",
+        format::percent(hit_ratio.value)
+    ))];
     lines.extend(between(
         SALE,
         hit_ratio.low - margin,
         hit_ratio.high + margin,
     ));
-    lines.push(format!("  - {SALE}.errors == 0"));
+    lines.push(format!("{SALE}.errors == 0").into());
     let of_spaces = spaces
         .iter()
         .filter_map(|space| OfSpace::new(traffic, prediction, space, counted_s));
     let of_spaces: Vec<OfSpace<'_>> = of_spaces.collect();
-    lines.push(format!(
-        "  # The plan predicts {} requests/s for the database, and at most {}. As misses in this phase, with room for chance:",
+    lines.push(Yaml::comment(&format!(
+        "The plan predicts {} requests/s for the database, and at most {}. As misses in this phase, with room for chance:",
         format::estimated_count(database.value),
         format::estimated_count(database.high),
-    ));
+    )));
     if prediction.patterns.iter().all(|one| one.reaches_database) {
         let misses = database.high * counted_s;
         let more = margin * traffic.requests_per_s() * counted_s + DEVIATIONS * misses.sqrt();
-        lines.push(format!("  - {SALE}.misses <= {}", (misses + more).ceil()));
+        lines.push(format!("{SALE}.misses <= {}", (misses + more).ceil()).into());
     } else {
         let reaching = of_spaces.iter().filter(|one| one.reaches_database);
         lines.extend(
-            reaching.map(|one| format!("  - {SALE}.{}.misses <= {}", one.name, one.most.ceil())),
+            reaching.map(|one| format!("{SALE}.{}.misses <= {}", one.name, one.most.ceil()).into()),
         );
     }
     if spaces.len() > 1 {
         lines.extend(of_spaces.iter().flat_map(OfSpace::hit_ratio_lines));
     }
     if let Purpose::Sale(_) = purpose {
-        lines.push(format!(
-            "  # Add your limit for the latency, as in: - {SALE}.latency.p99 < 2ms"
-        ));
+        lines.push(Yaml::comment(&format!(
+            "Add your limit for the latency, as in: - {SALE}.latency.p99 < 2ms"
+        )));
     }
-    lines
+    Some(lines)
 }
 
-fn between(subject: &str, low: f64, high: f64) -> [String; 2] {
+fn between(subject: &str, low: f64, high: f64) -> [Yaml; 2] {
     let low = (low * 1000.0).floor().max(0.0) / 10.0;
     let high = (high * 1000.0).ceil().min(1000.0) / 10.0;
     [
-        format!("  - {subject}.hit_ratio >= {low}%"),
-        format!("  - {subject}.hit_ratio <= {high}%"),
+        format!("{subject}.hit_ratio >= {low}%").into(),
+        format!("{subject}.hit_ratio <= {high}%").into(),
     ]
 }
 
@@ -98,7 +96,7 @@ struct OfSpace<'a> {
 }
 
 impl<'a> OfSpace<'a> {
-    fn hit_ratio_lines(&self) -> [String; 3] {
+    fn hit_ratio_lines(&self) -> [Yaml; 3] {
         let hit_ratio = |misses: f64| (1.0 - misses / self.reads).max(0.0);
         let (name, predicted) = (self.name, format::percent(hit_ratio(self.misses)));
         let [low, high] = between(
@@ -107,7 +105,7 @@ impl<'a> OfSpace<'a> {
             hit_ratio(self.fewest),
         );
         [
-            format!("  # The plan predicts {predicted} for {name}."),
+            Yaml::comment(&format!("The plan predicts {predicted} for {name}.")),
             low,
             high,
         ]

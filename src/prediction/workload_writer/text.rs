@@ -12,6 +12,7 @@ use crate::model::plan::{KeyRequest, KeyType};
 use crate::model::stats::format;
 use crate::requests::workload::traffic_commands;
 use crate::support::words;
+use crate::support::yaml_text::{Map, Yaml};
 
 /// The requests per second of each connection, and the limits for their number.
 const PER_CLIENT: f64 = 5000.0;
@@ -33,206 +34,178 @@ pub(super) fn workload(
         Purpose::SmallSale(_, share) => share,
         _ => 1.0,
     };
-    let mut lines = match purpose {
+    let head = match purpose {
         Purpose::Today => today(traffic),
         Purpose::Sale(prediction) => sale(traffic, prediction),
         Purpose::SmallSale(..) => small_sale(traffic, share),
     };
-    lines.extend(["", "keys:"].map(String::from));
-    lines.extend(spaces.iter().flat_map(space));
-    let never_stored = traffic.model.other_misses_per_s * share;
-    if never_stored * timing.total_s() >= 1.0 {
-        lines.push(format!(
-            "  {NEVER_STORED}:  # reads that miss with any memory"
-        ));
-        lines.push(format!("    new: {}", rate(never_stored)));
-        lines.push("    first: lookup".to_owned());
+    let keys = (spaces.iter()).fold(Map::block(), |keys, one| keys.with(&one.name, space(one)));
+    let misses_per_s = traffic.model.other_misses_per_s * share;
+    let never_stored = (misses_per_s * timing.total_s() >= 1.0).then(|| {
+        let space = Map::of("new", rate(misses_per_s)).with("first", "lookup");
+        Yaml::remarked(space, "reads that miss with any memory")
+    });
+    let preloaded = spaces.iter().filter(|one| one.pattern.is_preloaded);
+    let phases = (preloaded.map(preload)).chain(phases(traffic, purpose, timing, spaces));
+    let mut workload = (head.empty_line())
+        .with("keys", keys.maybe(NEVER_STORED, never_stored))
+        .empty_line()
+        .with("phases", Vec::from_iter(phases));
+    if let Some(expected) = expectations::of(traffic, purpose, timing, spaces) {
+        workload = workload.empty_line().with("expect", expected);
     }
-    lines.extend(["", "phases:"].map(String::from));
-    lines.extend(
-        spaces
-            .iter()
-            .filter(|one| one.pattern.is_preloaded)
-            .map(preload),
-    );
-    lines.extend(phases(traffic, purpose, timing, spaces));
-    lines.extend(expectations::lines(traffic, purpose, timing, spaces));
-    lines.join("\n") + "\n"
+    workload.text() + "\n"
 }
 
-const NO_DATA: &str = "# It has no name or value of a key.";
+const NO_DATA: &str = "It has no name or value of a key.\n\n";
 
-fn today(traffic: &Traffic<'_>) -> Vec<String> {
-    let mut lines = vec![
-        "# The traffic of a cache, as `cachebench fit` has found it.".to_owned(),
-        NO_DATA.to_owned(),
-        "#".to_owned(),
-        "#   cachebench run FILE                          on the embedded server".to_owned(),
-        "#   cachebench run FILE --target spawn:redis-server".to_owned(),
-        "#   cachebench simulate FILE --capacity 1gb,2gb  without a server, and without waiting"
-            .to_owned(),
-        "question: How does the cache do under this traffic?".to_owned(),
-        "answer: [today.hit_ratio, today.latency.p99]".to_owned(),
-    ];
-    lines.extend(embedded(traffic, 1.0));
-    lines
+fn today(traffic: &Traffic<'_>) -> Map {
+    Map::block()
+        .comment("The traffic of a cache, as `cachebench fit` has found it.")
+        .comment(NO_DATA)
+        .comment("  cachebench run FILE                          on the embedded server")
+        .comment("  cachebench run FILE --target spawn:redis-server")
+        .comment(
+            "  cachebench simulate FILE --capacity 1gb,2gb  without a server, and without waiting",
+        )
+        .with("question", "How does the cache do under this traffic?")
+        .with("answer", vec!["today.hit_ratio", "today.latency.p99"])
+        .and(embedded(traffic, 1.0))
 }
 
-fn sale(traffic: &Traffic<'_>, prediction: Prediction<'_>) -> Vec<String> {
+fn sale(traffic: &Traffic<'_>, prediction: Prediction<'_>) -> Map {
     let masters = words::counted(prediction.order.masters.into(), "master");
     let maxmemory = format::redis_memory(prediction.order.maxmemory_bytes as f64);
-    vec![
-        format!(
-            "# The sale that `cachebench plan` has planned for: {}x today's traffic.",
-            prediction.traffic_factor
-        ),
-        NO_DATA.to_owned(),
-        "#".to_owned(),
-        "# Run it on the ordered nodes before they hold data. The prediction is for".to_owned(),
-        format!(
-            "# {masters} with maxmemory {maxmemory} and maxmemory-policy {}.",
-            traffic.policy.0
-        ),
-        "#".to_owned(),
-        format!("#   cachebench run {SALE_FILE} --target redis://HOST:6379"),
-        format!("#   cachebench run {SMALL_SALE_FILE}      without nodes, in a minute"),
-        format!("name: {SALE}"),
-        "question: Do the ordered nodes have the predicted hit ratio in the sale?".to_owned(),
-        format!("answer: [{SALE}.hit_ratio, {SALE}.latency.p99]"),
-    ]
+    let (factor, policy) = (prediction.traffic_factor, &traffic.policy.0);
+    Map::block()
+        .comment(&format!(
+            "The sale that `cachebench plan` has planned for: {factor}x today's traffic."
+        ))
+        .comment(NO_DATA)
+        .comment("Run it on the ordered nodes before they hold data. The prediction is for")
+        .comment(&format!(
+            "{masters} with maxmemory {maxmemory} and maxmemory-policy {policy}.\n\n"
+        ))
+        .comment(&format!(
+            "  cachebench run {SALE_FILE} --target redis://HOST:6379"
+        ))
+        .comment(&format!(
+            "  cachebench run {SMALL_SALE_FILE}      without nodes, in a minute"
+        ))
+        .with("name", SALE)
+        .with(
+            "question",
+            "Do the ordered nodes have the predicted hit ratio in the sale?",
+        )
+        .with(
+            "answer",
+            vec![format!("{SALE}.hit_ratio"), format!("{SALE}.latency.p99")],
+        )
 }
 
-fn small_sale(traffic: &Traffic<'_>, share: f64) -> Vec<String> {
-    let mut lines = vec![
-        format!(
-            "# {SALE_FILE} with {} of its keys, requests and memory, for the embedded server.",
-            percent(share)
-        ),
-        "# The virtual clock advances with the requests, so the run takes about a minute."
-            .to_owned(),
-        "# It checks the hit ratio, but says nothing about the latency of your nodes.".to_owned(),
-        "#".to_owned(),
-        format!("#   cachebench run {SMALL_SALE_FILE}"),
-        format!("name: {SALE}-small"),
-        "question: Does a scaled-down cache have the predicted hit ratio in the sale?".to_owned(),
-        format!("answer: {SALE}.hit_ratio"),
-    ];
-    lines.extend(embedded(traffic, share));
-    lines
+fn small_sale(traffic: &Traffic<'_>, share: f64) -> Map {
+    let part = percent(share);
+    Map::block()
+        .comment(&format!(
+            "{SALE_FILE} with {part} of its keys, requests and memory, for the embedded server."
+        ))
+        .comment("The virtual clock advances with the requests, so the run takes about a minute.")
+        .comment("It checks the hit ratio, but says nothing about the latency of your nodes.\n\n")
+        .comment(&format!("  cachebench run {SMALL_SALE_FILE}"))
+        .with("name", format!("{SALE}-small"))
+        .with(
+            "question",
+            "Does a scaled-down cache have the predicted hit ratio in the sale?",
+        )
+        .with("answer", format!("{SALE}.hit_ratio"))
+        .and(embedded(traffic, share))
 }
 
 /// The embedded server with a share of the cache's memory.
-fn embedded(traffic: &Traffic<'_>, share: f64) -> Vec<String> {
-    let mut lines = ["", "target:", "  embedded:"].map(String::from).to_vec();
-    if let Some(bytes) = traffic.cache_bytes {
+fn embedded(traffic: &Traffic<'_>, share: f64) -> Map {
+    let maxmemory = traffic.cache_bytes.map(|bytes| {
         let empty = traffic.server.memory().without_keys_bytes(CONNECTIONS);
         let kilobytes = ((bytes as f64 * share) as u64 + empty).div_ceil(1024);
         let room = format::bytes(bytes as f64 * share);
-        lines.push(format!(
-            "    maxmemory: {}  # {room} for keys",
-            words::bytes(kilobytes * 1024)
-        ));
-    }
-    lines.push(format!("    maxmemory-policy: {}", traffic.policy.0));
+        Yaml::remarked(words::bytes(kilobytes * 1024), &format!("{room} for keys"))
+    });
     let like = traffic.server.memory().model();
-    lines.extend(like.map(|_| format!("    memory-like: {}", traffic.server.name())));
-    lines
+    let directives = Map::block()
+        .maybe("maxmemory", maxmemory)
+        .with("maxmemory-policy", traffic.policy.0.as_str())
+        .maybe("memory-like", like.map(|_| traffic.server.name()));
+    (Map::block().empty_line()).with("target", Map::of("embedded", directives))
 }
 
-fn space(space: &Space<'_>) -> Vec<String> {
-    let Space {
-        name,
-        data,
-        requests,
-        ..
-    } = space;
-    let mut settings = vec![format!("name: \"{name}:{{i:0{}}}\"", data.digits)];
-    if data.key_type != KeyType::String {
-        settings.push(format!("type: {}", data.key_type.name()));
-    }
-    if data.key_type.is_collection() {
-        settings.push(format!("elements: {}", data.elements));
-    }
-    match Vec::from_iter(&data.sizes).as_slice() {
-        [] => {}
-        [(size, _)] => settings.push(format!("values: {{ fixed: {} }}", words::bytes(**size))),
+fn space(space: &Space<'_>) -> Map {
+    let (data, requests) = (&space.data, &space.requests);
+    let values = match Vec::from_iter(&data.sizes).as_slice() {
+        [] => None,
+        [(size, _)] => Some(Map::of("fixed", words::bytes(**size))),
         sizes => {
-            settings.extend(["values:", "  histogram:"].map(String::from));
-            settings.extend(sizes.iter().map(|(size, share)| {
-                format!(
-                    "    - {{ size: {}, weight: {} }}",
-                    words::bytes(**size),
-                    percent(**share)
-                )
-            }));
+            let bar = |(size, share): &(&u64, &f64)| {
+                Map::of("size", words::bytes(**size)).with("weight", percent(**share))
+            };
+            Some(Map::of("histogram", Vec::from_iter(sizes.iter().map(bar))))
         }
-    }
-    if space.pattern.usage.ttl_s.is_finite() {
-        settings.push(format!("ttl: {}", time(space.pattern.usage.ttl_s)));
-    }
-    match requests.sliding {
-        0.995.. => settings.push("sliding: true".to_owned()),
-        0.005.. => settings.push(format!("sliding: {}", percent(requests.sliding))),
-        _ => {}
-    }
-    settings.push(format!("operations: {}", mix(&requests.later)));
-    if space
-        .lines
-        .iter()
-        .any(|line| matches!(line, Line::Passing { .. } | Line::Born { .. }))
-    {
-        settings.push(format!("first: {}", mix(&requests.first)));
-    }
-    settings.push("classes:".to_owned());
-    settings.extend(
-        space
-            .lines
-            .iter()
-            .map(|line| format!("  - {{ {} }}", class(*line, space))),
-    );
-    // In quotes, a name such as `null` stays a text for other readers of YAML.
-    let head = match ["null", "true", "false"].contains(&name.as_str()) {
-        true => format!("  \"{name}\":"),
-        false => format!("  {name}:"),
     };
-    let settings = settings.into_iter().map(|line| format!("    {line}"));
-    std::iter::once(head).chain(settings).collect()
+    let sliding = match requests.sliding {
+        0.995.. => Some("true".to_owned()),
+        0.005.. => Some(percent(requests.sliding)),
+        _ => None,
+    };
+    let mut lines = space.lines.iter();
+    let has_new_keys = lines.any(|line| matches!(line, Line::Passing { .. } | Line::Born { .. }));
+    let (key_type, ttl_s) = (data.key_type, space.pattern.usage.ttl_s);
+    let classes = space.lines.iter().map(|line| class(*line, space));
+    Map::block()
+        .with("name", format!("{}:{{i:0{}}}", space.name, data.digits))
+        .maybe(
+            "type",
+            (key_type != KeyType::String).then(|| key_type.name()),
+        )
+        .maybe(
+            "elements",
+            (key_type.is_collection()).then_some(u64::from(data.elements)),
+        )
+        .maybe("values", values)
+        .maybe("ttl", ttl_s.is_finite().then(|| time(ttl_s)))
+        .maybe("sliding", sliding)
+        .with("operations", mix(&requests.later))
+        .maybe("first", has_new_keys.then(|| mix(&requests.first)))
+        .with("classes", Vec::from_iter(classes))
 }
 
-fn class(line: Line, space: &Space<'_>) -> String {
+fn class(line: Line, space: &Space<'_>) -> Map {
     let later = |per_s: f64| rate(per_s * space.requests.per_touch);
     match line {
         Line::Lasting { keys, per_s } => {
-            format!(
-                "count: {}, rate: {}",
-                rounded(keys, 3).round().max(1.0),
-                later(per_s)
-            )
+            Map::of("count", rounded(keys, 3).round().max(1.0) as u64).with("rate", later(per_s))
         }
         Line::Passing {
             births_per_s,
             lifetime_s,
             per_s,
-        } => {
-            let (new, lifetime) = (rate(births_per_s), time(lifetime_s));
-            format!("new: {new}, lifetime: {lifetime}, rate: {}", later(per_s))
+        } => Map::of("new", rate(births_per_s))
+            .with("lifetime", time(lifetime_s))
+            .with("rate", later(per_s)),
+        Line::Born { per_s } => Map::of("new", rate(per_s)),
+        Line::Scattered { per_s } => {
+            Map::of("new", later(per_s)).with("first", mix(&space.requests.later))
         }
-        Line::Born { per_s } => format!("new: {}", rate(per_s)),
-        Line::Scattered { per_s } => format!(
-            "new: {}, first: {}",
-            later(per_s),
-            mix(&space.requests.later)
-        ),
     }
 }
 
 /// The phase that writes each key of a key space once.
-fn preload(space: &Space<'_>) -> String {
-    let (name, data) = (&space.name, &space.data);
+fn preload(space: &Space<'_>) -> Yaml {
+    let (name, data) = (space.name.as_str(), &space.data);
     let command = traffic_commands::write_template(data.key_type, data.elements);
-    format!(
-        "  - save: {{ name: load-{name}, keys: {name}, operations: \"{command}\", pipeline: {PIPELINE}, warm_up: true }}"
-    )
+    let phase = Map::of("name", format!("load-{name}"))
+        .with("keys", name)
+        .with("operations", command)
+        .with("pipeline", PIPELINE)
+        .with("warm_up", "true");
+    Map::block().with("save", phase).into()
 }
 
 fn phases(
@@ -240,18 +213,18 @@ fn phases(
     purpose: Purpose<'_>,
     timing: Timing,
     spaces: &[Space<'_>],
-) -> Vec<String> {
+) -> [Yaml; 3] {
     let clients =
         rounded(traffic.requests_per_s() / PER_CLIENT, 1).clamp(CLIENTS.0, CLIENTS.1) as u64;
     let largest =
         |one: &Space<'_>| one.data.sizes.keys().last().unwrap_or(&1) * u64::from(one.data.elements);
     let largest = spaces.iter().map(largest).max().unwrap_or(1);
     let pipeline = (limits::BYTES_IN_FLIGHT / (clients * largest)).clamp(1, PIPELINE);
-    let real = format!("clients: {clients}, pipeline: {pipeline}");
+    let real = Map::of("clients", clients).with("pipeline", pipeline);
     let (name, pace) = match purpose {
         Purpose::Today => ("today", real),
         Purpose::Sale(_) => (SALE, real),
-        Purpose::SmallSale(..) => (SALE, "rate: closed".to_owned()),
+        Purpose::SmallSale(..) => (SALE, Map::of("rate", "closed")),
     };
     let why = match timing.is_cut_short {
         true => {
@@ -259,29 +232,26 @@ fn phases(
         }
         false => "After this warm-up, as many keys expire or are evicted as are stored.",
     };
-    vec![
-        format!("  # {why}"),
-        format!(
-            "  - traffic: {{ name: warm, for: {}, {pace}, warm_up: true }}",
-            time(timing.warm_up_s)
-        ),
-        format!(
-            "  - traffic: {{ name: {name}, for: {}, {pace} }}",
-            time(timing.measured_s)
-        ),
+    let phase = |name: &str, seconds: f64| {
+        Map::of("name", name)
+            .with("for", time(seconds))
+            .and(pace.clone())
+    };
+    let traffic = |phase: Map| Map::block().with("traffic", phase).into();
+    [
+        Yaml::comment(why),
+        traffic(phase("warm", timing.warm_up_s).with("warm_up", "true")),
+        traffic(phase(name, timing.measured_s)),
     ]
 }
 
-fn mix(mix: &Mix) -> String {
-    let share = |(request, share): &(KeyRequest, f64)| {
-        format!("{}: {}%", request.name(), (share * 1e4).round() / 100.0)
+fn mix(mix: &Mix) -> Yaml {
+    let add = |all: Map, (request, share): &(KeyRequest, f64)| {
+        all.with(request.name(), words::percent(*share, 2))
     };
     match mix.as_slice() {
-        [(only, _)] => only.name().to_owned(),
-        several => format!(
-            "{{ {} }}",
-            Vec::from_iter(several.iter().map(share)).join(", ")
-        ),
+        [(only, _)] => only.name().into(),
+        several => several.iter().fold(Map::default(), add).into(),
     }
 }
 
@@ -296,7 +266,7 @@ fn rate(per_s: f64) -> String {
 }
 
 fn percent(share: f64) -> String {
-    format!("{}%", rounded(share * 100.0, 3))
+    words::percent(rounded(share, 3), 12)
 }
 
 fn time(seconds: f64) -> String {

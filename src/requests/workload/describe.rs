@@ -13,7 +13,7 @@ use crate::model::plan::{
     Rate, RateStep, ReadFrom, RecordedTrace, Scaling, SizeDistribution, Space, SpaceTraffic, Speed,
     Subscription, Target, Template, Threads, Ttl, Values,
 };
-use crate::support::words::{bytes, counted, or_list, time};
+use crate::support::words::{self, bytes, counted, or_list, time};
 
 /// A description of the plan in several lines, without a final line break. It contains no password.
 pub(crate) fn describe(plan: &Plan) -> String {
@@ -616,7 +616,7 @@ fn order(load: &Load) -> String {
             format!("new keys most often (exponential: {})", piece(*newest))
         }
         KeyDistribution::Gaussian { mean, deviation } => {
-            let (mean, deviation) = (percent(*mean), percent(*deviation));
+            let (mean, deviation) = (words::percent(*mean, 6), words::percent(*deviation, 6));
             format!("gaussian with the mean at {mean} and a deviation of {deviation}")
         }
     };
@@ -628,12 +628,11 @@ fn order(load: &Load) -> String {
 }
 
 fn piece(piece: PopularityShare) -> String {
-    let (keys, requests) = (percent(piece.keys), percent(piece.requests));
+    let (keys, requests) = (
+        words::percent(piece.keys, 6),
+        words::percent(piece.requests, 6),
+    );
     format!("{requests} of the requests on {keys} of the keys")
-}
-
-fn percent(share: f64) -> String {
-    format!("{}%", (share * 1e8).round() / 1e6)
 }
 
 fn groups(plan: &Plan) -> String {

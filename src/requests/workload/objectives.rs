@@ -8,8 +8,9 @@ use super::from_yaml::FromText;
 use super::problem::{Problem, Problems, Source, Span, TextProblem};
 use super::quantity::PositiveDuration;
 use super::tolerance::{Allowance, Amount};
+use crate::model::plan::metric::PhaseMeasure;
 use crate::model::plan::metric::{AnyMetric, RunMeasure};
-use crate::model::plan::{Better, Expectation, Measure, Metric, Phase, Plan, Unit};
+use crate::model::plan::{Better, Expectation, Metric, Phase, Plan, Unit};
 
 /// A measured value for which the user can set a tolerance.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -29,9 +30,9 @@ impl ToleranceKind {
     #[must_use]
     pub fn better(self) -> Better {
         match self {
-            Self::HitRatio => Measure::HitRatio.better(),
+            Self::HitRatio => PhaseMeasure::HitRatio.definition().better,
             Self::Survivors => RunMeasure::Survivors.definition().better,
-            Self::EvictedKeys => Metric::EvictedKeys.better(),
+            Self::EvictedKeys => RunMeasure::EvictedKeys.definition().better,
             Self::BytesPerKey => RunMeasure::BytesPerKey.definition().better,
         }
     }

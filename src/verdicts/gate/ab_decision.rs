@@ -4,8 +4,6 @@
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use super::ab::{AbMetric, Finding, Judgement, Rules, Sample, Samples, judge};
-
 /// The A/B test tries to reach a verdict after each of these numbers of measured pairs.
 pub const LOOKS: [usize; 3] = [30, 60, 120];
 /// Number of pairs of measurements after which the test starts new servers. It makes its first decision after three
@@ -42,24 +40,6 @@ impl Metric {
         Self::P99,
         Self::Memory,
     ];
-
-    /// Returns the name of the metric for reports.
-    #[must_use]
-    pub fn name(self) -> &'static str {
-        AbMetric::from(self).title()
-    }
-
-    /// Returns the default tolerance of the metric: relative changes up to this value are accepted.
-    #[must_use]
-    pub fn floor(self) -> f64 {
-        AbMetric::from(self).default_tolerance().share_of(1.0)
-    }
-
-    /// Returns the metric of server `one` divided by that of server `other`. Returns `None` if either is missing or 0.
-    #[must_use]
-    pub fn ratio(self, one: &Figures, other: &Figures) -> Option<f64> {
-        Sample::from(*one).ratio(self.into(), &Sample::from(*other))
-    }
 }
 
 /// The measurements of one server over a short period, in which all servers of the A/B test are measured.
@@ -168,34 +148,6 @@ pub struct Decision {
     pub unfit: Vec<Metric>,
 }
 
-impl Decision {
-    /// Returns the verdict over all metrics: worse if any metric is worse, else inconclusive if any is, else better if
-    /// any is. Metrics for which the machine is too noisy are inconclusive.
-    #[must_use]
-    pub fn overall(&self) -> Verdict {
-        Judgement::from(self).overall()
-    }
-
-    /// Returns the verdict on one metric. It is inconclusive if the machine is too noisy for this metric.
-    #[must_use]
-    pub fn of(&self, compared: &Compared) -> Verdict {
-        Judgement::from(self).of(&compared.into())
-    }
-
-    /// Whether the machine is too noisy for `metric`. If the two instances of the baseline differ in one time metric,
-    /// all time metrics are unreliable.
-    #[must_use]
-    pub fn is_too_noisy_for(&self, metric: Metric) -> bool {
-        Judgement::from(self).is_too_noisy_for(metric.into())
-    }
-
-    /// Whether more measurements could lead to a verdict: no metric is worse, and at least one is inconclusive.
-    #[must_use]
-    pub fn wants_more(&self) -> bool {
-        self.overall() == Verdict::CannotTell
-    }
-}
-
 /// Returns the number of measured pairs after which the A/B test tries its next decision, given that it already has
 /// `pairs`. Returns `None` if there are no further decisions.
 #[must_use]
@@ -203,26 +155,10 @@ pub fn next_checkpoint(pairs: usize) -> Option<usize> {
     LOOKS.into_iter().find(|look| *look > pairs)
 }
 
-/// Decides an A/B test from the measured `pairs`, with the default tolerances. A metric that a server does not report is left out.
-/// The pairs have no histograms, so a percentile is the mean of theirs.
-#[must_use]
-pub fn decide(pairs: &[Pair]) -> Decision {
-    let pairs: Vec<Samples> = pairs.iter().map(Samples::from).collect();
-    Decision::from(&judge(&pairs, &Rules::default()))
-}
-
-impl Compared {
-    /// Whether the confidence interval is narrower than the tolerance. Only then can equal servers be shown to be
-    /// equal.
-    #[must_use]
-    pub fn is_narrow(&self) -> bool {
-        Finding::from(self).is_narrow()
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::gate::ab_decision::decide;
 
     /// Generates measurements of an A/B test in which the candidate takes `cost` times as long as the baseline, with
     /// approximately normal noise of the given standard deviation.

@@ -1,7 +1,7 @@
 //! Evaluates the expectations of a workload, such as `read.hit_ratio > 90%`.
 
 use crate::model::plan::Side;
-use crate::model::plan::{Comparison, Expectation, Metric, Plan};
+use crate::model::plan::{Comparison, Expectation, Plan};
 use crate::model::recording::metric::Selector;
 use crate::model::recording::records::{VariantRecord, Verdict};
 
@@ -52,23 +52,6 @@ pub(crate) fn holds(left: f64, comparison: Comparison, right: f64) -> bool {
     }
 }
 
-/// Returns the value of a metric in its base unit, or `None` if no repetition measured it. There is no value either
-/// if the metric is the time of a recovery that did not happen, or of a lost delivery.
-#[must_use]
-pub(crate) fn observed(plan: &Plan, metric: Metric, variant: &VariantRecord) -> Option<f64> {
-    observed_or_never(plan, metric, variant).filter(|value| value.is_finite())
-}
-
-/// Like [`observed`], but the time of a recovery that did not happen, or of a lost delivery, is infinite.
-#[must_use]
-pub(crate) fn observed_or_never(
-    plan: &Plan,
-    metric: Metric,
-    variant: &VariantRecord,
-) -> Option<f64> {
-    Selector::of(plan, metric)?.value(variant)
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -102,6 +85,11 @@ mod tests {
             ..Default::default()
         });
         let plan = crate::model::recording::fixture::zipf_read().plan;
-        assert_eq!(observed(&plan, Metric::LostWrites, &variant), Some(4.0));
+        assert_eq!(
+            Selector::of(&plan, crate::model::plan::Metric::LostWrites)
+                .unwrap()
+                .value(&variant),
+            Some(4.0)
+        );
     }
 }

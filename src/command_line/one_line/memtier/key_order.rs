@@ -4,9 +4,13 @@ use std::ops::Range;
 
 use super::KeyArgs;
 use super::numbers::Pattern;
-use crate::command_line::one_line::yaml::{Map, Yaml};
 use crate::model::limits;
 use crate::support::input::BadInput;
+use crate::support::words::percent;
+use crate::support::yaml_text::{Map, Yaml};
+
+/// Enough to tell apart single keys of the largest range.
+const DECIMALS: i32 = 10;
 
 /// In a Zipf distribution that is written as pieces, the last key of a piece has at most this factor of the number of its first key.
 const PIECE_GROWTH: f64 = 1.05;
@@ -41,10 +45,10 @@ impl KeyArgs {
         }
         let width = (last - first).max(1.0);
         let deviation = self.key_stddev.unwrap_or(width / 6.0) / (width + 1.0);
-        let bell = Map::of("mean", percent((median - first) / width));
+        let bell = Map::of("mean", percent((median - first) / width, DECIMALS));
         Ok(Map::of(
             "gaussian",
-            bell.with("deviation", percent(deviation.min(1.0))),
+            bell.with("deviation", percent(deviation.min(1.0), DECIMALS)),
         )
         .into())
     }
@@ -74,13 +78,9 @@ fn zipf(range: &Range<u64>, exponent: f64) -> Yaml {
         pieces.iter().map(|piece| piece.1).sum::<f64>(),
     );
     let shares = |piece: &(f64, f64)| {
-        Map::of("keys", percent(piece.0 / keys)).with("requests", percent(piece.1 / requests))
+        Map::of("keys", percent(piece.0 / keys, DECIMALS))
+            .with("requests", percent(piece.1 / requests, DECIMALS))
     };
     let pieces: Vec<Map> = pieces.iter().map(shares).collect();
     Map::of("popularity", Map::of("pieces", pieces)).into()
-}
-
-fn percent(share: f64) -> String {
-    let number = format!("{:.10}", share * 100.0);
-    format!("{}%", number.trim_end_matches('0').trim_end_matches('.'))
 }

@@ -4,10 +4,10 @@ use super::Arguments;
 use super::numbers::{Pattern, Requests};
 use super::steps::Round;
 use crate::command_line::one_line::template::{Command, Templates};
-use crate::command_line::one_line::yaml::{Map, Yaml};
 use crate::command_line::one_line::{Translation, at_most, seed_of_time, send};
 use crate::model::limits;
 use crate::support::input::BadInput;
+use crate::support::yaml_text::{Map, Yaml};
 
 const REQUESTS: u64 = 10_000;
 

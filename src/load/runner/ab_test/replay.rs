@@ -11,7 +11,7 @@ use super::{AbProgress, AbRun, AbServers, SLICE_IN_MEDIANS, resized};
 use crate::load::loadgen::schedule::nanoseconds;
 use crate::load::loadgen::{InterleavedLoad, Job, SliceResult, TraceReplay};
 use crate::load::runner::RunError;
-use crate::load::runner::repetition::replaying;
+use crate::load::runner::repetition::jobs::replaying;
 use crate::load::targets::Info;
 use crate::model::plan::{Action, Phase};
 use crate::verdicts::gate::ab_decision::PAIRS_A_LAUNCH;

@@ -16,7 +16,7 @@ use super::records::{
     Repetition,
 };
 use crate::model::plan::metric::{AnyMetric, PhaseMeasure, Topic};
-use crate::model::plan::{Metric, Plan, Rate};
+use crate::model::plan::{Plan, Rate};
 use crate::model::stats::histograms::pool;
 
 /// Data in a recording that cannot be decoded, so that it cannot be added to another.
@@ -281,12 +281,6 @@ fn add_rates(mine: &mut [PhaseRecord], theirs: &[PhaseRecord]) {
 }
 
 /// Whether no merged recording has the value of `metric`, because it cannot be computed from several recordings.
-#[must_use]
-pub fn is_left_out(metric: Metric) -> bool {
-    leaves_out(metric.into())
-}
-
-/// Like [`is_left_out`], for all metrics of the catalogue.
 pub(crate) fn leaves_out(metric: AnyMetric) -> bool {
     use Topic::{Application, KeyFrequency, ReadBack, ServerCpu, Survival};
     let topic = metric.definition().topic;

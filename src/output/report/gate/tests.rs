@@ -1,9 +1,9 @@
 //! Tests the result of gates in every output format, with recordings and pairs that are made up.
 
 use super::{GateFigures, Kind, Parts, Passage, junit, markdown, text};
+use crate::gate::ab_decision::{Figures, Pair, decide};
 use crate::model::recording::fixture::{hostile, lru_flood, zipf_read};
 use crate::model::recording::records::Outcome;
-use crate::verdicts::gate::ab_decision::{Figures, Pair, decide};
 use crate::verdicts::gate::{Contested, exact};
 
 fn contested(cost: f64) -> Contested {

@@ -13,7 +13,8 @@ use crate::output::report::document::{
 };
 use crate::output::report::key_patterns::ttls;
 use crate::prediction::usage::table::PatternRow;
-use crate::verdicts::gate::traces::{Comparison, Finding, Pair, Verdict, counted};
+use crate::support::words::counted;
+use crate::verdicts::gate::traces::{Comparison, Finding, Pair, Verdict};
 
 /// Of the patterns without a finding, the terminal shows so many, and pages fold the others.
 const PATTERNS_SHOWN: usize = 15;

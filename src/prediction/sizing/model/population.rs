@@ -2,7 +2,7 @@
 //!
 //! A *touch* is a read with the writes that belong to it, or a write alone.
 
-use crate::prediction::sizing::access_log::KeyGrowth;
+use crate::prediction::sizing::key_growth::KeyGrowth;
 
 /// The traffic of a cache, without any name or value of a key.
 #[derive(Debug, Clone, PartialEq)]

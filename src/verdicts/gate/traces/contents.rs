@@ -1,10 +1,11 @@
 //! The rules for what the keys of a pattern hold and return: misses, sizes, TTLs and errors.
 
-use super::finding::{Change, Metric, Verdict, counted};
+use super::finding::{Change, Metric, Verdict};
 use super::pairs::Pair;
 use crate::model::stats::format;
 use crate::model::usage::histogram::{Histogram, Pairs};
 use crate::model::usage::{NO_KEY, Stored, Usage};
+use crate::support::words::counted;
 
 const GROWTH_MAX: f64 = 0.1;
 /// A number with one more digit is no larger value.

@@ -5,6 +5,7 @@ use serde::Serialize;
 
 use crate::model::plan::Unit;
 use crate::model::stats::format;
+use crate::support::words::counted;
 
 /// What a finding is about.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, JsonSchema)]
@@ -152,17 +153,6 @@ impl Change {
         self.accepted_by_default = (share * self.finding.baseline).max(amount);
         self
     }
-}
-
-/// A number with a noun or a command, as in `1 key`, `41 GETs`, `3 misses` and `2 EXISTS`.
-pub(crate) fn counted(count: u64, noun: &str) -> String {
-    let ending = match noun.chars().next_back() {
-        _ if count == 1 => "",
-        Some('S') => "",
-        Some('s') => "es",
-        _ => "s",
-    };
-    format!("{} {noun}{ending}", format::count(count))
 }
 
 /// The name of a command as users write it.

@@ -11,7 +11,7 @@ mod pairs;
 mod requests;
 mod whole;
 
-pub(crate) use finding::{Finding, Verdict, counted};
+pub(crate) use finding::{Finding, Verdict};
 pub(crate) use pairs::Pair;
 
 use crate::model::usage::Usage;

@@ -3,10 +3,11 @@
 use std::cmp::Reverse;
 use std::collections::BTreeSet;
 
-use super::finding::{Change, Metric, Verdict, counted, upper};
+use super::finding::{Change, Metric, Verdict, upper};
 use super::pairs::Pair;
 use crate::model::usage::histogram::Histogram;
 use crate::model::usage::{Batch, CommandUses, NO_KEY, Sent, Step, Usage};
+use crate::support::words::counted;
 
 /// A test that is extended by a call or two is no regression.
 const EXTRA_MAX: f64 = 2.0;

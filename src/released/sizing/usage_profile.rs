@@ -3,10 +3,10 @@
 use std::borrow::Cow;
 
 use super::access_log::{Access, KeyGrowth};
-use super::error::SizingError;
-use super::evidence::UNSIZED_MAX;
-use super::log::Log;
-use super::touches::{Action, KeyUse, TouchCollector};
+use crate::prediction::sizing::error::SizingError;
+use crate::prediction::sizing::evidence::UNSIZED_MAX;
+use crate::prediction::sizing::log::Log;
+use crate::prediction::sizing::touches::{Action, KeyUse, TouchCollector};
 
 /// The keys have no names, so those with each of [`KeyGrowth::ALL`] are one pattern.
 const PATTERNS: [&str; KeyGrowth::ALL.len()] = ["*", "same", "per_visitor", "flash"];

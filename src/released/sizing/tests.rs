@@ -1,18 +1,18 @@
 //! Tests of complete answers, from generated requests.
 
 use super::access_log::{Access, KeyGrowth};
-use super::answer::{Answer, Curve, Estimate, Goal, MemoryPartKind};
-use super::capture::Capture;
-use super::evidence::{Given, PatternOptions, Sources};
-use super::fitted::Fitted;
-use super::key_sample::{KeySample, SampledKey};
-use super::orders::{Offer, unknown_network};
-use super::plan::{PlanRequest, Wishes, plan, plan_with};
-use super::price_list::read_price_list;
+use super::plan::{PlanRequest, plan};
 use super::sampled_keys::SampledKeys;
 use super::source::Source;
 use super::usage_profile::UsageProfile;
 use crate::model::server_memory::ServerMemory;
+use crate::prediction::sizing::answer::{Answer, Curve, Estimate, Goal, MemoryPartKind};
+use crate::prediction::sizing::capture::Capture;
+use crate::prediction::sizing::evidence::{Given, PatternOptions, Sources};
+use crate::prediction::sizing::fitted::Fitted;
+use crate::prediction::sizing::key_sample::{KeySample, SampledKey};
+use crate::prediction::sizing::plan::{Wishes, plan_with};
+use crate::prediction::sizing::price_list::read_price_list;
 
 const KEYS: usize = 3000;
 const KEY_BYTES: u32 = 200;
@@ -248,30 +248,6 @@ fn the_order_is_the_cheapest_that_spares_the_database() {
     assert!(
         cautious.database_per_s.high <= 330.0 && cautious.price_per_month > order.price_per_month
     );
-}
-
-#[test]
-fn a_high_load_on_a_network_of_unknown_speed_is_told() {
-    let mut order = super::fixture::answer().order;
-    let nodes = |network: &str| {
-        let prices = format!(
-            "name,memory,price,network\n{},26 GB,10,{network}\n",
-            order.node_type
-        );
-        let node = read_price_list(prices).unwrap().remove(0);
-        [Offer {
-            node,
-            usable_bytes: None,
-        }]
-    };
-    let (unknown, known) = (nodes(""), nodes("5000"));
-    assert_eq!(unknown_network(&unknown, &order), None);
-    order.busiest_master_mbit_per_s = 2340.0;
-    assert_eq!(unknown_network(&known, &order), None);
-    for nodes in [&unknown[..], &[]] {
-        let note = unknown_network(nodes, &order).unwrap();
-        assert!(note.contains("2.3 Gbit/s"), "{note}");
-    }
 }
 
 #[test]

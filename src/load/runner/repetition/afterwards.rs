@@ -1,0 +1,219 @@
+//! What is looked up after the last phase: surviving keys, lost writes, and how the requests were distributed.
+
+use crate::load::loadgen::StoredValue;
+use crate::load::loadgen::applied_writes::AppliedWrites;
+use crate::load::read_back::applied_writes;
+use crate::load::read_back::lost_writes;
+use crate::load::runner::key_statistics::{Held, RequestAnalysis, has_other_keys};
+use crate::load::runner::{Event, Run, RunEnd, warnings};
+use crate::load::runner::{evictions, key_statistics};
+use crate::load::targets::TargetError;
+use crate::model::plan::{Action, Capacity, CountingKey, KeySpace, Load, Operation, Phase, Plan};
+use crate::model::recording::records::{PhaseRecord, Repetition, Sample};
+use crate::requests::traffic::{KeyNames, slot};
+use crate::verdicts::survival::score;
+
+use super::RepetitionState;
+use super::jobs::job;
+
+impl Run<'_> {
+    /// Looks up which keys survived, and adds the result to the recording.
+    pub(super) fn probe(&mut self, state: &mut RepetitionState) -> Result<(), RunEnd> {
+        let Some(accesses) = state.known.accesses.take() else {
+            return Ok(());
+        };
+        self.observer.on_step("looking up the surviving keys");
+        let present = state
+            .server
+            .present(self.interrupt)
+            .map_err(|error| match error {
+                TargetError::Drive(fault) => {
+                    self.fault(state, "lookup of the surviving keys", &fault)
+                }
+                other => self.stop(other),
+            })?;
+        let survival = score(accesses.keys(), &present, &self.plan.survival.groups);
+        let (variant, repetition) = (state.variant, state.number);
+        self.warn(warnings::unread(&self.label(variant), &survival));
+        self.observer.on(Event::Probed {
+            variant,
+            repetition,
+            survival: &survival,
+        });
+        state.repetition.survival = Some(survival);
+        self.warn(evictions::look_at(self.plan, &state.repetition));
+        Ok(())
+    }
+
+    /// Reads all keys with acknowledged writes, and adds the lost and the repeated writes to the recording.
+    pub(super) fn read_back(&mut self, state: &mut RepetitionState) -> Result<(), RunEnd> {
+        let Some(acked_writes) = state.known.acked_writes.take() else {
+            return Ok(());
+        };
+        self.observer.on_step("looking for lost writes");
+        let keys = lost_writes::acknowledged_keys(&acked_writes);
+        let found = self.stored(state, &Operation::get(), &keys)?;
+        // A missing key may have been evicted. If the server evicted nothing, the write was lost. After a failover, the samples lack
+        // the evictions of the new master.
+        let last = state.repetition.samples.last();
+        let has_evicted = last.is_none_or(|sample| sample.evicted_keys > 0)
+            || !state.repetition.events.is_empty()
+                && state
+                    .server
+                    .info_by_node()
+                    .iter()
+                    .any(|info| info.count("evicted_keys") > 0);
+        let evicts = state.may_evict && has_evicted;
+        state.repetition.read_back = Some(lost_writes::find_lost_writes(
+            &acked_writes,
+            &keys,
+            &found,
+            evicts,
+        ));
+        if let Some(applied_writes) = state.known.applied_writes.take() {
+            self.compare_applied_writes(state, &applied_writes, evicts)?;
+        }
+        Ok(())
+    }
+
+    /// Reads all counters and lists, and adds to the recording how often the server applied the requests to them.
+    pub(super) fn compare_applied_writes(
+        &self,
+        state: &mut RepetitionState,
+        applied_writes: &AppliedWrites,
+        evicts: bool,
+    ) -> Result<(), RunEnd> {
+        let (mut keys, mut found) = (Vec::new(), Vec::new());
+        let kinds = [
+            (CountingKey::Counter, Operation::get()),
+            (CountingKey::List, Operation::llen()),
+        ];
+        for (kind, operation) in kinds {
+            let counted = applied_writes.keys(kind);
+            found.extend(self.stored(state, &operation, &counted)?);
+            keys.extend(counted);
+        }
+        let records = applied_writes::compare(applied_writes, &keys, &found, evicts);
+        for (phase, record) in records {
+            if let Some(phase) = state.repetition.phases.get_mut(phase) {
+                phase.applied = Some(record);
+            }
+        }
+        Ok(())
+    }
+
+    /// Sends `operation`, which reads a key, for each of `keys`, and returns what the server has stored there.
+    pub(super) fn stored(
+        &self,
+        state: &mut RepetitionState,
+        operation: &Operation,
+        keys: &[u64],
+    ) -> Result<Vec<StoredValue>, RunEnd> {
+        if keys.is_empty() {
+            return Ok(Vec::new());
+        }
+        let found = state.server.read_back(operation, keys, self.interrupt);
+        found.map_err(|fault| self.fault(state, "check for lost writes", &fault))
+    }
+
+    /// Computes for every phase how its requests were distributed over keys, and the optimal hit ratio.
+    pub(super) fn analyse_requests(&self, state: &mut RepetitionState) {
+        if !self.plan.key_statistics {
+            return;
+        }
+        let held = Held {
+            room: room(self.plan, &state.repetition),
+            before: state.had_keys,
+        };
+        let mut drawing = RequestAnalysis::new(held, self.plan.keys.count);
+        for (index, phase) in self.plan.phases.iter().enumerate() {
+            // Only the requests of one trial are counted.
+            if self.plan.search(&phase.name).is_some() {
+                drawing.assume_all_present();
+                continue;
+            }
+            // The keys of a sequence depend on more than its first command, so they cannot be generated again.
+            let has_unknown_keys = phase.load().is_some_and(Load::has_sequences)
+                || phase.load().is_some_and(has_other_keys);
+            if phase.beside
+                || has_unknown_keys
+                || self
+                    .plan
+                    .phases
+                    .get(index + 1)
+                    .is_some_and(|next| next.beside)
+            {
+                drawing.assume_all_present();
+            }
+            if let (Action::Load(load), Some(taken), false) = (
+                &phase.action,
+                state.taken.get(index),
+                self.interrupt.is_stopped(),
+            ) && load.fan_out.is_none()
+                && !has_unknown_keys
+            {
+                let drawn = drawing.phase(&job(self.plan, state, index, load).traffic, taken);
+                if let Some(key) = drawing.hottest() {
+                    add_hottest_key(&mut state.repetition, &self.plan.keys, index, key);
+                }
+                let samples = &state.repetition.samples;
+                if let Some(record) = state.repetition.phases.get_mut(index) {
+                    record.drawn = Some(drawn);
+                    let expired = expired_by(samples, record.started_s + record.elapsed_s);
+                    key_statistics::drop_invalid_optimum(record, load, expired);
+                }
+            }
+        }
+    }
+}
+
+/// Records the name of the most requested key of a phase next to the phase's hottest hash slot, if the key is in that
+/// slot.
+pub(super) fn add_hottest_key(
+    repetition: &mut Repetition,
+    keys: &KeySpace,
+    phase: usize,
+    key: u64,
+) {
+    let mut name = Vec::new();
+    KeyNames::new(keys).append(key, &mut name);
+    let slots = repetition
+        .cluster
+        .iter_mut()
+        .flat_map(|load| &mut load.hottest);
+    for hot in slots.filter(|hot| hot.phase == phase && hot.slot == slot::of_key(&name)) {
+        hot.key = Some(String::from_utf8_lossy(&name).into_owned());
+    }
+}
+
+/// Returns how many of the plan's keys fit into the server. `None` if all written keys fit, or if the number is
+/// unknown.
+pub(super) fn room(plan: &Plan, repetition: &Repetition) -> Option<u64> {
+    let is_refused = |phase: &PhaseRecord| phase.errors.contains_key("OOM");
+    let last = repetition.samples.last()?;
+    if last.evicted_keys == 0 && !repetition.phases.iter().any(is_refused) {
+        return None;
+    }
+    let asked = match plan.capacity {
+        // In a trace, the sizes of values vary, so the number of keys from the calibration does not apply.
+        Capacity::Keys(keys) if !replays(plan) => keys,
+        Capacity::Keys(_) | Capacity::AsConfigured | Capacity::Bytes(_) => 0,
+    };
+    let held = repetition.samples.iter().map(|sample| sample.keys);
+    Some(held.fold(asked, u64::max))
+}
+
+/// Returns the number of keys that had expired by `at_s`, from the first INFO sample after that time.
+pub(super) fn expired_by(samples: &[Sample], at_s: f64) -> u64 {
+    let later = samples.iter().find(|sample| sample.at_s >= at_s);
+    later
+        .or(samples.last())
+        .map_or(0, |sample| sample.expired_keys)
+}
+
+/// Whether any phase of the plan replays a trace.
+pub(super) fn replays(plan: &Plan) -> bool {
+    let is_recorded =
+        |phase: &Phase| matches!(&phase.action, Action::Load(load) if load.recorded.is_some());
+    plan.phases.iter().any(is_recorded)
+}

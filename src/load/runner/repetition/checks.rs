@@ -1,0 +1,132 @@
+//! Warns if the server, its clock or the events kept a repetition from measuring what the workload asks.
+
+use std::time::{Duration, SystemTime, UNIX_EPOCH};
+
+use crate::load::runner::{Run, warnings};
+use crate::load::targets::Info;
+use crate::load::targets::calibrate_maxmemory::directives;
+use crate::load::targets::memory_overhead::MemoryOverhead;
+use crate::model::plan::{Capacity, Directive};
+use crate::model::recording::warning::{Kind, Warning};
+use crate::requests::workload::POLICY;
+use crate::verdicts::assumed_rate;
+
+use super::RepetitionState;
+
+impl Run<'_> {
+    /// Warns if the number of keys differs from the wanted capacity, or if much of the memory limit is not available
+    /// for keys.
+    pub(super) fn look_at_memory(&mut self, state: &mut RepetitionState) {
+        let limit = state.repetition.maxmemory_bytes;
+        if let Capacity::Keys(wanted) = self.plan.capacity {
+            let label = self.label(state.variant);
+            let samples = &state.repetition.samples;
+            let told =
+                warnings::unexpected_key_count(wanted, self.plan.capacity_tolerance, samples);
+            self.warn(told.map(|text| Warning::new(Kind::KeyCount, text).at(&label, None)));
+            return;
+        }
+        if limit == 0 {
+            return;
+        }
+        // A server that does not answer is reported elsewhere.
+        if let Ok(info) = state.server.control().info() {
+            let label = self.label(state.variant);
+            let told = warnings::little_memory_for_keys(limit, MemoryOverhead::of(&info));
+            self.warn(
+                told.map(|text| Warning::new(Kind::LittleMemoryForKeys, text).at(&label, None)),
+            );
+        }
+    }
+
+    /// Warns if the server rejected writes because of an eviction policy that the workload did not choose.
+    pub(super) fn look_at_policy(&mut self, state: &RepetitionState) {
+        let own = directives(self.plan, self.plan.variants.get(state.variant));
+        let mut phases = state.repetition.phases.iter();
+        if own.iter().any(|one| one.name == POLICY)
+            || self.plan.is_on_memcached()
+            || !phases.any(|one| one.errors.contains_key("OOM"))
+        {
+            return;
+        }
+        let policy = self
+            .server
+            .as_ref()
+            .and_then(|server| server.configuration.get(POLICY));
+        let label = self.label(state.variant);
+        let told = warnings::unchosen_policy(policy, &self.plan.target);
+        self.warn(warnings::about_keys(Kind::UnchosenPolicy, &label, told));
+    }
+
+    /// Warns if the server could not track accesses to its keys because it was saving them in the background.
+    pub(super) fn look_at_saves(&mut self, state: &mut RepetitionState, before: &[Info]) {
+        let (label, after) = (self.label(state.variant), info_if_evicting(state));
+        let told = warnings::saved(before, &after);
+        self.warn(warnings::about_keys(Kind::SavedMeanwhile, &label, told));
+    }
+
+    /// Says where the results depend on an assumed rate. A gate can still compare them, because both runs assume the same.
+    pub(super) fn look_at_rate(&mut self, state: &RepetitionState) {
+        let variant = self.plan.variants.get(state.variant);
+        if let (Some(variant), Some(rate)) = (variant, self.plan.nominal_rate) {
+            let effects = assumed_rate::effects(self.plan, variant, &state.repetition, rate);
+            self.warn(effects.iter().map(|text| Warning::remark(text)));
+        }
+    }
+
+    /// Warns if the resolution of the server's clock was too coarse for its eviction policy.
+    pub(super) fn look_at_clock(&mut self, state: &RepetitionState, began_s: u64) {
+        if state.repetition.maxmemory_bytes == 0 {
+            return;
+        }
+        let phases = &state.repetition.phases;
+        let end_s = phases
+            .iter()
+            .map(|phase| phase.started_s + phase.elapsed_s)
+            .fold(0.0, f64::max);
+        let virtual_age = state.server.virtual_age();
+        let last = state.repetition.samples.last();
+        let configured = self.server.iter().flat_map(|server| &server.configuration);
+        let configured = configured.map(|(name, value)| Directive {
+            name: name.clone(),
+            value: value.clone(),
+        });
+        let own = directives(self.plan, self.plan.variants.get(state.variant));
+        let warnings = warnings::LruClockCheck {
+            variant: &self.label(state.variant),
+            directives: &configured.chain(own).collect::<Vec<_>>(),
+            span: virtual_age.unwrap_or(Duration::from_secs_f64(end_s)),
+            is_virtual: virtual_age.is_some(),
+            keys: last.map_or(0, |sample| sample.keys),
+            evicted: last.map_or(0, |sample| sample.evicted_keys),
+            wall_s: (began_s, unix_s()),
+        }
+        .warnings();
+        self.warn(warnings);
+    }
+
+    /// Warns about events that did not happen, because their phases ended before.
+    pub(super) fn look_at_missed_events(&mut self, state: &RepetitionState) {
+        let label = self.label(state.variant);
+        let phases = &self.plan.phases;
+        let told = state.missed_events.iter().filter_map(|event| {
+            let phase = &phases.get(event.phase)?.name;
+            Some(warnings::missed_event(&label, phase, &event.what, event.at))
+        });
+        self.warn(told.collect::<Vec<_>>());
+    }
+}
+
+/// Reads INFO from the server, or from each cluster node. Returns nothing if the server has no memory limit.
+pub(super) fn info_if_evicting(state: &mut RepetitionState) -> Vec<Info> {
+    match state.repetition.maxmemory_bytes {
+        0 => Vec::new(),
+        _ => state.server.info_by_node(),
+    }
+}
+
+pub(super) fn unix_s() -> u64 {
+    SystemTime::now()
+        .duration_since(UNIX_EPOCH)
+        .map_or(0, |since| since.as_secs())
+}

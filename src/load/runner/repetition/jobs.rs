@@ -1,0 +1,83 @@
+//! What the load generator is told for a phase.
+
+use crate::load::loadgen::{Job, Limits, LoadError, TraceReplay};
+use crate::load::runner::warnings;
+use crate::model::plan::{Client, Load, Phase, Plan, Threads, TraceFormat};
+use crate::requests::phase::phase_traffic::PhaseTraffic;
+use crate::requests::traces;
+
+use super::RepetitionState;
+
+/// Returns the parameters of the load generator for the phases that start together with the phase `index`.
+pub(super) fn jobs<'a>(
+    plan: &'a Plan,
+    state: &'a RepetitionState,
+    index: usize,
+    phases: &'a [Phase],
+) -> Vec<Job<'a>> {
+    let loads = (index..).zip(phases);
+    let loads = loads.filter_map(|(number, phase)| Some((number, phase.load()?)));
+    let jobs = loads.map(|(number, load)| job(plan, state, number, load));
+    let mut jobs: Vec<Job<'_>> = jobs.collect();
+    let variant = plan.variants.get(state.variant);
+    if let Some(Client::Library(library)) = variant.map(|variant| plan.client_of(variant)) {
+        jobs.iter_mut().for_each(|job| job.send_with(library));
+    }
+    jobs
+}
+
+/// Returns the parameters of the load generator for phase `index`.
+pub(in crate::load::runner) fn job<'a>(
+    plan: &'a Plan,
+    state: &'a RepetitionState,
+    index: usize,
+    load: &'a Load,
+) -> Job<'a> {
+    // Only one thread can keep the order of commands with several keys.
+    let is_log = (load.recorded.as_ref()).is_some_and(|trace| trace.format == TraceFormat::Monitor);
+    let workers = match is_log && plan.threads == Threads::Auto && state.own_workers.is_none() {
+        true => 1,
+        false => state.workers,
+    };
+    // With the keys of an earlier trial, a trial would have too many hits.
+    let draws = u64::from(state.number) + (state.trial << 32);
+    Job {
+        data: Default::default(),
+        access: state.server.access(),
+        traffic: PhaseTraffic::of(plan, load, index, draws, workers),
+        replay: None,
+        library: None,
+        limits: Limits::of(&plan.timeouts),
+        origin: state.origin,
+        subscribers: state.subscribers,
+        virtual_time: state.server.virtual_time_of(plan),
+    }
+}
+
+/// Lets `jobs` replay the traces `replays`. Returns warnings about traces without times.
+pub(super) fn read_traces<'a>(
+    jobs: &mut [Job<'a>],
+    replays: &'a [Option<TraceReplay>],
+    nominal_rate: Option<f64>,
+) -> Vec<String> {
+    let mut untimed = Vec::new();
+    for (job, replay) in jobs.iter_mut().zip(replays) {
+        job.replay = replay.as_ref();
+        // The start of the trace is read before the phase begins, so that the first requests are not late.
+        replay.iter().for_each(TraceReplay::read_ahead);
+        if replay.as_ref().is_some_and(TraceReplay::counts_time) {
+            untimed.extend(warnings::untimed(job.traffic.load, nominal_rate));
+        }
+    }
+    untimed
+}
+
+/// Opens the trace that `job` replays. Returns `None` if the job generates its requests.
+pub(in crate::load::runner) fn replaying(job: &Job<'_>) -> Result<Option<TraceReplay>, LoadError> {
+    let Some(recorded) = &job.traffic.load.recorded else {
+        return Ok(None);
+    };
+    let trace = traces::open(recorded).map_err(LoadError::Trace)?;
+    let has_times = job.virtual_time.is_some() && traces::has_times(recorded);
+    Ok(Some(TraceReplay::of(trace, recorded, job, has_times)))
+}

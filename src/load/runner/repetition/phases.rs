@@ -1,0 +1,374 @@
+//! Runs the phases of a repetition, and records their results.
+
+use std::thread;
+use std::time::{Duration, Instant};
+
+use super::in_parts::{OtherParts, start_of};
+
+use crate::load::loadgen::server_address::Peer;
+use crate::load::loadgen::{LoadError, PhaseProgress, PhaseResult, Share, TraceReplay, run_share};
+use crate::load::runner::events::{of_cluster, with_events};
+use crate::load::runner::last_second::LastSecond;
+use crate::load::runner::node_figures::NodeFigures;
+use crate::load::runner::to_recording::{Counters, Seen};
+use crate::load::runner::unclear_reads::ServerReads;
+use crate::load::runner::{
+    Event, PhaseLength, Progress, Run, RunEnd, detect_cluster, to_recording, warnings,
+};
+use crate::load::targets::calibrate_maxmemory::calibrated_start;
+use crate::load::targets::{ClusterControl, RunningTarget};
+use crate::model::plan::{Action, Capacity, Phase, PhaseEnd};
+use crate::model::recording::counts::Portion;
+use crate::model::recording::warning::Kind;
+use crate::requests::phase::own_data::OwnData;
+
+use super::RepetitionState;
+use super::guarded;
+use super::jobs::{jobs, read_traces, replaying};
+
+/// Time between two checks during a pause whether the user has stopped the run.
+const TICK: Duration = Duration::from_millis(100);
+
+impl Run<'_> {
+    pub(super) fn phases(&mut self, state: &mut RepetitionState) -> Result<(), RunEnd> {
+        let mut index = 0;
+        for together in self.plan.phases.chunk_by(|_, next| next.beside) {
+            if index > 0 {
+                self.wait(&mut state.server, self.plan.settle)?;
+            }
+            let waited = guarded::waited(&state.server);
+            let ended = self.together(state, index, together);
+            self.look_at_allowance(state, index, waited, ended)?;
+            index += together.len();
+        }
+        Ok(())
+    }
+
+    /// Runs the phases that start together with the phase `index`. Usually this is a single phase.
+    pub(super) fn together(
+        &mut self,
+        state: &mut RepetitionState,
+        index: usize,
+        phases: &[Phase],
+    ) -> Result<(), RunEnd> {
+        let names: Vec<&str> = phases.iter().map(|phase| phase.name.as_str()).collect();
+        self.observer.on(Event::PhaseBegan {
+            phase: index,
+            name: &names.join(" + "),
+            extent: extent(phases),
+        });
+        let result = match phases {
+            [
+                Phase {
+                    name,
+                    action: Action::Pause(length),
+                    ..
+                },
+            ] => self.pause(state, index, name, *length),
+            loads => self.load(state, index, loads),
+        };
+        let ended = (index..).zip(state.repetition.phases.iter().skip(index));
+        for (phase, record) in ended {
+            self.observer.on(Event::PhaseEnded { phase, record });
+        }
+        result
+    }
+
+    pub(super) fn pause(
+        &mut self,
+        state: &mut RepetitionState,
+        index: usize,
+        name: &str,
+        length: Duration,
+    ) -> Result<(), RunEnd> {
+        // A part without clients in the phase before has ended it at once.
+        if let Some(start) = self.meet(start_of(index))? {
+            thread::sleep(start.saturating_duration_since(Instant::now()));
+        }
+        let began = state.origin.elapsed();
+        let result = self.wait(&mut state.server, length);
+        let elapsed = state.origin.elapsed().saturating_sub(began);
+        state.repetition.phases.extend(to_recording::pause(
+            name,
+            began.as_secs_f64(),
+            elapsed.as_secs_f64(),
+        ));
+        result
+    }
+
+    pub(super) fn load(
+        &mut self,
+        state: &mut RepetitionState,
+        index: usize,
+        phases: &[Phase],
+    ) -> Result<(), RunEnd> {
+        let Some(first) = phases.first() else {
+            return Ok(());
+        };
+        if let Some(applied_writes) = &mut state.known.applied_writes {
+            applied_writes.begin_group(index);
+        }
+        if let (Some(search), Some(load)) = (self.plan.search(&first.name), first.load()) {
+            return self.search(state, index, load, search);
+        }
+        if matches!(self.plan.capacity, Capacity::Keys(_)) && !self.plan.target.is_embedded() {
+            // Redis 7 frees the buffer of an idle connection, which would make room for more keys than in the calibration. A
+            // server that does not answer is reported by the phase.
+            let _ = state.server.control().ask::<()>(&["PING"]);
+        }
+        let reads = ServerReads::for_phases(phases, &mut state.server);
+        let before = Counters::of(&mut state.server);
+        state.start = self.meet(start_of(index))?;
+        let parts = self.parts.as_ref().zip(state.start);
+        state.subscribers = parts.map(|(parts, start)| parts.subscribers(start));
+        state.has_uncounted = true;
+        let nodes = NodeFigures::begin(self.plan, index, phases, &state.server, self.is_first());
+        let mut driven = self
+            .drive(state, index, phases)
+            .map_err(|fault| self.fault(state, &format!("phase `{}`", first.name), &fault))?;
+        let began = driven.first().map(|one| Duration::from_nanos(one.began_ns));
+        let late = self.late_start(state, &first.name, began.unwrap_or_default());
+        self.warn(late);
+        // The server's CPU time cannot be divided between parallel phases.
+        let seen = match driven.len() {
+            1 => before.until_now(&mut state.server),
+            _ => Seen::default(),
+        };
+        if let Some(first) = driven.first_mut() {
+            state.known = std::mem::take(&mut first.known);
+        }
+        state.has_uncounted = driven.iter().any(|one| one.fault.is_some());
+        let fields: Vec<_> = driven
+            .iter()
+            .map(|one| one.measured.fields.clone())
+            .collect();
+        let mut end = Ok(());
+        for (index, (phase, driven)) in (index..).zip(phases.iter().zip(driven)) {
+            let ended = self.keep_phase(state, index, phase, driven, seen.clone());
+            end = end.and(ended);
+        }
+        nodes.end(&self.plan.keys, &mut state.repetition);
+        if let Some(reads) = reads {
+            let phases = (&mut state.repetition, index);
+            let told = reads.correct(&mut state.server, phases, (&fields, &self.plan.keys));
+            self.warn(warnings::about_keys(
+                Kind::UnclearReads,
+                &self.label(state.variant),
+                told,
+            ));
+        }
+        self.note_other_subscribers(state, index);
+        end.and(self.hand_in(state))
+    }
+
+    /// Adds the results of a phase to the recording. Returns an error if the phase failed or was interrupted.
+    pub(super) fn keep_phase(
+        &mut self,
+        state: &mut RepetitionState,
+        index: usize,
+        phase: &Phase,
+        driven: PhaseResult,
+        seen: Seen,
+    ) -> Result<(), RunEnd> {
+        let Action::Load(load) = &phase.action else {
+            return Ok(());
+        };
+        let mut record = to_recording::phase(&phase.name, load, &self.plan.keys, &driven, seen);
+        record.left_out = state.left_out.pop_front().flatten().map(Portion::of);
+        let intervals = &driven.measured.intervals;
+        state.repetition.timeline.extend(to_recording::timeline(
+            index,
+            intervals,
+            driven.began_ns,
+            driven.ended_ns,
+        ));
+        let variant = self.plan.variants.get(state.variant);
+        // With a client library, failed and slow requests are the results that the user wants.
+        let is_plain = variant.is_none_or(|variant| self.plan.client_of(variant).is_plain());
+        // Requests that no allowance has covered were never sent, and the error says so.
+        if is_plain && !self.interrupt.has_run_ended() {
+            self.warn(self.phase_warnings(&self.label(state.variant), &record));
+        }
+        let redirected = detect_cluster::check_redirections(self.plan, &record);
+        state.repetition.phases.push(record);
+        state.taken.resize(index, Vec::new());
+        let taken = match &state.own_workers {
+            None => driven.taken,
+            Some(own) => by_number(own, &driven.taken, state.workers),
+        };
+        state.taken.push(taken);
+        match driven.fault {
+            Some(fault) => Err(self.fault(state, &format!("phase `{}`", phase.name), &fault)),
+            None if driven.interrupted => Err(RunEnd::Interrupted),
+            None => redirected.map_err(RunEnd::Failed),
+        }
+    }
+
+    pub(super) fn drive(
+        &mut self,
+        state: &mut RepetitionState,
+        index: usize,
+        phases: &[Phase],
+    ) -> Result<Vec<PhaseResult>, LoadError> {
+        if let [phase] = phases
+            && let (Some(load), true) = (phase.load(), state.application.is_some())
+        {
+            let driven = self.drive_application(state, index, load)?;
+            return Ok(vec![driven]);
+        }
+        let (known, mut slot_load) = (std::mem::take(&mut state.known), state.slot_load.take());
+        let mut jobs = jobs(self.plan, state, index, phases);
+        let replays = jobs.iter().map(replaying).collect::<Result<Vec<_>, _>>()?;
+        (replays.iter().flatten()).for_each(|replay| replay.share(&state.databases));
+        let mut untimed = read_traces(&mut jobs, &replays, self.plan.nominal_rate);
+        let data = OwnData::of(self.plan).map_err(LoadError::Trace)?;
+        jobs.iter_mut().for_each(|job| job.data.clone_from(&data));
+        let is_first = self.is_first();
+        let publishes = phases.iter().any(Phase::publishes);
+        let parts = self.parts.as_deref_mut().filter(|_| publishes);
+        let place = (self.begun, index);
+        let others = parts.map(|parts| OtherParts::new(parts, place, self.interrupt));
+        let maxmemory = state.repetition.maxmemory_bytes;
+        let meet = || others.as_ref().and_then(OtherParts::meet);
+        let share = Share {
+            meet: others.is_some().then_some(&meet as _),
+            start: state
+                .start
+                .or_else(|| calibrated_start(self.plan, maxmemory)),
+            ..state.share()
+        };
+        let (observer, mut recent) = (&mut *self.observer, LastSecond::default());
+        let (end, hand) = (index + phases.len(), state.server.cluster_control());
+        let events = self.plan.events.iter();
+        let events = events.filter(|event| is_first && (index..end).contains(&event.phase));
+        if let Some(slot_load) = &mut slot_load {
+            slot_load.begin(events.clone().next().is_some());
+        }
+        let mut progress = |now: &PhaseProgress| {
+            if let Some(slot_load) = &mut slot_load {
+                slot_load.look();
+            }
+            observer.on(Event::Progress(&recent.progress(now)));
+        };
+        let events = hand
+            .as_ref()
+            .map(|control| of_cluster(self.plan, control, events));
+        let events = events.unwrap_or_default();
+        let (driven, mut done, missed) = with_events(events, state.origin, |started| {
+            run_share(&jobs, known, share, self.interrupt, started, &mut progress)
+        });
+        let start = others.as_ref().and_then(OtherParts::start);
+        if let Some(slot_load) = &mut slot_load {
+            let phase = (index, driven.iter().flatten().next());
+            slot_load.end(phase, &mut done, |node| node_name(hand.as_ref(), node));
+        }
+        let replayed = jobs
+            .iter()
+            .filter(|job| job.replay.is_some_and(TraceReplay::has_unscaled_ttls));
+        untimed.extend(replayed.filter_map(|job| warnings::unscaled(job.traffic.load)));
+        state.slot_load = slot_load;
+        state.start = start.or(state.start);
+        state.repetition.events.extend(done);
+        state.missed_events.extend(missed);
+        self.note_left_out(state, &replays);
+        self.warn(untimed);
+        driven
+    }
+
+    pub(super) fn note_left_out(
+        &mut self,
+        state: &mut RepetitionState,
+        replays: &[Option<TraceReplay>],
+    ) {
+        for replay in replays {
+            let coverage = replay
+                .as_ref()
+                .map(TraceReplay::coverage)
+                .unwrap_or_default();
+            state.left_out.push_back(coverage.counts());
+            self.warn(coverage.sentence());
+            self.warn(replay.as_ref().and_then(TraceReplay::gaps));
+        }
+    }
+
+    /// Waits for `length`. If the server has a virtual clock, advances that clock instead.
+    pub(super) fn wait(
+        &mut self,
+        server: &mut RunningTarget,
+        length: Duration,
+    ) -> Result<(), RunEnd> {
+        if length.is_zero() || server.advance(length) {
+            return Ok(());
+        }
+        let began = Instant::now();
+        while began.elapsed() < length {
+            if self.interrupt.is_stopped() {
+                return Err(RunEnd::Interrupted);
+            }
+            thread::sleep(TICK.min(length.saturating_sub(began.elapsed())));
+            let elapsed_s = began.elapsed().as_secs_f64();
+            self.observer.on(Event::Progress(&Progress {
+                elapsed_s,
+                ..Progress::default()
+            }));
+        }
+        Ok(())
+    }
+}
+
+/// Sorts the number of requests of the workers in this process by the number of the worker among all parts.
+pub(super) fn by_number(own: &[u64], taken: &[u64], workers: u64) -> Vec<u64> {
+    let count = |number| {
+        let place = own.iter().position(|own| *own == number);
+        place.and_then(|place| taken.get(place)).copied()
+    };
+    (0..workers)
+        .map(|number| count(number).unwrap_or(0))
+        .collect()
+}
+
+/// Returns the common length of phases that start together, for the progress display.
+pub(super) fn extent(phases: &[Phase]) -> PhaseLength {
+    let one = |phase: &Phase| match &phase.action {
+        Action::Pause(length) => PhaseLength::Pause(length.as_secs_f64()),
+        Action::Load(load) => match load.until {
+            // The length of a trace that is replayed to its end is unknown, which is shown as 0 requests.
+            PhaseEnd::Count(u64::MAX) => PhaseLength::Requests(0),
+            PhaseEnd::Count(count) => PhaseLength::Requests(count),
+            PhaseEnd::Elapsed(length)
+            | PhaseEnd::Either {
+                elapsed: length, ..
+            } => PhaseLength::Seconds(length.as_secs_f64()),
+        },
+    };
+    let both = |a, b| match (a, b) {
+        (PhaseLength::Requests(a), PhaseLength::Requests(b)) => {
+            PhaseLength::Requests(a.saturating_add(b))
+        }
+        (PhaseLength::Seconds(a), PhaseLength::Seconds(b)) => PhaseLength::Seconds(a.max(b)),
+        (PhaseLength::Seconds(length), _) | (_, PhaseLength::Seconds(length)) => {
+            PhaseLength::Seconds(length)
+        }
+        (other, _) => other,
+    };
+    phases
+        .iter()
+        .map(one)
+        .reduce(both)
+        .unwrap_or(PhaseLength::Requests(0))
+}
+
+/// Adds the requests by cluster node and hash slot to the recording, even if a phase failed.
+pub(super) fn record_slot_load(state: &mut RepetitionState) {
+    let hand = state.server.cluster_control();
+    state.repetition.cluster = state
+        .slot_load
+        .take()
+        .map(|slot_load| slot_load.record(|node| node_name(hand.as_ref(), node)));
+}
+
+/// Returns the name that workloads use for a node, such as `master 1`, or its address if it was added later.
+pub(super) fn node_name(cluster: Option<&ClusterControl>, node: &Peer) -> String {
+    let known = cluster.and_then(|cluster| cluster.name(node));
+    known.unwrap_or_else(|| node.to_string())
+}
