@@ -39,7 +39,7 @@ impl Map {
 
     pub(crate) fn with(mut self, key: &str, value: impl Into<Yaml>) -> Self {
         // In quotes, a name such as `true` stays a text for other readers of YAML.
-        let key = match ["true", "false"].contains(&key) {
+        let key = match ["true", "false", "yes", "no", "on", "off"].contains(&key) {
             true => quoted(key),
             false => Yaml::from(key).flow().unwrap_or_default(),
         };

@@ -6,28 +6,27 @@ mod guarded;
 mod in_parts;
 pub(super) mod jobs;
 mod phases;
+mod state;
 mod trials;
 
 use std::collections::VecDeque;
-use std::sync::{Arc, Mutex};
+use std::sync::Arc;
 use std::time::Instant;
 
 use afterwards::room;
 use checks::{info_if_evicting, unix_s};
 use jobs::job;
 use phases::record_slot_load;
+pub(super) use state::RepetitionState;
 
-use super::events::MissedEvent;
 use super::key_names;
 use super::slot_load::SlotLoad;
 use super::threads::threads;
 use super::written_keys::written_keys;
 use super::{Event, Run, RunEnd, RunError, tell_failure, warnings};
-use crate::load::application::Application;
 use crate::load::loadgen::acked_writes::AckedWrites;
 use crate::load::loadgen::applied_writes::AppliedWrites;
-use crate::load::loadgen::replay::Databases;
-use crate::load::loadgen::{KeyHistory, LoadError, Share, SubscriberShare};
+use crate::load::loadgen::{KeyHistory, LoadError};
 use crate::load::targets::RunningTarget;
 use crate::load::targets::calibrate_maxmemory::directives;
 use crate::model::plan::{Directive, Load, Plan};
@@ -46,58 +45,6 @@ pub(super) struct End {
     pub(super) repetition: Option<Repetition>,
     /// Why the whole run must end; `None` if it can continue.
     pub(super) stop: Option<RunEnd>,
-}
-
-/// The state of the repetition that is running.
-pub(super) struct RepetitionState {
-    pub(super) variant: usize,
-    number: u32,
-    /// The number of the current trial of a search, counted from 1; 0 outside of a search.
-    trial: u64,
-    pub(super) server: RunningTarget,
-    /// The application servers; `None` if the requests go to the cache itself.
-    pub(super) application: Option<Application>,
-    /// The start of the repetition, from which all recorded times are counted.
-    pub(super) origin: Instant,
-    known: KeyHistory,
-    /// The keys that replays of logs have written.
-    databases: Arc<Mutex<Databases>>,
-    /// For each of the current phases, how many commands of its log were left out, and how many it has.
-    left_out: VecDeque<Option<(u64, u64)>>,
-    /// Whether the server may evict keys, because it has a memory limit.
-    may_evict: bool,
-    /// For each phase, the number of requests that each worker has sent.
-    taken: Vec<Vec<u64>>,
-    /// Whether a phase has begun whose requests are not all in `taken`, because it is running or has failed.
-    has_uncounted: bool,
-    /// Whether the server may have contained keys before the first request.
-    pub(super) had_keys: bool,
-    /// Number of workers of each phase, over all parts of the run.
-    workers: u64,
-    /// The numbers of the workers in this process; `None` for all of them.
-    own_workers: Option<Vec<u64>>,
-    /// The common start of the current phase in all parts; `None` without other parts.
-    start: Option<Instant>,
-    /// The subscribers of the current phase in this process; `None` for all of them.
-    subscribers: Option<SubscriberShare>,
-    /// Counts the requests by cluster node and hash slot; `None` without a cluster.
-    slot_load: Option<SlotLoad>,
-    /// The events that did not happen, because their phases ended before.
-    pub(super) missed_events: Vec<MissedEvent>,
-    /// Whether the recording does not get this repetition, because results of other parts are missing.
-    is_left_out: bool,
-    pub(super) repetition: Repetition,
-}
-
-impl RepetitionState {
-    /// Returns which workers of a phase run in this process, and when the phase starts in all parts of the run.
-    fn share(&self) -> Share<'_> {
-        Share {
-            workers: self.own_workers.as_deref(),
-            start: self.start,
-            meet: None,
-        }
-    }
 }
 
 impl Run<'_> {

@@ -252,7 +252,7 @@ mod with {
         let own = own.ok_or(CertificateError::BadEncoding)?;
         match key
             .public_key()
-            .is_none_or(|public| public.ends_with(own.key()))
+            .is_none_or(|public| public.ends_with(own.key))
         {
             true => Ok(CertifiedKey::new(chain, key)),
             false => Err(InconsistentKeys::KeyMismatch.into()),

@@ -62,7 +62,7 @@ impl Verifier {
     ) -> Result<(), Error> {
         let certificate = parse(own)?;
         let is_trusted_itself = trusted.iter().any(|one| one == own);
-        if !is_trusted_itself && !certificate.is_version_1() && !certificate.is_authority() {
+        if !is_trusted_itself && !certificate.is_version_1 && !certificate.is_authority() {
             let mut roots = RootCertStore::empty();
             roots.add_parsable_certificates(trusted.iter().cloned());
             let own = ParsedCertificate::try_from(own)?;
@@ -78,13 +78,13 @@ impl Verifier {
         let has_signed = |issuer: Certificate<'_>| {
             let algorithms = self.algorithms.all.iter().copied();
             let algorithms = algorithms
-                .filter(|one| certificate.has_signature_algorithm(&one.signature_alg_id()));
-            certificate.names_as_issuer(&issuer)
+                .filter(|one| *one.signature_alg_id() == *certificate.signature_algorithm);
+            issuer.subject == certificate.issuer
                 && is_signed(
                     &issuer,
                     algorithms,
                     certificate.signed,
-                    certificate.signature(),
+                    certificate.signature,
                 )
         };
         let mut issuers = trusted.iter().filter_map(|one| Certificate::parse(one));
@@ -129,17 +129,12 @@ fn is_signed(
     message: &[u8],
     signature: &[u8],
 ) -> bool {
-    let mut algorithms =
-        algorithms.filter(|one| signer.has_key_algorithm(&one.public_key_alg_id()));
-    algorithms.any(|one| {
-        one.verify_signature(signer.key(), message, signature)
-            .is_ok()
-    })
+    let mut algorithms = algorithms.filter(|one| *one.public_key_alg_id() == *signer.key_algorithm);
+    algorithms.any(|one| one.verify_signature(signer.key, message, signature).is_ok())
 }
 
 fn verify_host(own: &CertificateDer<'_>, host: &ServerName<'_>) -> Result<(), Error> {
-    let certificate = parse(own)?;
-    let Some(name) = certificate.host() else {
+    let Some(name) = parse(own)?.host() else {
         return verify_server_name(&ParsedCertificate::try_from(own)?, host);
     };
     let text = host.to_str();

@@ -6,7 +6,7 @@ use crate::model::plan::{Client, Load, Phase, Plan, Threads, TraceFormat};
 use crate::requests::phase::phase_traffic::PhaseTraffic;
 use crate::requests::traces;
 
-use super::RepetitionState;
+use super::state::RepetitionState;
 
 /// Returns the parameters of the load generator for the phases that start together with the phase `index`.
 pub(super) fn jobs<'a>(

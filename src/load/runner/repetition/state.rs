@@ -1,0 +1,65 @@
+//! What a repetition knows while it runs.
+
+use std::collections::VecDeque;
+use std::sync::{Arc, Mutex};
+use std::time::Instant;
+
+use crate::load::application::Application;
+use crate::load::loadgen::replay::Databases;
+use crate::load::loadgen::{KeyHistory, Share, SubscriberShare};
+use crate::load::runner::events::MissedEvent;
+use crate::load::runner::slot_load::SlotLoad;
+use crate::load::targets::RunningTarget;
+use crate::model::recording::records::Repetition;
+
+/// The state of the repetition that is running.
+pub(in crate::load::runner) struct RepetitionState {
+    pub(in crate::load::runner) variant: usize,
+    pub(super) number: u32,
+    /// The number of the current trial of a search, counted from 1; 0 outside of a search.
+    pub(super) trial: u64,
+    pub(in crate::load::runner) server: RunningTarget,
+    /// The application servers; `None` if the requests go to the cache itself.
+    pub(in crate::load::runner) application: Option<Application>,
+    /// The start of the repetition, from which all recorded times are counted.
+    pub(in crate::load::runner) origin: Instant,
+    pub(super) known: KeyHistory,
+    /// The keys that replays of logs have written.
+    pub(super) databases: Arc<Mutex<Databases>>,
+    /// For each of the current phases, how many commands of its log were left out, and how many it has.
+    pub(super) left_out: VecDeque<Option<(u64, u64)>>,
+    /// Whether the server may evict keys, because it has a memory limit.
+    pub(super) may_evict: bool,
+    /// For each phase, the number of requests that each worker has sent.
+    pub(super) taken: Vec<Vec<u64>>,
+    /// Whether a phase has begun whose requests are not all in `taken`, because it is running or has failed.
+    pub(super) has_uncounted: bool,
+    /// Whether the server may have contained keys before the first request.
+    pub(in crate::load::runner) had_keys: bool,
+    /// Number of workers of each phase, over all parts of the run.
+    pub(super) workers: u64,
+    /// The numbers of the workers in this process; `None` for all of them.
+    pub(super) own_workers: Option<Vec<u64>>,
+    /// The common start of the current phase in all parts; `None` without other parts.
+    pub(super) start: Option<Instant>,
+    /// The subscribers of the current phase in this process; `None` for all of them.
+    pub(super) subscribers: Option<SubscriberShare>,
+    /// Counts the requests by cluster node and hash slot; `None` without a cluster.
+    pub(super) slot_load: Option<SlotLoad>,
+    /// The events that did not happen, because their phases ended before.
+    pub(in crate::load::runner) missed_events: Vec<MissedEvent>,
+    /// Whether the recording does not get this repetition, because results of other parts are missing.
+    pub(super) is_left_out: bool,
+    pub(in crate::load::runner) repetition: Repetition,
+}
+
+impl RepetitionState {
+    /// Returns which workers of a phase run in this process, and when the phase starts in all parts of the run.
+    pub(super) fn share(&self) -> Share<'_> {
+        Share {
+            workers: self.own_workers.as_deref(),
+            start: self.start,
+            meet: None,
+        }
+    }
+}
