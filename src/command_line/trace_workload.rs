@@ -63,9 +63,7 @@ impl ReplayArgs {
             // With one request in flight, the result is the same in every run.
             .with("clients", if is_embedded { 1 } else { CLIENTS });
         let phases = vec![Map::block().with("replay", replay)];
-        let yaml = Map::of("target", "embedded").with("phases", phases).text()
-            + "
-";
+        let yaml = Map::of("target", "embedded").with("phases", phases).text() + "\n";
         let no_file = |name: &str| Err(format!("{name} cannot be read without a workload file"));
         let name = format!("{}.yaml", source.name);
         let plan = load_with_support(

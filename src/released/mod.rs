@@ -1,7 +1,7 @@
 //! All that a program can name, under the paths with which it was released.
 //!
-//! This folder has no logic. It re-exports items by name, and where the code has outgrown a released type or signature, it has the
-//! frozen form, which converts and forwards. `tests/tidy/api/` compares it with the releases.
+//! This folder re-exports items by name. Where the code has outgrown a released type or signature, it has the frozen form, and the
+//! code that converts it and that only old callers need. `tests/tidy/api/` compares it with the releases.
 
 #[doc(hidden)]
 pub mod application;

@@ -119,6 +119,9 @@ impl crate::gate::comparable::Aspect {
 
 #[doc(hidden)]
 impl crate::report::unit::Unit {
+    pub fn of(metric: crate::workload::plan::Metric) -> Self {
+        metric.unit()
+    }
     pub fn say(self, value: f64) -> String {
         self.format(value)
     }
@@ -187,12 +190,5 @@ impl crate::workload::plan::Plan {
         &'a crate::workload::plan::Values,
     ) {
         self.keys_and_values(load)
-    }
-}
-
-#[doc(hidden)]
-impl crate::report::unit::Unit {
-    pub fn of(metric: crate::workload::plan::Metric) -> Self {
-        metric.unit()
     }
 }

@@ -43,7 +43,7 @@ pub mod merge {
 
     pub use crate::model::recording::merge::Damaged;
 
-    /// Whether no merged recording has the value of `metric`, because it cannot be computed from several recordings.
+    /// Whether `cachebench merge` leaves `metric` out, because it cannot be computed from separate recordings.
     #[must_use]
     pub fn is_left_out(metric: crate::workload::plan::Metric) -> bool {
         crate::model::recording::merge::leaves_out(metric.into())

@@ -29,7 +29,7 @@ pub struct KeyAccess {
 pub enum KeyEvent {
     /// The key is read or written.
     Access(KeyAccess),
-    /// The key with this number expires or is deleted.
+    /// The key expires or is deleted. The number is that of [`KeyAccess::key`].
     Removal(u32),
 }
 

@@ -6,13 +6,13 @@ const WIDTH: usize = 110;
 /// A value in a workload.
 #[derive(Debug, Clone)]
 pub(crate) enum Yaml {
-    /// A value as it stands in the file, with its quotes if it needs any.
+    /// A string or a number, already quoted where YAML needs that.
     Scalar(String),
     List(Vec<Yaml>),
     Map(Map),
     /// A line of its own in a list or a map: a comment, or an empty line if there is no text.
     Comment(Option<String>),
-    /// A value with a comment at the end of its first line.
+    /// The value of a setting in a map, with a comment at the end of its first line.
     Remarked(Box<Yaml>, String),
 }
 
@@ -41,7 +41,7 @@ impl Map {
         // In quotes, a name such as `true` stays a text for other readers of YAML.
         let key = match ["true", "false", "yes", "no", "on", "off"].contains(&key) {
             true => quoted(key),
-            false => Yaml::from(key).flow().unwrap_or_default(),
+            false => quoted_if_needed(key),
         };
         self.entries.push((key, value.into()));
         self
@@ -112,7 +112,7 @@ impl Yaml {
         Self::Remarked(Box::new(value.into()), remark.to_owned())
     }
 
-    /// The value on one line; `None` if it needs several.
+    /// The value in YAML's flow style, such as `{ a: 1 }`; `None` if it contains a comment or a map in block style.
     fn flow(&self) -> Option<String> {
         match self {
             Self::Scalar(text) => Some(text.clone()),
@@ -166,17 +166,21 @@ fn quoted(text: &str) -> String {
     }
 }
 
+fn quoted_if_needed(text: &str) -> String {
+    let is_plain = |letter: char| letter.is_ascii_alphanumeric() || "_-./%".contains(letter);
+    let is_word = text.starts_with(|first: char| first.is_ascii_alphanumeric())
+        && text.chars().all(is_plain)
+        && !text.eq_ignore_ascii_case("null");
+    if is_word {
+        text.to_owned()
+    } else {
+        quoted(text)
+    }
+}
+
 impl From<&str> for Yaml {
     fn from(text: &str) -> Self {
-        let is_plain = |letter: char| letter.is_ascii_alphanumeric() || "_-./%".contains(letter);
-        let is_word = text.starts_with(|first: char| first.is_ascii_alphanumeric())
-            && text.chars().all(is_plain)
-            && !text.eq_ignore_ascii_case("null");
-        Self::Scalar(if is_word {
-            text.to_owned()
-        } else {
-            quoted(text)
-        })
+        Self::Scalar(quoted_if_needed(text))
     }
 }
 

@@ -13,8 +13,8 @@ pub(crate) struct Module {
     pub(crate) text: String,
 }
 
-/// Returns the source files of the crate in `folder`, without test files, and without `old_paths.rs` and `old_methods.rs`, which only forward to
-/// all modules.
+/// Returns the source files of the crate in `folder`. Test files are left out, and so are `old_paths.rs` and `old_methods.rs`, which only
+/// forward old names and so use every module.
 pub(crate) fn modules_of(folder: &str) -> Vec<Module> {
     let folder = root().join(folder);
     let files = files_below(&folder)

@@ -16,7 +16,8 @@ use crate::prediction::sizing::touches::{Action, KeyUse};
 /// traffic.
 pub type Classify<'a> = &'a dyn Fn(&[u8]) -> u8;
 
-/// Calls `accept` for each use of a key of `plan`, in time order. It gets the TTLs instead of the expirations that they cause today.
+/// Calls `accept` for each request to a key of `plan`, in time order. A write has its TTL, and expirations are left out, so that the
+/// caller can compute them for other traffic.
 pub(crate) fn for_each_use(
     plan: &Plan,
     server: ServerMemory,
@@ -139,6 +140,19 @@ mod tests {
         for_each_use(&plan, ServerMemory::Redis82, &|_| 0, &mut |used| {
             has_size.push(used.bytes > 0);
         })
+        .unwrap();
+        assert_eq!(has_size, [true, false, false]);
+        has_size.clear();
+        crate::simulate::for_each_event(
+            &(&plan).into(),
+            ServerMemory::Redis82,
+            None,
+            &mut |event| {
+                if let crate::simulate::KeyEvent::Access(access) = event {
+                    has_size.push(access.bytes > 0);
+                }
+            },
+        )
         .unwrap();
         assert_eq!(has_size, [true, false, false]);
     }

@@ -6,10 +6,10 @@ use crate::requests::traffic::belady::Use;
 
 /// Number of requests whose keys are looked up at once, before the requests are processed one by one. The processor then overlaps
 /// the accesses to memory, which it cannot do while it waits for the result of the previous lookup.
-pub(crate) const BLOCK: usize = 32;
+pub(super) const BLOCK: usize = 32;
 
 /// Number of requests by which the memory of a key is prefetched before its request is processed.
-pub(crate) const AHEAD: usize = 16;
+pub(super) const AHEAD: usize = 16;
 
 /// A request for one key.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -21,27 +21,27 @@ pub(crate) struct Request {
     /// The memory that the cache needs for the key with its value, in bytes.
     pub(crate) bytes: u32,
     /// The size of the value that a read asks for, for the byte miss ratio; 0 if it is unknown.
-    pub(crate) value_bytes: u32,
+    pub(super) value_bytes: u32,
     /// The TTL of the written key in milliseconds, or one of [`NEVER`] and [`KEEP`].
-    pub(crate) ttl_ms: u32,
+    pub(super) ttl_ms: u32,
     pub(crate) kind: Kind,
     /// The class that a [`Classify`](super::Classify) function has returned for the key's name, or 0 without such a
     /// function.
     pub(crate) class: u8,
     /// The same number for successive reads that are in flight together. If one of them misses, the write that follows comes too late
     /// for the others.
-    pub(crate) batch: u8,
+    pub(super) batch: u8,
 }
 
 /// The value of `ttl_ms` for a request after which the key never expires.
-pub(crate) const NEVER: u32 = 0;
+pub(super) const NEVER: u32 = 0;
 /// The value of `ttl_ms` for a request that does not change the expiration time of its key.
-pub(crate) const KEEP: u32 = u32::MAX;
+pub(super) const KEEP: u32 = u32::MAX;
 
 /// Converts a TTL for the field `ttl_ms` of a request. `None` stands for a request that keeps the TTL of its key. Keys
 /// whose TTL is longer than 49 days expire after 49 days.
 #[inline(always)]
-pub(crate) fn ttl(ttl_ms: Option<u64>) -> u32 {
+pub(super) fn ttl(ttl_ms: Option<u64>) -> u32 {
     ttl_ms.map_or(KEEP, |ttl_ms| {
         u32::try_from(ttl_ms).unwrap_or(KEEP).min(KEEP - 1)
     })
@@ -74,7 +74,7 @@ impl Kind {
     /// Returns the kind of a request. `adds` tells whether it writes only a missing key, and `fills` whether the client writes the
     /// key after a miss.
     #[inline(always)]
-    pub(crate) fn of(used: Option<Use>, adds: bool, fills: bool) -> Self {
+    pub(super) fn of(used: Option<Use>, adds: bool, fills: bool) -> Self {
         match used {
             Some(Use::Write) if adds => Self::Add,
             Some(Use::Read) if fills => Self::ReadAndFill,
@@ -87,7 +87,7 @@ impl Kind {
 
     /// Returns the kind of a request in a trace without commands, and corrects `one` for it.
     #[inline(always)]
-    pub(crate) fn of_access(access: trace::Kind, one: &mut KeyUse<'_>, fills: bool) -> Self {
+    pub(super) fn of_access(access: trace::Kind, one: &mut KeyUse<'_>, fills: bool) -> Self {
         match access {
             trace::Kind::Replace | trace::Kind::Update => Self::Replace,
             // A new counter has one digit, and another value does not change.
@@ -104,7 +104,7 @@ impl Kind {
     }
 
     /// Returns how the request uses its key, for computing the optimal hit ratio.
-    pub(crate) fn used(self) -> Option<Use> {
+    pub(super) fn used(self) -> Option<Use> {
         match self {
             Self::Read | Self::Peek | Self::ReadAndFill => Some(Use::Read),
             Self::Write | Self::Add => Some(Use::Write),

@@ -41,7 +41,7 @@ pub(super) struct Touch {
 #[derive(Debug, Clone)]
 pub(crate) struct Log {
     pub(crate) patterns: Vec<Logged>,
-    pub(crate) keys: Vec<Key>,
+    pub(super) keys: Vec<Key>,
     /// The touches of a random part of the keys, in the order of time, and the time that they cover.
     pub(super) touches: Vec<Touch>,
     pub(super) touches_s: f64,

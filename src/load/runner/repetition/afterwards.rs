@@ -77,7 +77,7 @@ impl Run<'_> {
     }
 
     /// Reads all counters and lists, and adds to the recording how often the server applied the requests to them.
-    pub(super) fn compare_applied_writes(
+    fn compare_applied_writes(
         &self,
         state: &mut RepetitionState,
         applied_writes: &AppliedWrites,
@@ -103,7 +103,7 @@ impl Run<'_> {
     }
 
     /// Sends `operation`, which reads a key, for each of `keys`, and returns what the server has stored there.
-    pub(super) fn stored(
+    fn stored(
         &self,
         state: &mut RepetitionState,
         operation: &Operation,
@@ -169,12 +169,7 @@ impl Run<'_> {
 
 /// Records the name of the most requested key of a phase next to the phase's hottest hash slot, if the key is in that
 /// slot.
-pub(super) fn add_hottest_key(
-    repetition: &mut Repetition,
-    keys: &KeySpace,
-    phase: usize,
-    key: u64,
-) {
+fn add_hottest_key(repetition: &mut Repetition, keys: &KeySpace, phase: usize, key: u64) {
     let mut name = Vec::new();
     KeyNames::new(keys).append(key, &mut name);
     let slots = repetition
@@ -204,7 +199,7 @@ pub(super) fn room(plan: &Plan, repetition: &Repetition) -> Option<u64> {
 }
 
 /// Returns the number of keys that had expired by `at_s`, from the first INFO sample after that time.
-pub(super) fn expired_by(samples: &[Sample], at_s: f64) -> u64 {
+fn expired_by(samples: &[Sample], at_s: f64) -> u64 {
     let later = samples.iter().find(|sample| sample.at_s >= at_s);
     later
         .or(samples.last())
@@ -212,7 +207,7 @@ pub(super) fn expired_by(samples: &[Sample], at_s: f64) -> u64 {
 }
 
 /// Whether any phase of the plan replays a trace.
-pub(super) fn replays(plan: &Plan) -> bool {
+fn replays(plan: &Plan) -> bool {
     let is_recorded =
         |phase: &Phase| matches!(&phase.action, Action::Load(load) if load.recorded.is_some());
     plan.phases.iter().any(is_recorded)

@@ -1,7 +1,6 @@
-//! What the load generator is told for a phase.
+//! Builds the load generator's parameters for a phase, and opens its trace.
 
 use crate::load::loadgen::{Job, Limits, LoadError, TraceReplay};
-use crate::load::runner::warnings;
 use crate::model::plan::{Client, Load, Phase, Plan, Threads, TraceFormat};
 use crate::requests::phase::phase_traffic::PhaseTraffic;
 use crate::requests::traces;
@@ -52,24 +51,6 @@ pub(in crate::load::runner) fn job<'a>(
         subscribers: state.subscribers,
         virtual_time: state.server.virtual_time_of(plan),
     }
-}
-
-/// Lets `jobs` replay the traces `replays`. Returns warnings about traces without times.
-pub(super) fn read_traces<'a>(
-    jobs: &mut [Job<'a>],
-    replays: &'a [Option<TraceReplay>],
-    nominal_rate: Option<f64>,
-) -> Vec<String> {
-    let mut untimed = Vec::new();
-    for (job, replay) in jobs.iter_mut().zip(replays) {
-        job.replay = replay.as_ref();
-        // The start of the trace is read before the phase begins, so that the first requests are not late.
-        replay.iter().for_each(TraceReplay::read_ahead);
-        if replay.as_ref().is_some_and(TraceReplay::counts_time) {
-            untimed.extend(warnings::untimed(job.traffic.load, nominal_rate));
-        }
-    }
-    untimed
 }
 
 /// Opens the trace that `job` replays. Returns `None` if the job generates its requests.

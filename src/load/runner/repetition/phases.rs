@@ -4,6 +4,7 @@ use std::thread;
 use std::time::{Duration, Instant};
 
 use super::in_parts::{OtherParts, start_of};
+use crate::load::loadgen::Job;
 
 use crate::load::loadgen::server_address::Peer;
 use crate::load::loadgen::{LoadError, PhaseProgress, PhaseResult, Share, TraceReplay, run_share};
@@ -24,7 +25,7 @@ use crate::requests::phase::own_data::OwnData;
 
 use super::RepetitionState;
 use super::guarded;
-use super::jobs::{jobs, read_traces, replaying};
+use super::jobs::{jobs, replaying};
 
 /// Time between two checks during a pause whether the user has stopped the run.
 const TICK: Duration = Duration::from_millis(100);
@@ -45,7 +46,7 @@ impl Run<'_> {
     }
 
     /// Runs the phases that start together with the phase `index`. Usually this is a single phase.
-    pub(super) fn together(
+    fn together(
         &mut self,
         state: &mut RepetitionState,
         index: usize,
@@ -74,7 +75,7 @@ impl Run<'_> {
         result
     }
 
-    pub(super) fn pause(
+    fn pause(
         &mut self,
         state: &mut RepetitionState,
         index: usize,
@@ -96,7 +97,7 @@ impl Run<'_> {
         result
     }
 
-    pub(super) fn load(
+    fn load(
         &mut self,
         state: &mut RepetitionState,
         index: usize,
@@ -185,7 +186,7 @@ impl Run<'_> {
         let variant = self.plan.variants.get(state.variant);
         // With a client library, failed and slow requests are the results that the user wants.
         let is_plain = variant.is_none_or(|variant| self.plan.client_of(variant).is_plain());
-        // Requests that no allowance has covered were never sent, and the error says so.
+        // If the run stopped because the server's free memory ran out, its error already explains the requests that were not sent.
         if is_plain && !self.interrupt.has_run_ended() {
             self.warn(self.phase_warnings(&self.label(state.variant), &record));
         }
@@ -275,11 +276,7 @@ impl Run<'_> {
         driven
     }
 
-    pub(super) fn note_left_out(
-        &mut self,
-        state: &mut RepetitionState,
-        replays: &[Option<TraceReplay>],
-    ) {
+    fn note_left_out(&mut self, state: &mut RepetitionState, replays: &[Option<TraceReplay>]) {
         for replay in replays {
             let coverage = replay
                 .as_ref()
@@ -292,11 +289,7 @@ impl Run<'_> {
     }
 
     /// Waits for `length`. If the server has a virtual clock, advances that clock instead.
-    pub(super) fn wait(
-        &mut self,
-        server: &mut RunningTarget,
-        length: Duration,
-    ) -> Result<(), RunEnd> {
+    fn wait(&mut self, server: &mut RunningTarget, length: Duration) -> Result<(), RunEnd> {
         if length.is_zero() || server.advance(length) {
             return Ok(());
         }
@@ -317,7 +310,7 @@ impl Run<'_> {
 }
 
 /// Sorts the number of requests of the workers in this process by the number of the worker among all parts.
-pub(super) fn by_number(own: &[u64], taken: &[u64], workers: u64) -> Vec<u64> {
+fn by_number(own: &[u64], taken: &[u64], workers: u64) -> Vec<u64> {
     let count = |number| {
         let place = own.iter().position(|own| *own == number);
         place.and_then(|place| taken.get(place)).copied()
@@ -328,7 +321,7 @@ pub(super) fn by_number(own: &[u64], taken: &[u64], workers: u64) -> Vec<u64> {
 }
 
 /// Returns the common length of phases that start together, for the progress display.
-pub(super) fn extent(phases: &[Phase]) -> PhaseLength {
+fn extent(phases: &[Phase]) -> PhaseLength {
     let one = |phase: &Phase| match &phase.action {
         Action::Pause(length) => PhaseLength::Pause(length.as_secs_f64()),
         Action::Load(load) => match load.until {
@@ -368,7 +361,25 @@ pub(super) fn record_slot_load(state: &mut RepetitionState) {
 }
 
 /// Returns the name that workloads use for a node, such as `master 1`, or its address if it was added later.
-pub(super) fn node_name(cluster: Option<&ClusterControl>, node: &Peer) -> String {
+fn node_name(cluster: Option<&ClusterControl>, node: &Peer) -> String {
     let known = cluster.and_then(|cluster| cluster.name(node));
     known.unwrap_or_else(|| node.to_string())
+}
+
+/// Lets `jobs` replay the traces `replays`. Returns warnings about traces without times.
+fn read_traces<'a>(
+    jobs: &mut [Job<'a>],
+    replays: &'a [Option<TraceReplay>],
+    nominal_rate: Option<f64>,
+) -> Vec<String> {
+    let mut untimed = Vec::new();
+    for (job, replay) in jobs.iter_mut().zip(replays) {
+        job.replay = replay.as_ref();
+        // The start of the trace is read before the phase begins, so that the first requests are not late.
+        replay.iter().for_each(TraceReplay::read_ahead);
+        if replay.as_ref().is_some_and(TraceReplay::counts_time) {
+            untimed.extend(warnings::untimed(job.traffic.load, nominal_rate));
+        }
+    }
+    untimed
 }

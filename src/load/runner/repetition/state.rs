@@ -1,4 +1,4 @@
-//! What a repetition knows while it runs.
+//! The server, the counters and the results so far of the repetition that is running.
 
 use std::collections::VecDeque;
 use std::sync::{Arc, Mutex};
@@ -36,13 +36,13 @@ pub(in crate::load::runner) struct RepetitionState {
     pub(super) has_uncounted: bool,
     /// Whether the server may have contained keys before the first request.
     pub(in crate::load::runner) had_keys: bool,
-    /// Number of workers of each phase, over all parts of the run.
+    /// Number of threads that send the requests of a phase, in all processes of the run together.
     pub(super) workers: u64,
     /// The numbers of the workers in this process; `None` for all of them.
     pub(super) own_workers: Option<Vec<u64>>,
     /// The common start of the current phase in all parts; `None` without other parts.
     pub(super) start: Option<Instant>,
-    /// The subscribers of the current phase in this process; `None` for all of them.
+    /// Which pub/sub subscribers of the current phase connect from this process; `None` if all do.
     pub(super) subscribers: Option<SubscriberShare>,
     /// Counts the requests by cluster node and hash slot; `None` without a cluster.
     pub(super) slot_load: Option<SlotLoad>,

@@ -280,7 +280,7 @@ fn add_rates(mine: &mut [PhaseRecord], theirs: &[PhaseRecord]) {
     }
 }
 
-/// Whether no merged recording has the value of `metric`, because it cannot be computed from several recordings.
+/// Whether `cachebench merge` leaves `metric` out, because it cannot be computed from separate recordings.
 pub(crate) fn leaves_out(metric: AnyMetric) -> bool {
     use Topic::{Application, KeyFrequency, ReadBack, ServerCpu, Survival};
     let topic = metric.definition().topic;
