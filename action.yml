@@ -13,7 +13,7 @@ inputs:
     description: The trace that `test-command` writes, or a trace or MONITOR log from an earlier step
     default: cachebench.trace
   arguments:
-    description: More arguments of `cachebench gate`, such as --objective "hit_ratio >= 92%"
+    description: More arguments of `cachebench gate`, such as --objective "hit_ratio >= 60%"
     default: ""
   baseline:
     description: A committed recording or trace to compare with; by default, that of the default branch in GitHub's cache

@@ -19,28 +19,16 @@ fn yaml(path: &Path) -> Value {
     serde_saphyr::from_str(&text).unwrap_or_else(|error| panic!("{}: {error}", path.display()))
 }
 
-/// Returns every text in a YAML value that contains a cachebench command.
+/// Returns every text in a YAML value that builds a server or runs cachebench.
 fn commands(value: &Value) -> Vec<String> {
     match value {
-        Value::String(text) if text.starts_with("./cachebench ") => vec![text.clone()],
+        Value::String(text) if text.starts_with("./cachebench ") || text.starts_with("make") => {
+            vec![text.clone()]
+        }
         Value::Array(list) => list.iter().flat_map(commands).collect(),
         Value::Object(map) => map.values().flat_map(commands).collect(),
         _ => Vec::new(),
     }
-}
-
-/// Splits a command into words like a shell, as far as the commands in the workflow examples need it.
-fn words(command: &str) -> Vec<String> {
-    let mut words = vec![String::new()];
-    let mut quoted = false;
-    for character in command.trim().chars() {
-        match character {
-            '"' => quoted = !quoted,
-            ' ' if !quoted => words.push(String::new()),
-            other => words.last_mut().unwrap().push(other),
-        }
-    }
-    words
 }
 
 /// Creates a folder with the workload `bench/cache.yaml`.
@@ -57,30 +45,58 @@ fn folder_with_workload() -> TempDir {
     folder
 }
 
-/// Runs a command from a workflow example in a folder with the files that it needs. The servers that it names need not
-/// exist. Returns the exit code.
-fn exit_code(command: &str) -> i32 {
+/// Runs the steps of a job that build or gate, with the workload of the manual, in a repository whose `make` gives a server. Returns
+/// the name of the gate's baseline.
+fn baseline_of_job(job: &Value, options: &str) -> String {
     let folder = folder_with_workload();
-    let cachebench = || {
-        let mut command = Command::new(env!("CARGO_BIN_EXE_cachebench"));
-        command
+    let manual = std::fs::read_to_string("docs/gates.md").unwrap();
+    let workload = manual
+        .split("```")
+        .nth(1)
+        .unwrap()
+        .trim_start_matches("yaml");
+    std::fs::write(folder.path().join("bench/cache.yaml"), workload).unwrap();
+    std::os::unix::fs::symlink(
+        env!("CARGO_BIN_EXE_cachebench"),
+        folder.path().join("cachebench"),
+    )
+    .unwrap();
+    let prelude = r#"
+        make() { mkdir -p src && printf '#!/bin/sh\nexec redis-server "$@"\n' >src/redis-server && chmod +x src/redis-server; }
+        commit() { git -c user.name=ci -c user.email=ci@example.com -c commit.gpgsign=false commit --quiet --allow-empty -m "$1"; }
+        git init --quiet && commit old && git update-ref refs/remotes/origin/main HEAD && commit new
+        CI_MERGE_REQUEST_DIFF_BASE_SHA=origin/main
+        ./cachebench run bench/cache.yaml --quiet --out bench/baseline >&2
+    "#;
+    let steps = commands(job)
+        .join("\n")
+        .replace("${{ github.base_ref }}", "main");
+    let script = format!(
+        "{prelude}\n{} {options} --output-format json",
+        steps.trim_end()
+    );
+    let mut shell = Command::new("bash");
+    let ending = Ending::of(
+        shell
+            .args(["-ec", &script])
             .current_dir(folder.path())
-            .env_remove("GITHUB_STEP_SUMMARY");
-        command
-    };
-    let recorded = cachebench()
-        .args([
-            "run",
-            "bench/cache.yaml",
-            "--quiet",
-            "--out",
-            "bench/baseline",
-        ])
-        .output()
-        .unwrap();
-    assert!(recorded.status.success(), "{recorded:?}");
-    let output = cachebench().args(&words(command)[1..]).output().unwrap();
-    output.status.code().unwrap_or_else(|| panic!("{output:?}"))
+            .env_remove("GITHUB_STEP_SUMMARY"),
+    );
+    ending.must_be(0, &[]);
+    let result: Value = serde_json::from_str(&ending.stdout).unwrap();
+    result["baseline"].as_str().unwrap().to_owned()
+}
+
+fn assert_jobs_work(jobs: &Value) {
+    if ["git", "redis-server"]
+        .iter()
+        .all(|name| program_or_skip(name, "the example workflows").is_some())
+    {
+        assert!(baseline_of_job(&jobs["exact"], "").starts_with("embedded"));
+        // The verdict on speed is up to the machine.
+        let short = "--metric p50 --tolerance p50=1h --pair 2ms --warm-up 2ms";
+        assert!(baseline_of_job(&jobs["times"], short).contains("server-old"));
+    }
 }
 
 #[test]
@@ -98,18 +114,7 @@ fn github_actions() {
             "{steps:?}"
         );
     }
-    let commands = commands(&workflow);
-    assert_eq!(commands.len(), 2);
-    assert_eq!(
-        exit_code(&commands[0]),
-        0,
-        "the exact gate opens for an unchanged program"
-    );
-    assert_eq!(
-        exit_code(&commands[1]),
-        1,
-        "there is no ./server-old here, and the arguments are understood"
-    );
+    assert_jobs_work(&workflow["jobs"]);
 }
 
 #[test]
@@ -120,10 +125,7 @@ fn gitlab() {
         assert!(pipeline[job]["script"].is_array());
     }
     assert_eq!(pipeline["times"]["allow_failure"]["exit_codes"], 4);
-    let commands = commands(&pipeline);
-    assert_eq!(commands.len(), 2);
-    assert_eq!(exit_code(&commands[0]), 0);
-    assert_eq!(exit_code(&commands[1]), 1);
+    assert_jobs_work(&pipeline);
 }
 
 /// A job that runs the scripts of `action.yml` in a folder, as GitHub does.

@@ -1,5 +1,5 @@
 # Checks the hit ratio and the speed of a cache in each pull request. Set the repository variable CACHEBENCH_URL to the URL of the
-# cachebench program, and commit a workload as bench/cache.yaml and the results of a good run in bench/baseline:
+# cachebench program, and commit the workload of docs/gates.md as bench/cache.yaml and the results of a good run in bench/baseline:
 #
 #   cachebench run bench/cache.yaml --out bench/baseline
 name: cache gate
@@ -19,7 +19,7 @@ jobs:
       - name: Gate
         run: >
           ./cachebench gate bench/cache.yaml --baseline bench/baseline
-          --objective "hit_ratio >= 92%"
+          --objective "hit_ratio >= 60%"
           --junit gate.xml --out cache-report
       - name: Keep the report
         if: always()
@@ -44,9 +44,11 @@ jobs:
       # Replace this with the commands that build your server: ./server-old from the target branch, ./server-new from this one.
       - name: Build both servers
         run: |
-          make && cp src/redis-server server-new
+          make
+          cp src/redis-server server-new
           git switch --detach "origin/${{ github.base_ref }}"
-          make && cp src/redis-server server-old
+          make
+          cp src/redis-server server-old
           git switch --detach -
       - name: Gate
         run: >

@@ -1,5 +1,5 @@
 # Checks the hit ratio and the speed of a cache in each merge request. Set the CI variable CACHEBENCH_URL to the URL of the cachebench
-# program, and commit a workload as bench/cache.yaml and the results of a good run in bench/baseline:
+# program, and commit the workload of docs/gates.md as bench/cache.yaml and the results of a good run in bench/baseline:
 #
 #   cachebench run bench/cache.yaml --out bench/baseline
 stages: [gate]
@@ -25,7 +25,7 @@ exact:
   script:
     - >
       ./cachebench gate bench/cache.yaml --baseline bench/baseline
-      --objective "hit_ratio >= 92%"
+      --objective "hit_ratio >= 60%"
       --junit gate.xml --out cache-report
 
 # Measures both servers in alternating time slices. An inconclusive result (exit code 4) is only a warning.
@@ -33,7 +33,18 @@ times:
   extends: .cachebench
   allow_failure:
     exit_codes: 4
+  variables:
+    GIT_DEPTH: 0
   script:
+    # Replace this with the commands that build your server: ./server-old from the target branch, ./server-new from this one.
+    - apt-get install --yes --no-install-recommends build-essential git pkg-config
+    - |
+      make
+      cp src/redis-server server-new
+      git switch --detach "$CI_MERGE_REQUEST_DIFF_BASE_SHA"
+      make
+      cp src/redis-server server-old
+      git switch --detach -
     - >
       ./cachebench gate bench/cache.yaml --strict
       --baseline spawn:./server-old --candidate spawn:./server-new
