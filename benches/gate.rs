@@ -2,11 +2,10 @@
 //! candidate is equal to the baseline, needs 10 % more CPU time per request, or stalls for 100 ms every two seconds.
 //!
 //! Each row comes from real tests with the default settings and a time limit of 60 s, against two embedded servers with
-//! fault injection. So few tests cannot show a rate of 1 in 100, so the columns `drawn` come from many more tests on
-//! launches drawn at random from the measured ones. Equal servers also swap their roles at random.
+//! fault injection.
 //!
 //! ```text
-//! cargo bench --bench gate                     about ten minutes, on a quiet machine
+//! cargo bench --bench gate                     about 45 minutes, on a quiet machine
 //! cargo bench --bench gate -- --tests 10 --machine busy --change cpu
 //! cargo bench --bench gate -- --load "clients: 8"
 //! ```
@@ -23,13 +22,11 @@ use std::thread;
 use std::time::{Duration, Instant};
 
 use cachebench::gate::AbResult;
-use cachebench::gate::ab::{AbMetric, Finding, Judgement, Rules, Samples, judge};
-use cachebench::gate::ab_decision::{LOOKS, Verdict};
+use cachebench::gate::ab::{AbMetric, Finding, Judgement, Rules};
+use cachebench::gate::ab_decision::Verdict;
 use cachebench::runner::StopFlag;
 use cachebench::runner::ab_test::{AbProgress, AbTest, Timing, measure};
 use cachebench::stats::format;
-use cachebench::traffic::Stream;
-use cachebench::traffic::rng::below;
 use cachebench::workload;
 use cachebench::workload::plan::{Address, Endpoint, Plan, Target};
 use clap::{Parser, ValueEnum};
@@ -42,8 +39,6 @@ const CALIBRATION: Duration = Duration::from_secs(8);
 const MORE_CPU: f64 = 0.1;
 const STALL: Duration = Duration::from_millis(100);
 const PAIRS_A_STALL: usize = 8;
-/// As in `cachebench gate`.
-const PAIRS_A_LAUNCH: usize = 10;
 
 const WORKLOAD: &str = "
 name: gate
@@ -57,11 +52,8 @@ phases:
 #[derive(Parser)]
 struct Arguments {
     /// Number of real tests for each row
-    #[arg(long, default_value_t = 5)]
+    #[arg(long, default_value_t = 30)]
     tests: usize,
-    /// Number of tests on drawn launches for each row
-    #[arg(long, default_value_t = 1000)]
-    draws: usize,
     /// `busy` adds a spinning thread for each core
     #[arg(long, value_delimiter = ',', default_value = "idle,busy")]
     machine: Vec<Machine>,
@@ -91,10 +83,8 @@ enum Change {
 fn main() {
     let arguments = Arguments::parse();
     let plan = workload::parse(&WORKLOAD.replace("LOAD", &arguments.load)).expect("a workload");
-    println!(
-        "| machine | change | measured CPU | failed | inconclusive | longest test | drawn: failed | drawn: CPU inconclusive |"
-    );
-    println!("| --- | --- | ---: | ---: | ---: | ---: | ---: | ---: |");
+    println!("| machine | change | measured CPU | failed | inconclusive | longest test |");
+    println!("| --- | --- | ---: | ---: | ---: | ---: |");
     for machine in &arguments.machine {
         let cores = thread::available_parallelism().map_or(1, usize::from);
         let done = StopFlag::new();
@@ -139,27 +129,11 @@ fn row(plan: &Plan, change: Change, arguments: &Arguments) -> String {
     let changes = results
         .iter()
         .filter_map(|one| Some(cpu(&one.judgement)?.change));
-    let launches = results
-        .iter()
-        .flat_map(|one| one.samples.chunks_exact(PAIRS_A_LAUNCH));
-    let launches: Vec<&[Samples]> = launches.collect();
-    let mut draws = Stream::new(7, 0, 0, 0);
-    let drawn =
-        (0..arguments.draws).map(|_| drawn_test(&launches, change == Change::Equal, &mut draws));
-    let drawn: Vec<Judgement> = drawn.collect();
-    let share = |holds: fn(&Judgement) -> bool| {
-        let count = drawn.iter().filter(|one| holds(one)).count();
-        format!("{:.1}%", 100.0 * count as f64 / drawn.len() as f64)
-    };
     format!(
-        "{} | {} | {} | {longest:.0?} | {} | {}",
+        "{} | {} | {} | {longest:.0?}",
         format::change(changes.sum::<f64>() / results.len() as f64),
         count(Verdict::Worse),
         count(Verdict::CannotTell),
-        share(|one| one.overall() == Verdict::Worse),
-        share(
-            |one| one.wants_more() && cpu(one).is_none_or(|cpu| one.of(cpu) == Verdict::CannotTell)
-        ),
     )
 }
 
@@ -230,24 +204,4 @@ fn at(plan: &Plan, server: &Handle) -> Plan {
         port: server.addr().port(),
     }));
     plan
-}
-
-/// Decides like a real test. Whole launches are drawn, because their pairs are correlated.
-fn drawn_test(launches: &[&[Samples]], swaps: bool, draws: &mut Stream) -> Judgement {
-    let mut pairs: Vec<Samples> = Vec::new();
-    let mut judgement = judge(&pairs, &Rules::default());
-    for look in LOOKS {
-        while judgement.wants_more() && pairs.len() < look {
-            let (drawn, _) = below(draws.word(), launches.len() as u64);
-            let is_swapped = swaps && draws.word().is_multiple_of(2);
-            for mut pair in launches[drawn as usize].iter().cloned() {
-                if is_swapped {
-                    std::mem::swap(&mut pair.baseline, &mut pair.candidate);
-                }
-                pairs.push(pair);
-            }
-        }
-        judgement = judge(&pairs, &Rules::default());
-    }
-    judgement
 }

@@ -526,7 +526,8 @@ fn two_targets_are_measured_in_alternation() {
     assert!([30, 60, 120].contains(&pairs), "{pairs} pairs");
     assert_eq!(gated["contest"]["phase"], "read");
     // The gate checks hit ratio, throughput, mean, median and p99 latency, the longest stall, CPU time and memory.
-    assert_eq!(gated["checks"].as_array().unwrap().len(), 8);
+    let checks = gated["checks"].as_array().unwrap().iter();
+    assert_eq!(checks.filter(|one| one["kind"] == "comparison").count(), 8);
     for file in ["g/gate.html", "g/gate.json", "g/plots/pairs.svg"] {
         assert!(folder.path(file).is_file(), "no {file}");
     }

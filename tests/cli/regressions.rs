@@ -1,6 +1,9 @@
 //! Gives gates each kind of regression and each harmless change, and checks their verdicts. A proxy between cachebench and a server
 //! causes those that no setting can.
 
+mod baselines;
+mod whole_runs;
+
 use std::io::{BufRead as _, BufReader, Read as _, Write as _};
 use std::net::{TcpListener, TcpStream};
 use std::sync::{Arc, Mutex};
@@ -220,7 +223,10 @@ fn errors_fail_an_ab_test_although_both_servers_have_them() {
         "{result:#}"
     );
     assert_eq!(result["settings"][0]["what"], "hz");
-    assert!(with_outcome(&result, "cannot_tell").contains(&"read_back.lost"));
+    assert_eq!(
+        place.json("ab/recording.json")["cells"][0]["repetitions"][0]["read_back"]["acknowledged"],
+        0
+    );
 }
 
 const FULL: &str = "
@@ -332,6 +338,12 @@ fn what_another_release_has_changed_by_design_is_inconclusive() {
     );
     let verdict = |change: fn(&mut Value)| {
         let mut baseline = place.json("base/recording.json");
+        baseline = serde_json::from_str(
+            &baseline
+                .to_string()
+                .replace("allkeys-lru", "allkeys-random"),
+        )
+        .unwrap();
         change(&mut baseline);
         std::fs::write(place.folder().join("old.json"), baseline.to_string()).unwrap();
         let result = gate(&place, "new --baseline old.json");

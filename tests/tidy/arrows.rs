@@ -41,7 +41,7 @@ const ROOT: &[Arrows] = &[
     ("prediction::record", &["load::loadgen", "load::targets", "model", "requests", "support"]),
     ("prediction::workload_writer", &["model", "prediction::execution", "prediction::sizing", "requests", "support"]),
     ("output", &["model", "prediction::sizing::answer", "prediction::sizing::details", "prediction::usage::table", "requests::traffic",
-        "requests::workload::tolerance::Allowance", "stored::write", "support", "verdicts::gate"]),
+        "requests::workload::tolerance", "stored::write", "support", "verdicts::gate"]),
     ("output::plot", &["model", "prediction::sizing::answer", "prediction::sizing::details", "support", "verdicts::gate"]),
     ("command_line", &["load", "model", "output", "prediction", "requests", "stored", "support", "verdicts"]),
     // Its old paths lead to released ones, which are at the root of the crate.

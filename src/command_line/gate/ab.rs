@@ -6,7 +6,7 @@ use std::time::Duration;
 use super::length;
 use crate::command_line::workload_args::WorkloadArgs;
 use crate::command_line::{password, terminal};
-use crate::load::runner::ab_test::{AbProgress, AbTest, Timing, measure};
+use crate::load::runner::ab_test::{AbProgress, AbTest, Runner, Timing, measure_with};
 use crate::load::runner::{RunError, StopFlag};
 use crate::model::plan::{Action, Plan};
 use crate::model::stats::format;
@@ -15,17 +15,19 @@ use crate::requests::workload::tolerance;
 use crate::support::input::BadInput;
 use crate::support::words;
 use crate::verdicts::gate::AbResult;
+use crate::verdicts::gate::ab::whole::WholeRuns;
 use crate::verdicts::gate::ab::{AbMetric, Judgement, Rules};
-use crate::verdicts::gate::comparable;
+use crate::verdicts::gate::{comparable, figures};
 
 /// The options of the A/B test.
 #[derive(Debug, clap::Args)]
 pub(super) struct AbArguments {
-    /// The phase to compare; the phases before it run once on each target [default: the last phase that sends
+    /// The phase whose speed is compared, with those in parallel with it [default: the last phase that sends
     /// requests]
     #[arg(long, value_name = "PHASE", requires = "candidate")]
     phase: Option<String>,
-    /// The variant of the workload's `compare` matrix to use, for example allkeys-lru [default: the first]
+    /// The variant of the workload's `compare` matrix to use, for example allkeys-lru [default: all run, and the speed of
+    /// the first is compared]
     #[arg(long = "cell", value_name = "LABEL", requires = "candidate")]
     variant: Option<String>,
     /// Change a setting of the workload file for the baseline only, written as for --set; may be repeated
@@ -38,7 +40,8 @@ pub(super) struct AbArguments {
     /// repeated [default: all]
     #[arg(long, value_name = "METRIC", value_parser = metric, requires = "candidate")]
     metric: Vec<AbMetric>,
-    /// End the A/B test after this time, and decide on what was measured; it ends earlier once the verdict is clear
+    /// End the A/B test after this time, and decide on what was measured; it ends earlier once the verdict is clear. The
+    /// whole runs get half of it at most
     #[arg(long, value_name = "TIME", value_parser = length, requires = "candidate")]
     time_limit: Option<Duration>,
     /// Length of a time slice, in which only one of the targets gets the load; it is extended to about ten times the latency if that
@@ -61,7 +64,7 @@ pub(super) struct Pair {
     phase: usize,
     timing: Timing,
     time_limit: Option<Duration>,
-    rules: Rules,
+    pub(super) rules: Rules,
 }
 
 impl Pair {
@@ -69,13 +72,26 @@ impl Pair {
     pub(super) fn tolerate(&mut self, texts: &[String]) -> anyhow::Result<()> {
         let names = AbMetric::ALL.map(|one| [one.short_name(), one.name()].map(|name| (name, one)));
         let known = names.iter().flatten();
+        let figures = figures::of(&self.candidate);
         let known: Vec<_> = known
             .map(|(name, one)| (name.as_str(), one.definition().unit))
+            .chain(figures::names(&figures))
             .collect();
         for text in texts {
             let allowance = tolerance::parse("--tolerance", text, &known)?;
-            let metric = metric(&allowance.name).map_err(BadInput)?;
-            self.rules.tolerances.push((metric, allowance.amount));
+            match AbMetric::named(&allowance.name) {
+                None => self.rules.allowances.push(allowance),
+                Some(metric) if self.rules.judges(metric) => {
+                    self.rules.tolerances.push((metric, allowance.amount))
+                }
+                Some(metric) => {
+                    let name = metric.short_name();
+                    let message = format!(
+                        "--tolerance {text} has no effect, because `{name}` is not judged; add --metric {name}, or remove it"
+                    );
+                    return Err(BadInput(message).into());
+                }
+            }
         }
         Ok(())
     }
@@ -119,7 +135,15 @@ impl AbArguments {
                            redis://127.0.0.1:7001";
             return Err(BadInput(message.to_owned()).into());
         }
-        let (variant, phase) = (self.variant_of(&baseline)?, self.phase_of(&baseline)?);
+        let (mut variant, phase) = (self.variant_of(&baseline)?, self.phase_of(&baseline)?);
+        // Expectations are checked for all variants.
+        if self.variant.is_some() && candidate.expect.is_empty() {
+            (baseline, candidate, variant) = (
+                baseline.only_variant(variant),
+                candidate.only_variant(variant),
+                0,
+            );
+        }
         if let Some(search) = baseline.of_variant(variant).searches().next() {
             let message = format!(
                 "`{}` searches for the highest rate, but an A/B test needs the same load for both servers; give the phase a fixed `rate`, or \
@@ -135,8 +159,8 @@ impl AbArguments {
             warm_up: self.warm_up.unwrap_or(usual.warm_up),
         };
         Ok(Pair {
-            baseline: baseline.of_variant(variant).clone(),
-            candidate: candidate.of_variant(variant).clone(),
+            baseline,
+            candidate,
             variant,
             phase,
             timing,
@@ -195,6 +219,7 @@ fn index_of(
 /// Runs the A/B test until each metric has a verdict or the maximum number of pairs is reached.
 pub(super) fn drive(
     pair: &Pair,
+    whole: (&mut Runner<'_>, &mut WholeRuns),
     is_quiet: bool,
     interrupt: &StopFlag,
 ) -> Result<AbResult, RunError> {
@@ -205,11 +230,11 @@ pub(super) fn drive(
         phase: pair.phase,
         timing: pair.timing,
     };
-    let result = measure(
+    let result = measure_with(
         &subject,
-        &pair.rules,
-        pair.time_limit,
+        (&pair.rules, pair.time_limit),
         &mut |progress, judgement| show_progress(progress, judgement, is_quiet),
+        whole,
         interrupt,
     );
     if !is_quiet && terminal::is_interactive() {

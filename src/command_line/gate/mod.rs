@@ -5,6 +5,7 @@
 //! test. A gate of two traces of an application compares them by key pattern instead.
 
 mod ab;
+mod baseline;
 mod inputs;
 mod link;
 mod output;
@@ -29,6 +30,7 @@ use crate::requests::workload::tolerance::Allowance;
 use crate::stored::read;
 use crate::support::input::BadInput;
 use crate::verdicts::gate;
+use crate::verdicts::gate::ab::whole::WholeRuns;
 use crate::verdicts::gate::comparable;
 use crate::verdicts::gate::comparable::Aspect;
 use crate::verdicts::gate::traces::leeway::Leeway;
@@ -46,8 +48,8 @@ pub(super) struct Arguments {
     baseline: Option<String>,
     /// A target to compare with the baseline in an interleaved A/B test, written as for --target
     ///
-    /// Both targets get the load of one phase as fast as they can answer it; the phase's `rate` is ignored. If the
-    /// workload has a `compare` matrix, the first variant is used unless --cell names another.
+    /// The whole workload runs on each target, for hit ratios, survivors and failures. For speed, both then get the load of one phase
+    /// as fast as they can answer it.
     #[arg(
         long,
         value_name = "TARGET",
@@ -97,6 +99,8 @@ enum Subject {
 struct GateResult {
     recording: Option<Recording>,
     contested: Option<AbResult>,
+    whole_runs: Option<WholeRuns>,
+    rerun: Option<baseline::Rerun>,
     /// Why the A/B test ended early or did not run.
     stopped: Option<Outcome>,
     folder: Option<PathBuf>,
@@ -173,7 +177,10 @@ fn judge(arguments: &Arguments, figures: &mut Option<GateFigures>) -> anyhow::Re
         Subject::Run(plan) => plan,
         Subject::Pair(pair) => &pair.candidate,
     };
-    let tolerances = tolerances(arguments, plan)?;
+    let tolerances = match &subject {
+        Subject::Pair(pair) => pair.rules.allowances.clone(),
+        _ => tolerances(arguments, plan)?,
+    };
     if let Some(baseline) = &baseline {
         require_same_workload(baseline, plan)?;
     }
@@ -195,7 +202,7 @@ fn judge(arguments: &Arguments, figures: &mut Option<GateFigures>) -> anyhow::Re
         baseline: of_baseline.unwrap_or_default(),
         allowances: &tolerances,
         plans: plans.as_ref(),
-        ab_test: None,
+        ..Basis::default()
     };
     let result = match run_checks(arguments, subject) {
         Ok(result) => result,
@@ -228,15 +235,11 @@ fn judge_traces(
 fn tolerances(arguments: &Arguments, plan: &Plan) -> anyhow::Result<Vec<Allowance>> {
     let texts = &arguments.tolerance;
     let read = |text: &String| figures::allowance("--tolerance", text, plan);
-    let message = match (&arguments.baseline, &arguments.candidate) {
-        _ if texts.is_empty() => return Ok(Vec::new()),
-        (Some(_), None) => return Ok(texts.iter().map(read).collect::<Result<_, _>>()?),
-        (_, Some(_)) => return Ok(Vec::new()),
-        (None, None) => {
-            "--tolerance needs a recording to compare with; add --baseline RECORDING, or leave out --tolerance"
-        }
-    };
-    Err(BadInput(message.to_owned()).into())
+    if arguments.baseline.is_none() && !texts.is_empty() {
+        let message = "--tolerance needs a recording to compare with; add --baseline RECORDING, or leave out --tolerance";
+        return Err(BadInput(message.to_owned()).into());
+    }
+    Ok(texts.iter().map(read).collect::<Result<_, _>>()?)
 }
 
 fn objectives(texts: &[String], plan: &Plan) -> anyhow::Result<Vec<Expectation>> {
@@ -394,9 +397,8 @@ fn run_checks(arguments: &Arguments, subject: Subject) -> Result<GateResult, Run
         Subject::Stored(..) => StopFlag::new(),
         Subject::Run(_) | Subject::Pair(_) => signals::on_signals(),
     };
-    let run = |plan: &Plan| {
-        let mut progress = Progress::new(plan, arguments.quiet);
-        run::drive(plan, &mut progress, &interrupt)
+    let mut run = |plan: &Plan, interrupt: &StopFlag| {
+        run::drive(plan, &mut Progress::new(plan, arguments.quiet), interrupt)
     };
     match subject {
         Subject::Stored(recording, _) => Ok(GateResult {
@@ -405,23 +407,27 @@ fn run_checks(arguments: &Arguments, subject: Subject) -> Result<GateResult, Run
             ..GateResult::default()
         }),
         Subject::Run(plan) => Ok(GateResult {
-            recording: Some(run(&plan)?),
+            recording: Some(run(&plan, &interrupt)?),
             folder: Some(run::folder(arguments.out.as_deref(), &plan.name)),
+            rerun: Some(baseline::Rerun {
+                plan,
+                interrupt,
+                is_quiet: arguments.quiet,
+            }),
             ..GateResult::default()
         }),
         Subject::Pair(pair) => {
+            let mut runs = WholeRuns::default();
+            let contested = ab::drive(&pair, (&mut run, &mut runs), arguments.quiet, &interrupt);
+            // A run that the time limit has ended is an inconclusive check, and no interrupted gate.
+            let is_kept =
+                |run: &Recording| run.outcome != Outcome::Interrupted || interrupt.is_stopped();
             let mut result = GateResult {
-                // The whole workload needs to be run only if it has objectives or expectations.
-                recording: match pair.candidate.expect.as_slice() {
-                    [] => None,
-                    _ => Some(run(&pair.candidate)?),
-                },
+                recording: runs.candidate.clone().filter(is_kept),
+                whole_runs: Some(runs),
                 ..GateResult::default()
             };
-            let is_complete = |recording: &Recording| recording.outcome == Outcome::Complete;
-            if result.recording.as_ref().is_none_or(is_complete) {
-                result.add(ab::drive(&pair, arguments.quiet, &interrupt))?;
-            }
+            result.add(contested)?;
             result.folder = Some(run::folder(arguments.out.as_deref(), &pair.candidate.name));
             Ok(result)
         }
@@ -435,6 +441,7 @@ impl GateResult {
         match contested {
             Ok(contested) => self.contested = Some(contested),
             Err(error) if self.recording.is_none() => return Err(error),
+            Err(error @ RunError::NotAllowed(_)) => return Err(error),
             Err(RunError::Interrupted) => self.stopped = Some(Outcome::Interrupted),
             Err(error) => {
                 let why =
@@ -453,9 +460,14 @@ fn write_verdict(
     basis: &Basis<'_>,
     figures: &mut Option<GateFigures>,
 ) -> anyhow::Result<Exit> {
-    let exact = match (baseline, &result.recording) {
-        (Some(baseline), Some(recording)) => exact::compare(baseline, recording, basis.allowances),
-        _ => Vec::new(),
+    let (exact, notes) = match (baseline, &result.recording) {
+        (Some(baseline), Some(recording)) => {
+            baseline::compare([baseline, recording], basis, result.rerun.as_ref())
+        }
+        _ => {
+            let figures = result.whole_runs.iter().flat_map(|runs| &runs.figures);
+            (figures.map(|one| one.gate.clone()).collect(), Vec::new())
+        }
     };
     let parts = Parts {
         recording: result.recording.as_ref(),
@@ -469,9 +481,11 @@ fn write_verdict(
         &parts,
         &Basis {
             ab_test: result.contested.as_ref(),
+            whole_runs: result.whole_runs.as_ref(),
             ..basis.clone()
         },
     );
+    verdict.figures.notes.extend(notes);
     if verdict.figures.workload.is_empty() {
         verdict.figures.workload = arguments
             .subject

@@ -38,6 +38,8 @@ const TICK: Duration = Duration::from_millis(10);
 pub struct InterleavedLoad {
     runtime: LocalRuntime,
     sides: Vec<State>,
+    /// For each server, the loads that it gets at the same time as the measured one.
+    beside: Vec<Vec<Beside>>,
     /// Total duration of each server's time slices in nanoseconds, since the results were last taken.
     active_ns: Vec<u64>,
     /// The longest stall of each server in nanoseconds, since the stalls were last taken.
@@ -48,6 +50,27 @@ pub struct InterleavedLoad {
     busy_polls: bool,
     /// The cores between which the thread alternates if the machine is busy.
     cores: Vec<usize>,
+}
+
+/// A load that runs in parallel with the measured one.
+struct Beside {
+    state: State,
+    trace: Option<TraceReplay>,
+    /// Its requests for each request of the measured load.
+    share: f64,
+    /// The fraction of a request that is left for the next time slice.
+    owed: f64,
+}
+
+impl Beside {
+    fn accompany(&mut self, requests: f64) {
+        let owed = self.owed + self.share * requests;
+        self.owed = owed.fract();
+        match &self.trace {
+            Some(trace) => _ = trace.distribute_next(owed as usize),
+            None => self.state.engine.schedule.allow(owed as u64),
+        }
+    }
 }
 
 /// The measurements of one server in its time slices.
@@ -96,11 +119,35 @@ impl InterleavedLoad {
             runtime,
             active_ns: vec![0; sides.len()],
             stall_ns: vec![0; sides.len()],
+            beside: sides.iter().map(|_| Vec::new()).collect(),
             sides,
             draws,
             busy_polls: has_a_core(),
             cores: Vec::new(),
         })
+    }
+
+    /// From now on, the server with the index `server` also gets `share` requests of `job` for each measured one.
+    pub(crate) fn add_beside(
+        &mut self,
+        server: usize,
+        job: &Job<'_>,
+        trace: Option<TraceReplay>,
+        share: f64,
+    ) -> Result<(), LoadError> {
+        let job = Job {
+            replay: trace.as_ref(),
+            ..job.clone()
+        };
+        let mut state = self.runtime.block_on(side(&job))?;
+        state.engine.closing = false;
+        self.beside[server].push(Beside {
+            state,
+            trace,
+            share,
+            owed: 0.0,
+        });
+        Ok(())
     }
 
     /// Gives every server `rounds` time slices of length `slice`, in a new random order in each round. Returns the
@@ -138,6 +185,7 @@ impl InterleavedLoad {
         for side in &mut self.sides {
             side.engine.schedule.allow(requests);
         }
+        (self.beside.iter_mut().flatten()).for_each(|load| load.accompany(requests as f64));
         if self.cores.len() < 2 {
             return self.round(None, interrupt);
         }
@@ -182,6 +230,7 @@ impl InterleavedLoad {
         for trace in traces {
             more &= trace.distribute_next(requests);
         }
+        (self.beside.iter_mut().flatten()).for_each(|load| load.accompany(requests as f64));
         self.round(None, interrupt)?;
         match self
             .sides
@@ -214,9 +263,10 @@ impl InterleavedLoad {
                 self.stall_ns.get_mut(index),
             ) {
                 let began_ns = side.now();
-                let mut silence = Silence::new(began_ns, side.engine.batches);
+                let mut silence = Silence::new(began_ns, side.batches_with(&self.beside[index]));
                 let end_ns = length_ns.map(|length_ns| began_ns + length_ns);
                 self.runtime.block_on(side.slice(
+                    &mut self.beside[index],
                     end_ns,
                     self.busy_polls,
                     &mut silence,
@@ -238,6 +288,9 @@ impl InterleavedLoad {
     ///
     /// When new histograms cannot be created.
     pub fn take_results(&mut self) -> Result<Vec<SliceResult>, LoadError> {
+        for load in self.beside.iter_mut().flatten() {
+            load.state.reset_counters()?;
+        }
         let sides = self.sides.iter_mut().zip(&mut self.active_ns);
         sides
             .map(|(side, active_ns)| Ok(turn(side.reset_counters()?, std::mem::take(active_ns))))
@@ -302,6 +355,16 @@ async fn side(job: &Job<'_>) -> Result<State, LoadError> {
 }
 
 impl State {
+    fn batches_with(&self, beside: &[Beside]) -> u64 {
+        beside.iter().fold(self.engine.batches, |sum, load| {
+            sum + load.state.engine.batches
+        })
+    }
+
+    fn is_drained(&mut self, now_ns: u64) -> bool {
+        self.engine.in_flight == 0 && self.engine.schedule.sendable(now_ns) == 0
+    }
+
     /// Resets the counters of one server and returns the results that they contained.
     fn reset_counters(&mut self) -> Result<Measured, LoadError> {
         let now_ns = self.now();
@@ -314,6 +377,7 @@ impl State {
     /// last reply.
     async fn slice(
         &mut self,
+        beside: &mut [Beside],
         end_ns: Option<u64>,
         busy_polls: bool,
         silence: &mut Silence,
@@ -322,7 +386,7 @@ impl State {
         self.engine.closing = false;
         loop {
             let over = async {
-                while !poll_fn(|cx| self.attend(cx, end_ns, busy_polls, silence)).await? {
+                while !poll_fn(|cx| self.attend(cx, beside, end_ns, busy_polls, silence)).await? {
                     yield_now().await;
                 }
                 Ok::<_, LoadError>(())
@@ -345,6 +409,7 @@ impl State {
     fn attend(
         &mut self,
         cx: &mut Context<'_>,
+        beside: &mut [Beside],
         end_ns: Option<u64>,
         busy_polls: bool,
         silence: &mut Silence,
@@ -352,15 +417,23 @@ impl State {
         for index in 0..self.connections() {
             self.serve(index, cx)?;
         }
+        for Beside { state, .. } in beside.iter_mut() {
+            for index in 0..state.connections() {
+                state.serve(index, cx)?;
+            }
+        }
         let now_ns = self.now();
-        silence.look(now_ns, self.engine.batches);
+        silence.look(now_ns, self.batches_with(beside));
         let is_done = match end_ns {
             Some(end_ns) => {
                 self.engine.closing |= now_ns >= end_ns;
                 self.engine.is_done()
             }
             // Misses are still followed by writes, so that the cache has the same contents as after a normal run.
-            None => self.engine.in_flight == 0 && self.engine.schedule.sendable(now_ns) == 0,
+            None => {
+                self.is_drained(now_ns)
+                    && beside.iter_mut().all(|load| load.state.is_drained(now_ns))
+            }
         };
         match is_done {
             false if !busy_polls => Poll::Pending,

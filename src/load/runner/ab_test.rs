@@ -1,5 +1,5 @@
-//! Runs an interleaved A/B test. A candidate server and two instances of the baseline server run at the same time and
-//! get the load in alternating time slices.
+//! Runs an A/B test. First the ordinary runner runs the whole workload on each side. Then speed is measured: a candidate server and two
+//! instances of the baseline server run at the same time and get the load in alternating time slices.
 //!
 //! Every launch starts new servers and runs the phases before the measured one on each. After a warm-up, pairs are
 //! measured: short periods in which all servers get the same requests. With equal times instead, a faster server would
@@ -7,29 +7,34 @@
 
 mod gauges;
 mod replay;
+mod servers;
+mod whole;
 
 use std::collections::BTreeMap;
+use std::ops::Range;
 use std::time::{Duration, Instant};
 
 use self::gauges::{Gauges, Usage};
-use super::repetition::SERVER_DRAWS;
-use super::repetition::jobs::replaying;
-use super::{RunError, StopFlag, detect_cluster, free_memory, maxmemory};
+use self::servers::{AbServers, Instance, Side};
+pub(crate) use self::whole::Runner;
+use super::repetition::jobs::{jobs, replaying};
+use super::{NoObserver, RunError, StopFlag, free_memory};
 use crate::load::loadgen::{
-    Access, InterleavedLoad, Job, KeyHistory, Limits, LoadError, SliceResult, ThreadUsage, drive,
+    InterleavedLoad, Job, LoadError, SliceResult, ThreadUsage, TraceReplay,
 };
 use crate::load::targets;
 use crate::load::targets::calibrate_maxmemory::directives;
-use crate::load::targets::{Reservation, RunningTarget, TargetError};
+use crate::load::targets::{Reservation, TargetError};
 use crate::model::host;
-use crate::model::plan::{Action, Capacity, Directive, Load, PhaseEnd, Plan, Rate, Speed, Target};
+use crate::model::plan::{Directive, Load, Phase, PhaseEnd, Plan, Rate, Speed};
 use crate::model::recording::records::{Outcome, Server};
 use crate::model::stats::percentile_s;
+use crate::requests::check_traces::look;
 use crate::requests::phase::own_data::OwnData;
-use crate::requests::phase::phase_traffic::PhaseTraffic;
 use crate::requests::traffic::Stream;
 use crate::requests::traffic::rng::derive;
-use crate::verdicts::gate::ab::{Judgement, Latencies, Rules, Sample, Samples, judge};
+use crate::verdicts::gate::ab::whole::WholeRuns;
+use crate::verdicts::gate::ab::{Judgement, Latencies, Rules, Sample, Samples, judge_with};
 use crate::verdicts::gate::ab_decision::{
     Decision, Figures, PAIRS_A_LAUNCH, Pair, next_checkpoint,
 };
@@ -150,34 +155,55 @@ pub(crate) fn measure(
     observer: &mut Observer<'_>,
     interrupt: &StopFlag,
 ) -> Result<AbResult, RunError> {
+    let runner =
+        &mut |plan: &Plan, stop: &StopFlag| super::run(plan, Vec::new(), &mut NoObserver, stop);
+    measure_with(
+        contest,
+        (rules, time_limit),
+        observer,
+        (runner, &mut WholeRuns::default()),
+        interrupt,
+    )
+}
+
+/// Like [`measure`]. `runner` makes the whole runs, and `runs` keeps them, also if an error follows.
+pub(crate) fn measure_with(
+    contest: &AbTest<'_>,
+    (rules, mut time_limit): (&Rules, Option<Duration>),
+    observer: &mut Observer<'_>,
+    (runner, runs): (&mut Runner<'_>, &mut WholeRuns),
+    interrupt: &StopFlag,
+) -> Result<AbResult, RunError> {
+    let load = check(contest, interrupt)?;
+    let plans = [
+        with_names_of(contest.baseline, contest.candidate),
+        with_names_of(contest.candidate, contest.baseline),
+    ];
+    whole::run_both(
+        plans.each_ref(),
+        (rules, &mut time_limit),
+        runner,
+        interrupt,
+        runs,
+    )?;
     let limited = &interrupt.for_one_run().with_time_limit(time_limit);
-    let measured = contest
-        .baseline
-        .phases
-        .get(contest.phase)
-        .and_then(|phase| phase.load());
-    if measured.is_some_and(|load| load.options.reconnect_every.is_some()) {
-        return Err(RunError::NotAllowed(
-            "an A/B test keeps its connections open between time slices; remove `reconnect_every` from the measured phase, or run the \
-             workload on each server and use `cachebench compare`"
-                .to_owned(),
-        ));
-    }
-    let resolve =
-        |plan| super::own_data::resolve(detect_cluster::resolve(plan, interrupt)?, interrupt);
-    let (baseline, candidate) = (&*resolve(contest.baseline)?, &*resolve(contest.candidate)?);
+    let [baseline, candidate] = plans.each_ref().map(|plan| {
+        let plan = plan.of_variant(contest.variant);
+        super::resolve(plan, &look(plan).map_err(RunError::Trace)?, interrupt)
+    });
     let contest = &AbTest {
-        baseline,
-        candidate,
+        baseline: &baseline?,
+        candidate: &candidate?,
         ..*contest
     };
     let is_out_of_time =
         |error: &RunError| matches!(error, RunError::Interrupted) && !interrupt.is_stopped();
-    let result = AbRun::new(contest, rules, observer, limited).and_then(|mut arena| {
-        let stopped = arena.measure().err();
-        let is_out_of_time = stopped.as_ref().is_some_and(is_out_of_time);
-        arena.close(stopped, is_out_of_time)
-    });
+    let result =
+        AbRun::new(contest, (load, runs), rules, observer, limited).and_then(|mut arena| {
+            let stopped = arena.measure().err();
+            let is_out_of_time = stopped.as_ref().is_some_and(is_out_of_time);
+            arena.close(stopped, is_out_of_time)
+        });
     result.map_err(|error| match is_out_of_time(&error) {
         true => RunError::Target(
             "the time limit ended the A/B test before its first measurement; raise --time-limit, or shorten --warm-up and the \
@@ -188,15 +214,75 @@ pub(crate) fn measure(
     })
 }
 
+/// Refuses what an A/B test cannot follow, before anything is sent. Returns the measured load.
+fn check(contest: &AbTest<'_>, interrupt: &StopFlag) -> Result<Load, RunError> {
+    let plans = [contest.baseline, contest.candidate].map(|plan| plan.of_variant(contest.variant));
+    let plan = plans[0];
+    let refuse = |why: String| Err(RunError::NotAllowed(why));
+    let Some(measured) = plan.phases.get(contest.phase).and_then(Phase::load) else {
+        return refuse(
+            "an A/B test cannot measure a pause; choose another phase with --phase NAME".to_owned(),
+        );
+    };
+    for phase in &plan.phases[plan.together_with(contest.phase)] {
+        let name = &phase.name;
+        if phase.options().reconnect_every.is_some() {
+            return refuse(format!(
+                "an A/B test keeps its connections open between time slices; remove `reconnect_every` from phase `{name}`, or run the \
+                 workload on each server and use `cachebench compare`"
+            ));
+        }
+        if phase.publishes() || plan.application.is_some() {
+            return refuse(format!(
+                "an A/B test cannot measure phase `{name}`, because it publishes messages (`fan_out`) or uses an `application`; choose \
+                 another phase with --phase NAME, or another workload"
+            ));
+        }
+        if measured.recorded.is_none() && phase.load().is_some_and(|load| load.recorded.is_some()) {
+            return refuse(format!(
+                "the `replay` in `parallel` would end before the A/B test does; measure the replay itself with --phase {name}"
+            ));
+        }
+    }
+    for plan in plans {
+        targets::permit(plan).map_err(failed)?;
+        refuse_shared_files(plan, contest.variant)?;
+        super::scale::refuse(plan, "an A/B test")?;
+        let plan = super::detect_cluster::resolve(plan, interrupt)?;
+        free_memory::check(&plan, interrupt).map_err(failed)?;
+    }
+    Ok(measured.clone())
+}
+
+/// Keys have a prefix on an external server. A server beside it gets the same names, because longer ones need more memory.
+fn with_names_of(plan: &Plan, other: &Plan) -> Plan {
+    let (mut plan, mut others) = (plan.clone(), other.own_plans().iter());
+    plan.change_all(|own| {
+        if let Some(other) = others.next()
+            && other.target.is_external()
+            && !own.target.is_external()
+        {
+            own.keys.clone_from(&other.keys);
+            own.phases.clone_from(&other.phases);
+        }
+    });
+    plan
+}
+
 struct AbRun<'a> {
     contest: &'a AbTest<'a>,
     rules: Rules,
     observer: &'a mut Observer<'a>,
     /// Set by the user or by the time limit.
     interrupt: &'a StopFlag,
-    /// The load of the measured phase, without its rate and its end.
+    /// The load of the measured phase.
     load: Load,
-    maxmemory_bytes: Option<u64>,
+    /// The indices of the measured phase and those in parallel with it.
+    together: Range<usize>,
+    /// For each of them, its requests for each request of the measured phase.
+    shares: Vec<f64>,
+    runs: &'a WholeRuns,
+    sides: [Side<'a>; 2],
     slice: Duration,
     /// Number of requests in the next time slice of a generated load.
     slice_requests: f64,
@@ -213,71 +299,37 @@ struct AbRun<'a> {
     _reservation: Reservation,
 }
 
-/// The servers that run at the same time and get the load in alternating time slices.
-struct AbServers {
-    baseline: RunningTarget,
-    /// The second instance of the baseline. `None` for an external server: more connections to it would share its keys, memory and
-    /// CPU time with the baseline.
-    again: Option<RunningTarget>,
-    candidate: RunningTarget,
-}
-
-impl AbServers {
-    fn each(&mut self) -> [Option<&mut RunningTarget>; 3] {
-        [
-            Some(&mut self.baseline),
-            self.again.as_mut(),
-            Some(&mut self.candidate),
-        ]
-    }
-
-    /// Returns all servers, with the baseline first and the candidate last.
-    fn present(&mut self) -> impl Iterator<Item = &mut RunningTarget> {
-        self.each().into_iter().flatten()
-    }
-
-    /// Returns how servers have ended, with the last lines of their logs. The text is empty if all servers are running.
-    fn post_mortem(&mut self) -> String {
-        let names = ["baseline", "second instance of the baseline", "candidate"];
-        let ends = names.into_iter().zip(self.each());
-        let ends = ends.filter_map(|(name, side)| Some((name, side?.post_mortem()?)));
-        ends.map(|(name, end)| format!("\n{name}: {end}")).collect()
-    }
-}
-
 impl<'a> AbRun<'a> {
     fn new(
         contest: &'a AbTest<'a>,
+        (load, runs): (Load, &'a WholeRuns),
         rules: &Rules,
         observer: &'a mut Observer<'a>,
         interrupt: &'a StopFlag,
     ) -> Result<Self, RunError> {
-        for plan in [contest.baseline, contest.candidate] {
-            targets::permit(plan).map_err(failed)?;
-            refuse_shared_files(plan, contest.variant)?;
-            super::scale::refuse(plan, "an A/B test")?;
-            free_memory::check(plan, interrupt).map_err(failed)?;
-        }
-        let load = measured_load(contest).ok_or_else(|| {
-            let phase = contest.baseline.phases.get(contest.phase);
-            RunError::NotAllowed(format!(
-                "an A/B test cannot measure phase `{}`, because it is a pause, publishes messages (`fan_out`) or uses an \
-                 `application`; choose another phase with --phase NAME, or another workload",
-                phase.map_or("", |phase| phase.name.as_str())
-            ))
-        })?;
         let reservation = targets::reserve(&[contest.baseline, contest.candidate], interrupt);
         let reservation = reservation.map_err(|error| match interrupt.is_stopped() {
             true => RunError::Interrupted,
             false => failed(error),
         })?;
-        let mut arena = Self {
+        let together = contest.baseline.together_with(contest.phase);
+        let requests = |phase| runs.requests(contest.variant, phase).max(1.0);
+        Ok(Self {
             contest,
             rules: rules.clone(),
             observer,
             interrupt,
             load,
-            maxmemory_bytes: None,
+            shares: together
+                .clone()
+                .map(|phase| requests(phase) / requests(contest.phase))
+                .collect(),
+            together,
+            runs,
+            sides: [
+                Side::calibrated(contest.baseline, interrupt)?,
+                Side::calibrated(contest.candidate, interrupt)?,
+            ],
             slice: contest.timing.slice,
             slice_requests: 0.0,
             gauges: Gauges::default(),
@@ -288,21 +340,18 @@ impl<'a> AbRun<'a> {
             evictions: BTreeMap::new(),
             held_back: BTreeMap::new(),
             _reservation: reservation,
-        };
-        arena.maxmemory_bytes = arena.limit()?;
-        Ok(arena)
+        })
     }
 
-    /// Returns the `maxmemory` setting for all servers in bytes. If it must be calibrated, the baseline server is used.
-    fn limit(&self) -> Result<Option<u64>, RunError> {
-        let baseline = self.contest.baseline;
-        match baseline.capacity {
-            Capacity::AsConfigured => Ok(None),
-            Capacity::Bytes(bytes) => Ok(Some(bytes)),
-            Capacity::Keys(keys) => maxmemory::calibrate(baseline, keys, self.interrupt)
-                .map(|found| Some(found.maxmemory_bytes))
-                .map_err(|error| self.stop(error)),
-        }
+    fn judgement(&self) -> Judgement {
+        let hit_ratio = self
+            .runs
+            .hit_ratio(self.contest.variant, self.contest.phase);
+        judge_with(
+            &self.pairs,
+            &self.rules,
+            hit_ratio.filter(|_| !self.gauges.is_one_server),
+        )
     }
 
     /// Measures pairs until there is a decision or the maximum number of pairs is reached.
@@ -311,7 +360,7 @@ impl<'a> AbRun<'a> {
             while self.pairs.len() < wanted && self.has_launches() {
                 self.launch(wanted)?;
             }
-            let judgement = judge(&self.pairs, &self.rules);
+            let judgement = self.judgement();
             (self.observer)(
                 AbProgress::Looked(&Decision::from(&judgement)),
                 Some(&judgement),
@@ -348,15 +397,12 @@ impl<'a> AbRun<'a> {
     /// Notes what protecting the keys of others has done to a launch that `took` so long. Returns an error if it has stopped the test.
     fn look_at_allowances(
         &mut self,
-        sides: &mut AbServers,
+        sides: &mut AbServers<'_>,
         took: Duration,
     ) -> Result<(), RunError> {
-        let sides = [
-            ("baseline", &mut sides.baseline),
-            ("candidate", &mut sides.candidate),
-        ];
         let mut stopped = None;
-        for (name, server) in sides {
+        for Instance { name, state, .. } in &mut sides.0 {
+            let (name, server) = (*name, &mut state.server);
             let shortage = free_memory::shortage(server, &format!("on the {name} of the A/B test"));
             let waited = server
                 .watched()
@@ -374,28 +420,8 @@ impl<'a> AbRun<'a> {
     }
 
     /// Measures a number of pairs on new servers. Stops early when the whole test has `wanted` pairs.
-    fn measure_pairs(&mut self, sides: &mut AbServers, wanted: usize) -> Result<(), RunError> {
-        self.prepare(sides)?;
-        let plan = self.contest.baseline;
-        // Telling the time costs commands, which would slow down only the servers that have a virtual clock.
-        let is_virtual = sides.present().all(|side| side.has_virtual_clock());
-        let way = |side: &mut RunningTarget| {
-            (
-                side.access().clone(),
-                side.virtual_time_of(plan).filter(|_| is_virtual),
-            )
-        };
-        let ways: Vec<_> = sides.present().map(way).collect();
-        let data = OwnData::of(plan).map_err(RunError::Trace)?;
-        let jobs = ways.iter().map(|(access, virtual_time)| Job {
-            data: data.clone(),
-            virtual_time: *virtual_time,
-            ..self.job(access, self.contest.phase, &self.load)
-        });
-        let jobs: Vec<Job<'_>> = jobs.collect();
-        let mut turns =
-            InterleavedLoad::connect(&jobs, self.order()).map_err(|fault| self.fault(&fault))?;
-        drop(jobs);
+    fn measure_pairs(&mut self, sides: &mut AbServers<'_>, wanted: usize) -> Result<(), RunError> {
+        let (mut turns, _) = self.connect(sides)?;
         self.warm_up(&mut turns)?;
         let last = wanted.min(self.pairs.len() + PAIRS_A_LAUNCH);
         while self.pairs.len() < last {
@@ -416,94 +442,77 @@ impl<'a> AbRun<'a> {
         Stream::new(seed, self.launches as u64, 0, 0)
     }
 
-    fn start(&mut self) -> Result<AbServers, RunError> {
-        let contest = self.contest;
-        let baseline = self.start_one(contest.baseline)?;
-        let again = match contest.baseline.target {
-            Target::Endpoint(_) => None,
-            _ => Some(self.start_one(contest.baseline)?),
-        };
-        let candidate = self.start_one(contest.candidate)?;
-        let mut sides = AbServers {
-            baseline,
-            again,
-            candidate,
-        };
+    fn start(&mut self) -> Result<AbServers<'a>, RunError> {
+        let mut sides = AbServers::start(self.sides, self.contest.variant, self.launches as u32)?;
         if self.servers.is_none() {
-            let one = sides
-                .baseline
-                .identify(&contest.baseline.target)
-                .map_err(failed)?;
-            let other = sides
-                .candidate
-                .identify(&contest.candidate.target)
-                .map_err(failed)?;
-            if contest.baseline.target.is_external() || contest.candidate.target.is_external() {
+            if self.sides.iter().any(|side| side.plan.target.is_external()) {
                 self.gauges = Gauges::of_external(&mut sides, self.interrupt);
                 self.rules.memory_noise_bytes = MEMORY_NOISE_BYTES;
             }
-            self.servers = Some((one, other));
+            let mut identities = sides.0.iter_mut().filter_map(|one| one.identity.take());
+            self.servers = identities.next().zip(identities.next_back());
         }
         Ok(sides)
     }
 
-    fn start_one(&self, plan: &Plan) -> Result<RunningTarget, RunError> {
-        let variant = plan.variants.get(self.contest.variant);
-        let (target, mut directives) = (plan.target_of(variant), directives(plan, variant));
-        directives.extend(self.maxmemory_bytes.map(|bytes| Directive {
-            name: "maxmemory".to_owned(),
-            value: bytes.to_string(),
-        }));
-        let seed = derive(plan.seed, &[SERVER_DRAWS, self.launches as u64]);
-        let mut server = RunningTarget::launch(plan, &target, &directives, seed, self.interrupt)
-            .map_err(|error| self.stop(error))?;
-        (server.list_keys(super::key_names::of(plan), self.interrupt))
-            .and_then(|()| free_memory::guard(plan, &mut server, 1, self.interrupt))
-            .map_err(|error| self.stop(error))?;
-        Ok(server)
-    }
-
-    /// Runs the phases before the measured one on each server.
-    fn prepare(&self, sides: &mut AbServers) -> Result<(), RunError> {
-        let plan = self.contest.baseline;
-        for (index, phase) in plan.phases.iter().enumerate().take(self.contest.phase) {
-            match &phase.action {
-                Action::Pause(length) => self.wait(sides, *length)?,
-                Action::Load(load) => {
-                    for side in sides.each().into_iter().flatten() {
-                        self.play(side, index, load)?;
-                    }
+    /// Runs the earlier phases, and connects the measured load and those beside it. Also returns each server's trace, if the measured
+    /// load has one.
+    fn connect(
+        &self,
+        sides: &mut AbServers<'_>,
+    ) -> Result<(InterleavedLoad, Vec<TraceReplay>), RunError> {
+        let (plan, first) = (self.contest.baseline, self.together.start);
+        sides.prepare(plan, first, self.interrupt)?;
+        let fault = |fault| self.fault(&fault);
+        // Telling the time costs commands, which would slow down only the servers that have a virtual clock.
+        let is_virtual = sides.present().all(|side| side.has_virtual_clock());
+        let of_server = |one: &Instance<'_>| {
+            endless(
+                one.side
+                    .plan
+                    .phases
+                    .get(self.together.clone())
+                    .unwrap_or_default(),
+            )
+        };
+        let phases: Vec<Vec<Phase>> = sides.0.iter().map(of_server).collect();
+        let (mut measured, mut traces, mut beside) = (Vec::new(), Vec::new(), Vec::new());
+        for (server, (one, phases)) in sides.0.iter().zip(&phases).enumerate() {
+            let data = OwnData::of(one.side.plan).map_err(RunError::Trace)?;
+            let jobs = jobs(one.side.plan, &one.state, first, phases)
+                .into_iter()
+                .zip(&self.shares);
+            for (phase, (job, share)) in (first..).zip(jobs) {
+                let virtual_time = job.virtual_time.filter(|_| is_virtual);
+                let job = Job {
+                    data: data.clone(),
+                    virtual_time,
+                    ..job
+                };
+                let trace = replaying(&job).map_err(fault)?;
+                if phase == self.contest.phase {
+                    measured.push(job);
+                    traces.extend(trace);
+                } else {
+                    beside.push((server, job, trace, *share));
                 }
             }
-            self.wait(sides, plan.settle)?;
         }
-        Ok(())
-    }
-
-    fn play(&self, side: &RunningTarget, index: usize, load: &Load) -> Result<(), RunError> {
-        let mut job = self.job(side.access(), index, load);
-        job.virtual_time = side.virtual_time_of(self.contest.baseline);
-        let replay = replaying(&job).map_err(|fault| self.fault(&fault))?;
-        job.replay = replay.as_ref();
-        job.data = OwnData::of(self.contest.baseline).map_err(RunError::Trace)?;
-        let driven = drive(&job, KeyHistory::default(), self.interrupt, &mut |_| ())
-            .map_err(|fault| self.fault(&fault))?;
-        match driven.fault {
-            Some(fault) => Err(self.fault(&fault)),
-            None if driven.interrupted => Err(RunError::Interrupted),
-            None => Ok(()),
+        let with_traces = measured.into_iter().enumerate();
+        let measured: Vec<Job<'_>> = with_traces
+            .map(|(server, job)| Job {
+                replay: traces.get(server),
+                ..job
+            })
+            .collect();
+        let mut turns = InterleavedLoad::connect(&measured, self.order()).map_err(fault)?;
+        drop(measured);
+        for (server, job, trace, share) in beside {
+            turns
+                .add_beside(server, &job, trace, share)
+                .map_err(fault)?;
         }
-    }
-
-    fn wait(&self, sides: &mut AbServers, length: Duration) -> Result<(), RunError> {
-        let mut real = false;
-        for side in sides.each().into_iter().flatten() {
-            real |= !length.is_zero() && !side.advance(length);
-        }
-        if real && self.interrupt.wait(length) {
-            return Err(RunError::Interrupted);
-        }
-        Ok(())
+        Ok((turns, traces))
     }
 
     /// Runs the load without recording it. Determines the length of a time slice from the latencies, and whether the machine is busy.
@@ -546,7 +555,7 @@ impl<'a> AbRun<'a> {
     fn pair(
         &mut self,
         turns: &mut InterleavedLoad,
-        sides: &mut AbServers,
+        sides: &mut AbServers<'_>,
     ) -> Result<Samples, RunError> {
         let before = Gauges::cpu_times(sides);
         let length = self.contest.timing.pair / 2 * sides.present().count() as u32;
@@ -559,27 +568,18 @@ impl<'a> AbRun<'a> {
     /// Both lists have the baseline first and the candidate last.
     fn samples(&self, turns: &[SliceResult], usage: &[Usage]) -> Option<Samples> {
         let sides = turns.iter().zip(usage);
-        let mut sides = sides.map(|(turn, usage)| sample(turn, usage, self.gauges.is_one_server));
+        let mut sides = sides.map(|(turn, usage)| {
+            // The requests of parallel phases have taken their share of the CPU time.
+            let cpu_s = usage
+                .cpu_s
+                .map(|cpu_s| cpu_s / self.shares.iter().sum::<f64>());
+            sample(turn, &Usage { cpu_s, ..*usage }, self.gauges.is_one_server)
+        });
         Some(Samples {
             baseline: sides.next()?,
             candidate: sides.next_back()?,
             again: sides.next(),
         })
-    }
-
-    fn job<'b>(&'b self, access: &'b Access, phase: usize, load: &'b Load) -> Job<'b> {
-        let plan = self.contest.baseline;
-        Job {
-            data: Default::default(),
-            access,
-            traffic: PhaseTraffic::of(plan, load, phase, self.launches as u64, 1),
-            replay: None,
-            library: None,
-            limits: Limits::of(&plan.timeouts),
-            origin: Instant::now(),
-            subscribers: None,
-            virtual_time: None,
-        }
     }
 
     /// Returns the result of the test. `stopped` is the reason if the test ended early.
@@ -592,8 +592,8 @@ impl<'a> AbRun<'a> {
             Some(RunError::Interrupted) => Outcome::Interrupted,
             Some(error) => Outcome::Failed(error.to_string()),
         };
+        let judgement = self.judgement();
         let (baseline, candidate) = self.servers.ok_or(RunError::Interrupted)?;
-        let judgement = judge(&self.pairs, &self.rules);
         let contested = Contested {
             outcome,
             baseline,
@@ -624,15 +624,6 @@ impl<'a> AbRun<'a> {
         })
     }
 
-    /// Converts an error of a server. If the user has stopped the test, the error is only a consequence of that.
-    fn stop(&self, error: TargetError) -> RunError {
-        if self.interrupt.is_stopped() {
-            RunError::Interrupted
-        } else {
-            failed(error)
-        }
-    }
-
     fn fault(&self, fault: &LoadError) -> RunError {
         if self.interrupt.is_stopped() {
             RunError::Interrupted
@@ -649,24 +640,18 @@ fn failed(error: TargetError) -> RunError {
     }
 }
 
-fn measured_load(contest: &AbTest<'_>) -> Option<Load> {
-    let Action::Load(load) = &contest.baseline.phases.get(contest.phase)?.action else {
-        return None;
-    };
-    // Messages sent with PUBLISH are measured together with their subscribers, which an A/B test does not support.
-    if load.fan_out.is_some() || contest.baseline.application.is_some() {
-        return None;
-    }
-    let mut load = load.clone();
-    load.pace = Rate::Closed;
-    match &mut load.recorded {
-        Some(recorded) => {
+/// The phases as closed loops that end only with their traces.
+fn endless(phases: &[Phase]) -> Vec<Phase> {
+    let mut phases = phases.to_vec();
+    for load in phases.iter_mut().filter_map(Phase::load_mut) {
+        load.pace = Rate::Closed;
+        let count = load.until.count().filter(|_| load.recorded.is_some());
+        load.until = PhaseEnd::Count(count.unwrap_or(u64::MAX));
+        if let Some(recorded) = &mut load.recorded {
             recorded.speed = Speed::Unpaced;
-            load.until = PhaseEnd::Count(load.until.count().unwrap_or(u64::MAX));
         }
-        None => load.until = PhaseEnd::Count(u64::MAX),
     }
-    Some(load)
+    phases
 }
 
 /// All instances of a server would append to the same files, and each launch would begin with the keys of those before.

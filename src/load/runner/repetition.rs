@@ -37,7 +37,7 @@ use crate::requests::traffic::rng::derive;
 use crate::verdicts::survival::last_access::AccessTimes;
 
 /// Makes the seed of the embedded server differ from that of the load, so that their random choices are independent.
-pub(super) const SERVER_DRAWS: u64 = 0x5e_7e_d1;
+const SERVER_DRAWS: u64 = 0x5e_7e_d1;
 
 /// The result of a repetition, and the reason if the whole run must end after it.
 pub(super) struct End {
@@ -121,7 +121,7 @@ impl Run<'_> {
     }
 
     /// Starts the server for a repetition and prepares the measurements.
-    fn begin(&mut self, variant: usize, number: u32) -> Result<RepetitionState, RunEnd> {
+    pub(super) fn begin(&mut self, variant: usize, number: u32) -> Result<RepetitionState, RunEnd> {
         if self.interrupt.is_stopped() {
             return Err(RunEnd::Interrupted);
         }

@@ -140,6 +140,17 @@ impl Plan {
             .unwrap_or(self)
     }
 
+    /// The plan without the other variants and their expectations.
+    pub(crate) fn only_variant(&self, variant: usize) -> Self {
+        let mut plan = self.of_variant(variant).clone();
+        plan.variants = plan.variants.get(variant).cloned().into_iter().collect();
+        plan.expect.retain(|one| one.variants.contains(&variant));
+        plan.expect
+            .iter_mut()
+            .for_each(|one| one.variants = vec![0]);
+        plan
+    }
+
     pub(crate) fn of_label(&self, label: &str) -> &Self {
         let index = self.variants.iter().position(|one| one.label == label);
         index.map_or(self, |index| self.of_variant(index))

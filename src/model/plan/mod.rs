@@ -83,6 +83,13 @@ pub(crate) use time_notation::TimeNotation;
 pub(crate) use value_options::{NewEachWrite, Split, ValueFile, ValueOptions};
 
 impl Plan {
+    /// The indices of the phase `phase` and of those that run in parallel with it.
+    pub(crate) fn together_with(&self, phase: usize) -> std::ops::Range<usize> {
+        let starts = |index: &usize| self.phases.get(*index).is_none_or(|one| !one.beside);
+        let end = self.phases.len();
+        (0..=phase).rfind(starts).unwrap_or(0)..(phase + 1..end).find(starts).unwrap_or(end)
+    }
+
     pub(crate) fn has_given_rate(&self) -> bool {
         self.rate_source != RateSource::Assumed
     }

@@ -69,13 +69,13 @@ fn lay_out(canvas: &mut Canvas, result: &AbResult) -> f64 {
     last.below_axis()
 }
 
-/// The metrics that fail the gate come first. The longest stall is left out, because that of one pair says nothing about the verdict.
+/// The metrics that fail the gate come first. The longest stall and the hit ratio of one pair say nothing about their verdicts.
 fn shown(result: &AbResult) -> impl Iterator<Item = &Finding> {
     let judgement = &result.judgement;
     let mut findings: Vec<&Finding> = judgement
         .candidate
         .iter()
-        .filter(|one| one.interval.is_some())
+        .filter(|one| !matches!(one.metric, AbMetric::Stall | AbMetric::HitRatio))
         .collect();
     let is_percentile = |one: &Finding| matches!(one.metric, AbMetric::P50 | AbMetric::P99);
     findings.sort_by_key(|one| (judgement.of(one) != Verdict::Worse, is_percentile(one)));

@@ -78,6 +78,21 @@ pub(crate) fn describe(plan: &Plan) -> String {
     lines.join("\n")
 }
 
+/// The lines about a setting of [`Plan::workload`]; none if the description does not have it. They contain no password.
+pub(crate) fn setting(plan: &Plan, name: &str) -> Vec<String> {
+    let plan = &plan.clone().masked();
+    match name {
+        "keys" | "classes" if !plan.keys.spaces.is_empty() => key_spaces(plan),
+        "keys" => vec![keys(plan)],
+        "values" | "requests" => vec![values_of(plan, 0, &plan.values)],
+        "capacity" => vec![capacity(&plan.capacity)],
+        "phases" => phases(plan),
+        "events" => events(plan),
+        "survival" if plan.survival.probe => vec![groups(plan)],
+        _ => Vec::new(),
+    }
+}
+
 /// What `text` says about the plans of all variants, without repetitions.
 fn of_all(plan: &Plan, text: impl Fn(&Plan) -> String) -> Vec<String> {
     let mut seen = std::collections::BTreeSet::new();
@@ -370,17 +385,22 @@ fn sizes(sizes: &SizeDistribution) -> String {
 pub(crate) fn capacity(capacity: &Capacity) -> String {
     match capacity {
         Capacity::AsConfigured => "as the server is configured".to_owned(),
-        Capacity::Keys(keys) => format!("{keys} keys (cachebench finds the maxmemory for them)"),
+        Capacity::Keys(keys) => format!("{keys} keys"),
         Capacity::Bytes(size) => format!("{} (maxmemory)", bytes(*size)),
     }
 }
 
 fn scaled_capacity(plan: &Plan) -> String {
+    let found = if matches!(plan.capacity, Capacity::Keys(_)) {
+        " (cachebench finds the maxmemory for them)"
+    } else {
+        ""
+    };
     match plan.scaling {
         Some(Scaling { keys, .. }) => {
             format!("that of the server; the workload is scaled so that {keys} of its keys fill it")
         }
-        None => capacity(&plan.capacity),
+        None => capacity(&plan.capacity) + found,
     }
 }
 

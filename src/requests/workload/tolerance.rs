@@ -123,7 +123,9 @@ fn amount(unit: Unit, text: &str) -> Result<Amount, String> {
         _ if plain == Some(0.0) => Some(0.0),
         Unit::Share => percent
             .or_else(|| hundredths(&["points", "point", "pp"], text))
-            .filter(|points| *points <= 1.0),
+            .filter(|points| *points <= 1.0)
+            // A plain 1 would accept everything, and was more likely meant as one point.
+            .or(plain.filter(|share| *share < 1.0)),
         _ if percent.is_some() => return Ok(Amount::Relative(percent.unwrap_or_default())),
         Unit::Count | Unit::Rate => plain.or_else(|| Some(Count::from_text(text).ok()?.0 as f64)),
         _ if plain.is_some() => None,
@@ -162,6 +164,7 @@ mod tests {
             (Unit::Share, "50%rel", Relative(0.5)),
             (Unit::Share, "50% relative", Relative(0.5)),
             (Unit::Share, "0", Absolute(0.0)),
+            (Unit::Share, "0.01", Absolute(0.01)),
             (Unit::Count, "150%", Relative(1.5)),
             (Unit::Count, "2k", Absolute(2000.0)),
             (Unit::Bytes, "50%", Relative(0.5)),
@@ -176,7 +179,7 @@ mod tests {
     #[test]
     fn a_number_without_its_unit_is_refused() {
         for unit in [Unit::Share, Unit::Bytes, Unit::Seconds] {
-            for text in ["1", "0.5"] {
+            for text in ["1", "2.5"] {
                 assert!(amount(unit, text).unwrap_err().contains("has no unit"));
             }
         }

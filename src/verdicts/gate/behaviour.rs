@@ -1,7 +1,15 @@
-//! Which exact results differ between releases of cachebench by design. A gate cannot tell such a difference from a regression.
+//! Which exact results differ between releases of cachebench by design. A gate cannot tell such a difference from a
+//! regression, so it excuses what the difference can explain.
 
+use super::changes;
+use super::comparable::matching_variants;
 use super::exact::SIMULATED;
-use crate::model::plan::{Capacity, Database, Effect, Load, Operation, Plan, TraceFormat, Ttl};
+use super::figures::Figure;
+use crate::model::plan::metric::{PhaseMeasure, RunMeasure};
+use crate::model::plan::{
+    Better, Capacity, Database, Effect, Load, Operation, Plan, TraceFormat, Ttl, Unit,
+};
+use crate::model::recording::metric::{Scope, Selector};
 use crate::model::recording::provenance::{BEHAVIOUR, Provenance};
 use crate::model::recording::records::{Recording, Repetition, VariantRecord};
 
@@ -14,7 +22,7 @@ pub(crate) struct Measured<'a> {
 }
 
 impl Measured<'_> {
-    fn behaviour(self) -> u32 {
+    pub(crate) fn behaviour(self) -> u32 {
         self.provenance.behaviour_of(self.recording)
     }
 
@@ -25,6 +33,25 @@ impl Measured<'_> {
             .iter()
             .filter_map(|one| one.samples.last());
         last.any(|sample| is_so(sample.evicted_keys, sample.expired_keys))
+    }
+
+    fn value(self, metric: Selector<'_>) -> f64 {
+        metric.value(self.variant).unwrap_or(0.0)
+    }
+
+    fn total(self, measure: PhaseMeasure) -> f64 {
+        self.value(Scope::ALL.metric(measure))
+    }
+
+    /// Whether the release has also made the server.
+    fn is_own_server(self) -> bool {
+        self.recording.server.target == SIMULATED
+            || self
+                .recording
+                .plan
+                .of_label(&self.variant.label)
+                .target
+                .is_embedded()
     }
 
     fn limit(self) -> Option<u64> {
@@ -41,7 +68,9 @@ pub(crate) struct Change {
     /// What the earlier releases did.
     pub(crate) before: &'static str,
     /// Whether it has changed only figures of memory, and not all that depend on the keys.
-    pub(crate) is_only_memory: bool,
+    is_only_memory: bool,
+    /// The largest share of the requests or of the memory that it has changed between two runs on another server than ours.
+    reach: fn(Measured<'_>, Measured<'_>) -> f64,
     /// Whether it has affected a variant that was measured before it and after it.
     concerns: fn(Measured<'_>, Measured<'_>) -> bool,
 }
@@ -51,18 +80,21 @@ static CHANGES: &[Change] = &[
         since: 2,
         before: "its embedded server counted memory in another way",
         is_only_memory: true,
+        reach: |_, _| 0.0,
         concerns: |old, _| old.behaviour() == 1,
     },
     Change {
         since: 2,
         before: "its virtual clock stood still within a phase",
         is_only_memory: false,
+        reach: |_, _| 0.0,
         concerns: |old, new| old.behaviour() == 1 && time_matters(old, new),
     },
     Change {
         since: 3,
         before: "it assumed the same `nominal_rate` for caches of all sizes",
         is_only_memory: false,
+        reach: |_, _| 0.0,
         concerns: |old, new| {
             let (before, now) = (&old.recording.plan, &new.recording.plan);
             before.nominal_rate == Some(1000.0)
@@ -75,6 +107,7 @@ static CHANGES: &[Change] = &[
         since: 3,
         before: "it calibrated another memory limit for `capacity`",
         is_only_memory: false,
+        reach: of_room,
         concerns: |old, new| {
             let plan = &new.recording.plan;
             matches!(plan.capacity, Capacity::Keys(_))
@@ -86,6 +119,7 @@ static CHANGES: &[Change] = &[
         since: 3,
         before: "its simulations ignored the `ttl` of a replay",
         is_only_memory: false,
+        reach: |_, _| 0.0,
         concerns: |old, _| {
             let mut loads = old.recording.plan.loads();
             old.recording.server.target == SIMULATED
@@ -96,6 +130,7 @@ static CHANGES: &[Change] = &[
         since: 3,
         before: "its pages held only the first row of a query",
         is_only_memory: false,
+        reach: of_key_sizes,
         concerns: |old, _| {
             let application = old.recording.plan.application.as_deref();
             application.is_some_and(|one| matches!(one.origin.database, Database::Postgres { .. }))
@@ -105,6 +140,7 @@ static CHANGES: &[Change] = &[
         since: 4,
         before: "it left out more commands of a log, and counted its hits in another way",
         is_only_memory: false,
+        reach: of_requests,
         concerns: |old, _| {
             let mut traces = old.recording.plan.loads().flat_map(|load| &load.recorded);
             traces.any(|trace| trace.format == TraceFormat::Monitor)
@@ -114,6 +150,7 @@ static CHANGES: &[Change] = &[
         since: 4,
         before: "it did not count the hits of commands such as HGET and TTL as servers do",
         is_only_memory: false,
+        reach: of_requests,
         concerns: |old, _| {
             old.recording
                 .plan
@@ -125,6 +162,7 @@ static CHANGES: &[Change] = &[
         since: 4,
         before: "its simulations counted the memory of a real server in another way",
         is_only_memory: false,
+        reach: |_, _| 0.0,
         concerns: |old, _| {
             let server = &old.recording.server;
             let counted = server.configuration.get("server");
@@ -138,6 +176,7 @@ static UNKNOWN: Change = Change {
     since: BEHAVIOUR + 1,
     before: "this release does not know what has changed since",
     is_only_memory: false,
+    reach: |_, _| 0.0,
     concerns: |_, _| true,
 };
 
@@ -170,4 +209,91 @@ pub(crate) fn reasons(baseline: Measured<'_>, candidate: Measured<'_>) -> Vec<&'
         .filter(|change| between.contains(&change.since) && (change.concerns)(old, new));
     let is_unknown = !between.is_empty() && new.behaviour() > BEHAVIOUR;
     known.chain(is_unknown.then_some(&UNKNOWN)).collect()
+}
+
+/// Returns how much worse than `before` the releases alone can have made `figure`, if the settings are the same.
+pub(crate) fn explained(
+    baseline: Measured<'_>,
+    candidate: Measured<'_>,
+    figure: &Figure,
+    before: f64,
+) -> f64 {
+    let mut changes = reasons(baseline, candidate);
+    changes.retain(|change| !change.is_only_memory || figure.unit() == Unit::Bytes);
+    if !changes.is_empty() && baseline.is_own_server() && candidate.is_own_server() {
+        // Nothing but the release differs.
+        return f64::INFINITY;
+    }
+    let reach: f64 = changes
+        .iter()
+        .map(|change| (change.reach)(baseline, candidate))
+        .sum();
+    match figure.unit() {
+        Unit::Share => reach,
+        // Each of these requests can become a miss, an eviction or an error.
+        Unit::Count if figure.better() != Better::Higher => {
+            reach * baseline.total(PhaseMeasure::Operations)
+        }
+        Unit::Count | Unit::Bytes | Unit::Rate | Unit::Seconds => reach * before,
+    }
+}
+
+/// The difference of two amounts as a share of the first.
+fn apart([before, now]: [f64; 2]) -> f64 {
+    (before - now).abs() / before.max(1.0)
+}
+
+/// Hits grow no faster than the room for keys, which is the limit without what the empty server needs.
+fn of_room(baseline: Measured<'_>, candidate: Measured<'_>) -> f64 {
+    let empty = baseline
+        .variant
+        .repetitions
+        .first()
+        .and_then(|one| one.samples.first());
+    let empty_bytes = empty
+        .filter(|one| one.keys == 0)
+        .map_or(0, |one| one.used_memory_bytes);
+    apart(
+        [baseline, candidate]
+            .map(|one| one.limit().unwrap_or(0).saturating_sub(empty_bytes) as f64),
+    )
+}
+
+fn of_key_sizes(baseline: Measured<'_>, candidate: Measured<'_>) -> f64 {
+    apart([baseline, candidate].map(|one| one.value(Selector::Run(RunMeasure::BytesPerKey))))
+}
+
+/// The commands that only one release has sent, and the reads that only one has counted.
+fn of_requests(baseline: Measured<'_>, candidate: Measured<'_>) -> f64 {
+    let fills = baseline.recording.plan.loads().any(changes::fills_misses);
+    let refills = |one: Measured<'_>| {
+        if fills {
+            one.total(PhaseMeasure::Misses)
+        } else {
+            0.0
+        }
+    };
+    let both = [baseline, candidate];
+    apart(both.map(|one| one.total(PhaseMeasure::Operations) - refills(one)))
+        + apart(both.map(|one| one.total(PhaseMeasure::Hits) + one.total(PhaseMeasure::Misses)))
+}
+
+/// The matching variants of two recordings.
+pub(crate) fn pairs<'a>(
+    baseline: (&'a Recording, &'a Provenance),
+    candidate: (&'a Recording, &'a Provenance),
+) -> Vec<[Measured<'a>; 2]> {
+    let measured = |(recording, provenance): (&'a Recording, &'a Provenance), index: usize| {
+        Some(Measured {
+            recording,
+            provenance,
+            variant: recording.variants.get(index)?,
+        })
+    };
+    let pairs = matching_variants(baseline.0, candidate.0).into_iter();
+    pairs
+        .filter_map(|(first, other)| {
+            Some([measured(baseline, first)?, measured(candidate, other)?])
+        })
+        .collect()
 }

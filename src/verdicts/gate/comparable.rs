@@ -4,8 +4,10 @@ use schemars::JsonSchema;
 use serde::Serialize;
 use serde_json::Value;
 
+use super::in_words;
 use crate::model::plan::{Action, Client, Plan, Target};
 use crate::model::recording::records::{Machine, Recording};
+use crate::requests::workload::describe;
 
 /// A respect in which two recordings can differ, such as the seed or the server.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, JsonSchema)]
@@ -64,9 +66,6 @@ pub struct Difference {
 
 /// What differs between a recording and a sum of several.
 pub(super) const RUNS: &str = "number of runs";
-/// Maximum number of characters that a report shows of a differing value.
-const SHOWN: usize = 60;
-
 /// Describes the server's clock. For a virtual clock, the text includes the number of requests per virtual second.
 fn clock(recording: &Recording) -> String {
     let clock = &recording.server.clock;
@@ -221,15 +220,15 @@ fn client_difference(first: &Client, other: &Client) -> Difference {
     let is_renamed = first.name() != other.name();
     let settings = |one: &Client| serde_json::to_value(one).ok();
     let [a, b] = [first, other].map(settings);
-    let text = |one: &Client, settings: &Option<Value>, beside: &Option<Value>| match is_renamed {
-        true => one.name().to_owned(),
-        false => shown(settings.as_ref(), beside.as_ref()),
+    let [first, other] = match is_renamed {
+        true => [first, other].map(|one| one.name().to_owned()),
+        false => in_words::of_fields([a.as_ref(), b.as_ref()]),
     };
     Difference {
         aspect: Aspect::Client,
         what: "client".to_owned(),
-        first: text(first, &a, &b),
-        other: text(other, &b, &a),
+        first,
+        other,
     }
 }
 
@@ -251,11 +250,17 @@ fn workload(first: &Plan, other: &Plan) -> Vec<Difference> {
         .chain(two.keys().filter(|name| !one.contains_key(*name)));
     let differing = names.filter(|name| one.get(*name) != two.get(*name));
     differing
-        .map(|name| Difference {
-            aspect: Aspect::Workload,
-            what: name.clone(),
-            first: shown(one.get(name), two.get(name)),
-            other: shown(two.get(name), one.get(name)),
+        .map(|name| {
+            let described =
+                in_words::of_lines([first, other].map(|plan| describe::setting(plan, name)));
+            let [first, other] =
+                described.unwrap_or_else(|| in_words::of_fields([one.get(name), two.get(name)]));
+            Difference {
+                aspect: Aspect::Workload,
+                what: name.clone(),
+                first,
+                other,
+            }
         })
         .collect()
 }
@@ -303,22 +308,6 @@ fn parts(of: &Plan, beside: &Plan) -> serde_json::Map<String, Value> {
         }
     }
     parts
-}
-
-/// Returns the part of `value` that differs from `beside`, shortened for reports.
-fn shown(value: Option<&Value>, beside: Option<&Value>) -> String {
-    let text = |value: Option<&Value>| value.map_or("absent".to_owned(), Value::to_string);
-    let (text, beside) = (text(value), text(beside));
-    let same = text.chars().zip(beside.chars()).take_while(|(a, b)| a == b);
-    let skipped = same.count().saturating_sub(SHOWN / 2);
-    let mut short: String = text.chars().skip(skipped).take(SHOWN).collect();
-    if skipped > 0 {
-        short.insert(0, '…');
-    }
-    if text.chars().count() > skipped + SHOWN {
-        short.push('…');
-    }
-    short
 }
 
 fn configured(a: &Recording, b: &Recording) -> Vec<String> {
@@ -435,7 +424,7 @@ mod tests {
         let capacity = differences(&a, &b).remove(0);
         assert_eq!(
             (capacity.first.as_str(), capacity.other.as_str()),
-            ("{\"keys\":6000}", "{\"keys\":7000}")
+            ("6000 keys", "7000 keys")
         );
     }
 

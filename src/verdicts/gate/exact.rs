@@ -16,6 +16,7 @@ use crate::model::plan::metric::{AnyMetric, PhaseMeasure, RunMeasure};
 use crate::model::plan::{Action, Better, Capacity, ClockKind, Load, Plan, Target, Unit};
 use crate::model::recording::metric::{Scope, Selector};
 use crate::model::recording::records::{Recording, Repetition, VariantRecord};
+use crate::model::stats::Summary;
 use crate::requests::workload::objectives::Tolerance;
 use crate::requests::workload::tolerance::{Allowance, Amount};
 
@@ -36,10 +37,9 @@ pub struct ExactGate {
     pub candidate: Option<f64>,
     /// The largest difference between a repetition of the baseline and the candidate's repetition with the same number.
     pub difference: f64,
-    /// The largest regression from a repetition of the baseline to the candidate's repetition with the same number; 0
-    /// if there is none.
+    /// By how much `candidate` is worse than `baseline`; 0 if it is not, or if that is the price of a gain.
     pub worse_by: f64,
-    /// The largest regression with which the gate still passes.
+    /// The largest regression with which the gate still passes: the tolerance, or the scatter between seeds where that lets it pass.
     pub tolerance: f64,
     /// Whether the candidate passed: its regression is within the tolerance.
     pub held: bool,
@@ -54,14 +54,17 @@ pub(crate) fn decide(
     tolerances: &[Tolerance],
 ) -> Vec<ExactGate> {
     let allowances: Vec<Allowance> = tolerances.iter().map(Allowance::from).collect();
-    compare(baseline, candidate, &allowances)
+    compare(baseline, candidate, &allowances, None)
 }
 
 /// Like [`decide`], with tolerances for any figure. The main figures of all variants come first.
+///
+/// `seeds` is a run of the candidate whose repetitions show the scatter between seeds, for a baseline that cannot.
 pub(crate) fn compare(
     baseline: &Recording,
     candidate: &Recording,
     allowances: &[Allowance],
+    seeds: Option<&Recording>,
 ) -> Vec<ExactGate> {
     let is_exact = nondeterminism_reason_of_pair(baseline, candidate).is_none();
     // A simulated cache does not count the memory of the server itself, and may not count memory at all.
@@ -92,6 +95,9 @@ pub(crate) fn compare(
         let Some((before, now)) = variants else {
             continue;
         };
+        let seeds = seeds
+            .and_then(|one| one.variants.get(other))
+            .unwrap_or(before);
         for figure in &figures {
             let is_judged_otherwise = tolerated.iter().any(|one| figure.is_covered_by(one))
                 || figure.is_failure()
@@ -107,7 +113,7 @@ pub(crate) fn compare(
             } else {
                 &mut others
             };
-            gates.extend(allowed.and_then(|allowed| gate(figure, sides, allowed)));
+            gates.extend(allowed.and_then(|allowed| gate(figure, sides, allowed, seeds)));
         }
     }
     main.append(&mut others);
@@ -210,19 +216,24 @@ fn chance(load: &Load) -> Option<String> {
 }
 
 /// Compares one metric in a variant of the baseline and of the candidate. Returns `None` if the baseline does not have
-/// the metric.
-fn gate(
+/// the metric. A change within the standard deviation of the repetitions in `seeds` is no regression.
+pub(super) fn gate(
     figure: &Figure,
     [(plan, baseline), (other_plan, candidate)]: [(&Plan, &VariantRecord); 2],
     allowed: Amount,
+    seeds: &VariantRecord,
 ) -> Option<ExactGate> {
     let before = Selector::of(plan, figure.metric)?;
     let now = Selector::of(other_plan, figure.metric).unwrap_or(before);
     let finite = |value: Option<f64>| value.filter(|value| value.is_finite());
-    let (old_value, new_value) = (
-        finite(before.value(baseline))?,
-        finite(now.value(candidate)),
-    );
+    // Only repetitions with the same number have the same seed.
+    let common = baseline
+        .repetitions
+        .len()
+        .min(candidate.repetitions.len())
+        .max(1);
+    let old_value = finite(before.over(baseline.repetitions.iter().take(common)))?;
+    let new_value = finite(now.over(candidate.repetitions.iter().take(common)));
     let repetitions = || baseline.repetitions.iter().zip(&candidate.repetitions);
     if repetitions().any(|(a, b)| is_of_other_size(figure.metric, a, b)) {
         return None;
@@ -233,12 +244,24 @@ fn gate(
         .map(|(a, b)| (a - b).abs())
         .fold(0.0, f64::max);
     let better = figure.better();
-    let worse_by = repetitions()
-        .filter(|(a, b)| !is_price_of_a_gain(figure.metric, [plan, other_plan], a, b))
-        .filter_map(values)
-        .map(|(a, b)| better.worse_by(a, b))
-        .fold(0.0, f64::max);
-    let tolerance = allowed.beside(old_value);
+    let (prices, others): (Vec<_>, Vec<_>) = repetitions()
+        .partition(|(a, b)| is_price_of_a_gain(figure.metric, [plan, other_plan], a, b));
+    let prices = prices.into_iter().filter_map(values);
+    let price = prices.map(|(a, b)| better.worse_by(a, b)).sum::<f64>() / common as f64;
+    let worse_by = new_value.map(|now| better.worse_by(old_value, now) - price);
+    let worse_by = worse_by
+        .filter(|by| *by > ROUNDING && !others.is_empty())
+        .unwrap_or(0.0);
+    let each: Vec<f64> = seeds
+        .repetitions
+        .iter()
+        .filter_map(|one| before.of_repetition(one))
+        .collect();
+    let scatter = Summary::of(&each).map_or(0.0, |all| all.standard_deviation);
+    let tolerance = match allowed.beside(old_value) {
+        given if worse_by > given + ROUNDING && worse_by < scatter => scatter,
+        given => given,
+    };
     Some(ExactGate {
         variant: baseline.label.clone(),
         figure: figure.name.clone(),

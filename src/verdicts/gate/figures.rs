@@ -81,12 +81,17 @@ fn of_whole_run(measure: RunMeasure, groups: &[&str]) -> Figure {
 
 /// Parses `text`, a tolerance for some figures of `plan` in the command line option `option`.
 pub(crate) fn allowance(option: &str, text: &str, plan: &Plan) -> Result<Allowance, Problems> {
-    let figures = of(plan);
-    let known = figures.iter().flat_map(|figure| {
-        let unit = figure.metric.definition().unit;
-        figure.names.iter().map(move |name| (name.as_str(), unit))
-    });
-    tolerance::parse(option, text, &known.collect::<Vec<_>>())
+    tolerance::parse(option, text, &names(&of(plan)).collect::<Vec<_>>())
+}
+
+/// The names of the tolerances for `figures`, with their units.
+pub(crate) fn names(figures: &[Figure]) -> impl Iterator<Item = (&str, Unit)> {
+    figures.iter().flat_map(|figure| {
+        figure
+            .names
+            .iter()
+            .map(|name| (name.as_str(), figure.unit()))
+    })
 }
 
 impl Figure {

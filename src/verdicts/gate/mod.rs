@@ -19,6 +19,7 @@ pub(crate) mod expectations;
 pub(crate) mod failed_latency;
 pub(crate) mod failures;
 pub(crate) mod figures;
+mod in_words;
 mod limits;
 pub(crate) mod settings;
 pub(crate) mod side_by_side;

@@ -8,6 +8,7 @@ use crate::model::plan::{Capacity, Directive, Plan};
 use crate::model::recording::records::{Recording, Server, VariantRecord};
 
 const MAXMEMORY: &str = "maxmemory";
+const CALIBRATED: &str = " (calibrated)";
 /// Stands for a directive that one side did not set, and whose value the recording does not have.
 const NOT_SET: &str = "(default)";
 
@@ -38,7 +39,7 @@ pub(crate) fn of_recordings(baseline: &Recording, candidate: &Recording) -> Vec<
     }
     if matches!(candidate.plan.capacity, Capacity::Keys(_)) {
         let limits = found.iter_mut().filter(|one| one.what == MAXMEMORY);
-        limits.for_each(|one| one.what.push_str(" (calibrated)"));
+        limits.for_each(|one| one.what.push_str(CALIBRATED));
     }
     found.extend(changes::described(baseline, candidate));
     let unjudged = changes::others(&baseline.plan, &candidate.plan);
@@ -51,6 +52,36 @@ pub(crate) fn of_recordings(baseline: &Recording, candidate: &Recording) -> Vec<
         _ => true,
     }));
     found
+}
+
+/// Whether the user has changed a setting between two recordings. Releases differ in what they calibrate, assume and note down, so that
+/// does not count.
+pub(crate) fn are_changed(baseline: &Recording, candidate: &Recording) -> bool {
+    let (before, now) = (&baseline.plan, &candidate.plan);
+    let is_given = |name: &str| {
+        let of = |plan: &Plan| {
+            let of_variants = plan.variants.iter().flat_map(|one| &one.directives);
+            plan.directives
+                .iter()
+                .chain(of_variants)
+                .any(|one| one.name == name)
+        };
+        of(before) || of(now)
+    };
+    let is_chosen = |one: &Difference| match one.aspect {
+        Aspect::Configuration => {
+            is_given(&one.what)
+                || !one.what.ends_with(CALIBRATED) && one.first != NOT_SET && one.other != NOT_SET
+        }
+        Aspect::Workload | Aspect::Seed | Aspect::Client => true,
+        Aspect::Server | Aspect::Machine | Aspect::Tool => false,
+    };
+    of_recordings(baseline, candidate).iter().any(is_chosen)
+        || baseline.server.clock != candidate.server.clock
+        || (before.has_given_rate() || now.has_given_rate())
+            && before
+                .nominal_rate
+                .is_some_and(|rate| Some(rate) != now.nominal_rate)
 }
 
 /// The differences between the servers of an A/B test, which have these plans.

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use super::AbServers;
+use super::servers::AbServers;
 use crate::load::runner::StopFlag;
 use crate::load::targets::{CpuTimes, Info, RunningTarget};
 
@@ -40,7 +40,7 @@ impl Usage {
 
 impl Gauges {
     /// For a test with an external server, which may hold the keys of others. The test must not have written anything yet.
-    pub(super) fn of_external(sides: &mut AbServers, interrupt: &StopFlag) -> Self {
+    pub(super) fn of_external(sides: &mut AbServers<'_>, interrupt: &StopFlag) -> Self {
         // The next step of the test reports an interruption.
         let _ = interrupt.wait(SETTLE);
         let servers: Vec<Vec<Info>> = sides.present().map(RunningTarget::info_by_node).collect();
@@ -60,14 +60,14 @@ impl Gauges {
         }
     }
 
-    pub(super) fn cpu_times(sides: &mut AbServers) -> Vec<CpuTimes> {
+    pub(super) fn cpu_times(sides: &mut AbServers<'_>) -> Vec<CpuTimes> {
         sides.present().map(RunningTarget::cpu_times).collect()
     }
 
     /// Returns the usage of each server since its CPU times were those in `before`.
     pub(super) fn read(
         &self,
-        sides: &mut AbServers,
+        sides: &mut AbServers<'_>,
         before: &[CpuTimes],
         stalls_ns: &[u64],
     ) -> Vec<Usage> {

@@ -9,9 +9,8 @@ use std::time::Duration;
 use super::gauges::{Gauges, Usage};
 use super::{AbProgress, AbRun, AbServers, SLICE_IN_MEDIANS, resized};
 use crate::load::loadgen::schedule::nanoseconds;
-use crate::load::loadgen::{InterleavedLoad, Job, SliceResult, TraceReplay};
+use crate::load::loadgen::{InterleavedLoad, SliceResult, TraceReplay};
 use crate::load::runner::RunError;
-use crate::load::runner::repetition::jobs::replaying;
 use crate::load::targets::Info;
 use crate::model::plan::{Action, Phase};
 use crate::verdicts::gate::ab_decision::PAIRS_A_LAUNCH;
@@ -49,33 +48,12 @@ impl AbRun<'_> {
     }
 
     /// Replays the trace once on new servers. If the replay fails, the measurements until then are kept.
-    pub(super) fn replay(&mut self, sides: &mut AbServers, wanted: usize) -> Result<(), RunError> {
-        self.prepare(sides)?;
-        let load = self.load.clone();
-        let plan = self.contest.baseline;
-        let ways: Vec<_> = sides
-            .present()
-            .map(|side| (side.access().clone(), side.virtual_time_of(plan)))
-            .collect();
-        let mut jobs: Vec<Job<'_>> = Vec::new();
-        for (access, virtual_time) in &ways {
-            let job = self.job(access, self.contest.phase, &load);
-            jobs.push(Job {
-                virtual_time: *virtual_time,
-                ..job
-            });
-        }
-        let traces: Result<Vec<_>, _> = jobs
-            .iter()
-            .filter_map(|job| replaying(job).transpose())
-            .collect();
-        let traces = traces.map_err(|fault| self.fault(&fault))?;
-        for (job, trace) in jobs.iter_mut().zip(&traces) {
-            job.replay = Some(trace);
-        }
-        let mut turns =
-            InterleavedLoad::connect(&jobs, self.order()).map_err(|fault| self.fault(&fault))?;
-        drop(jobs);
+    pub(super) fn replay(
+        &mut self,
+        sides: &mut AbServers<'_>,
+        wanted: usize,
+    ) -> Result<(), RunError> {
+        let (mut turns, traces) = self.connect(sides)?;
         let before = caches(sides);
         let mut replay = Replay::default();
         let ended = self.stretches(&mut replay, &traces, &mut turns, sides);
@@ -89,7 +67,7 @@ impl AbRun<'_> {
         replay: &mut Replay,
         traces: &[TraceReplay],
         turns: &mut InterleavedLoad,
-        sides: &mut AbServers,
+        sides: &mut AbServers<'_>,
     ) -> Result<(), RunError> {
         let load = &self.load;
         let mut requests =
@@ -224,7 +202,7 @@ fn active_ns(played: &[SliceResult]) -> u64 {
 }
 
 /// Reads INFO from every server. `None` for a server that does not answer.
-fn caches(sides: &mut AbServers) -> Vec<Option<Info>> {
+fn caches(sides: &mut AbServers<'_>) -> Vec<Option<Info>> {
     sides
         .present()
         .map(|side| side.control().sampled_info().ok())

@@ -8,7 +8,7 @@ use crate::requests::traces;
 use super::state::RepetitionState;
 
 /// Returns the parameters of the load generator for the phases that start together with the phase `index`.
-pub(super) fn jobs<'a>(
+pub(in crate::load::runner) fn jobs<'a>(
     plan: &'a Plan,
     state: &'a RepetitionState,
     index: usize,

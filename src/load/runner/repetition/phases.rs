@@ -46,7 +46,7 @@ impl Run<'_> {
     }
 
     /// Runs the phases that start together with the phase `index`. Usually this is a single phase.
-    fn together(
+    pub(in crate::load::runner) fn together(
         &mut self,
         state: &mut RepetitionState,
         index: usize,

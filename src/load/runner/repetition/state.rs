@@ -23,7 +23,7 @@ pub(in crate::load::runner) struct RepetitionState {
     pub(in crate::load::runner) application: Option<Application>,
     /// The start of the repetition, from which all recorded times are counted.
     pub(in crate::load::runner) origin: Instant,
-    pub(super) known: KeyHistory,
+    pub(in crate::load::runner) known: KeyHistory,
     /// The keys that replays of logs have written.
     pub(super) databases: Arc<Mutex<Databases>>,
     /// For each of the current phases, how many commands of its log were left out, and how many it has.
@@ -37,7 +37,7 @@ pub(in crate::load::runner) struct RepetitionState {
     /// Whether the server may have contained keys before the first request.
     pub(in crate::load::runner) had_keys: bool,
     /// Number of threads that send the requests of a phase, in all processes of the run together.
-    pub(super) workers: u64,
+    pub(in crate::load::runner) workers: u64,
     /// The numbers of the workers in this process; `None` for all of them.
     pub(super) own_workers: Option<Vec<u64>>,
     /// The common start of the current phase in all parts; `None` without other parts.

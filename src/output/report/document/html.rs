@@ -233,12 +233,19 @@ fn table(table: &Table) -> Markup {
         div.scroll { table class=[table.rows.iter().any(is_choice).then_some("orders")] {
             thead { tr {
                 @if let Some(title) = table.groups { th scope="col" { (title) } }
-                @for column in &table.columns { th class=[column.has_words.then_some("word")] scope="col" { (text(&column.title)) } }
+                @for column in &table.columns { th class=[column_class(column)] scope="col" { (text(&column.title)) } }
             } }
             @for rows in table.groups() { tbody { @for (index, one) in rows.iter().enumerate() {
                 (row(table, one, (index == 0).then_some(rows.len())))
             } } }
         } }
+    }
+}
+
+fn column_class(column: &super::table::Column) -> Option<&'static str> {
+    match column.is_pinned {
+        true => Some("word pinned"),
+        false => column.has_words.then_some("word"),
     }
 }
 
@@ -257,7 +264,7 @@ fn row(table: &Table, row: &Row, group_rows: Option<usize>) -> Markup {
                 @if index == 0 && table.groups.is_none() {
                     th scope="row" { (cell(one)) }
                 } @else {
-                    td class=[column.has_words.then_some("word")] { (cell(one)) }
+                    td class=[column_class(column)] { (cell(one)) }
                 }
             }
         }

@@ -39,6 +39,7 @@ pub(crate) enum RowStyle {
 pub(crate) struct Column {
     pub(super) title: Text,
     pub(super) has_words: bool,
+    pub(super) is_pinned: bool,
     pub(super) importance: Importance,
     pub(super) notes_title: Option<&'static str>,
     meaning: Option<&'static str>,
@@ -66,6 +67,14 @@ impl Column {
         Self {
             has_words: true,
             ..Self::figures(title)
+        }
+    }
+
+    /// The last column of a gate's table. It stays in view while a narrow page scrolls the others.
+    pub(crate) fn verdict() -> Self {
+        Self {
+            is_pinned: true,
+            ..Self::words("verdict")
         }
     }
 

@@ -1,5 +1,6 @@
 //! The checks and the section of an A/B test in the result of a gate.
 
+use super::first_line::Change;
 use super::sections::{mark, with_checks};
 use super::{Check, GateFigures, Kind, Passage};
 use crate::model::stats::format;
@@ -31,7 +32,7 @@ impl GateFigures {
                 interval(one).unwrap_or(MISSING.to_owned())
             })
             .column("accepted", |one| tolerance(one))
-            .column(Column::words("verdict"), |one| {
+            .column(Column::verdict(), |one| {
                 Cell::from(strong(word(judgement, one))).remarks(doubt(judgement, one))
             });
         let doubt = |one: &Finding| {
@@ -102,7 +103,9 @@ pub(super) fn checks(result: &AbResult) -> Vec<Check> {
             _ if result.is_one_server => {
                 "baseline and candidate are the same server; start a second one"
             }
-            AbMetric::HitRatio => "the phase reads too few keys; choose another one with --phase",
+            AbMetric::HitRatio => {
+                "the phase has read nothing in the whole runs; choose another one with --phase"
+            }
             _ => {
                 "a server does not report it in INFO; allow this user to send INFO, or judge other metrics"
             }
@@ -127,6 +130,21 @@ pub(super) fn checks(result: &AbResult) -> Vec<Check> {
         checks.push(check("pairs", Passage::CannotTell, detail));
     }
     checks
+}
+
+pub(super) fn changes(result: &AbResult) -> impl Iterator<Item = Change> {
+    result.judgement.candidate.iter().filter_map(|one| {
+        let change = Change::of(
+            one.metric.title().to_owned(),
+            one.values?,
+            values(one)?,
+            true,
+        );
+        Some(match result.judgement.of(one) {
+            Verdict::CannotTell => change.in_doubt(),
+            _ => change,
+        })
+    })
 }
 
 fn passage(verdict: Verdict) -> Passage {

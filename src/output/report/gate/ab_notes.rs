@@ -19,7 +19,7 @@ pub(super) fn notes(result: &AbResult) -> Vec<String> {
     }
     if result.is_one_server {
         notes.push(
-            "Baseline and candidate are the same server process, so hit ratio, memory and CPU time were not compared. To compare \
+            "Baseline and candidate are the same server process, so memory and CPU time were not compared. To compare \
              them, start a second server."
                 .to_owned(),
         );
@@ -36,7 +36,7 @@ pub(super) fn notes(result: &AbResult) -> Vec<String> {
     notes
 }
 
-/// Hit ratio and memory are those after this many requests, which may be fewer than the phase has.
+/// The memory is that after this many requests, which may be fewer than the phase has.
 fn requests(contest: &Contested) -> Option<String> {
     let launches = contest.pairs.chunks(PAIRS_A_LAUNCH);
     let requests = launches.map(|pairs| pairs.iter().map(|one| one.baseline.requests).sum());
@@ -61,8 +61,8 @@ fn replays(contest: &Contested) -> Vec<String> {
     };
     vec![
         format!(
-            "Both servers got the same {} requests of the trace{}, {}. Each replay started with an empty cache. The table leaves its \
-             start out as the warm-up; these figures include it.",
+            "Both servers got the same {} requests of the trace{}, {}. Each replay started with an empty cache. Speed is measured \
+             without its start; these figures include it.",
             format::count(first.requests),
             if first.is_whole {
                 ""

@@ -1,10 +1,10 @@
 //! The comparison with a stored baseline in the result of a gate: its checks, and the table of before and after.
 
+use super::first_line::Change;
 use super::sections::{PASSED_SHOWN, mark};
 use super::{Check, Kind, Passage, in_variant};
 use crate::model::plan::Better;
 use crate::model::plan::metric::{AnyMetric, PhaseMeasure};
-use crate::model::recording::provenance::Provenance;
 use crate::model::recording::records::Recording;
 use crate::model::recording::search::Found;
 use crate::model::stats::format;
@@ -12,8 +12,9 @@ use crate::output::report::document::{
     self, Block, Cell, Column, MISSING, Mark, Section, TableOf, Text, brief,
 };
 use crate::output::report::unit::Unit;
-use crate::verdicts::gate::behaviour::{self, Change, Measured};
-use crate::verdicts::gate::comparable::matching_variants;
+use crate::requests::workload::tolerance::{Allowance, Amount};
+use crate::verdicts::gate::ab::whole::WholeRuns;
+use crate::verdicts::gate::behaviour::{self, Measured};
 use crate::verdicts::gate::exact::ExactGate;
 use crate::verdicts::gate::figures::{self, Figure};
 
@@ -26,6 +27,11 @@ pub(super) struct Row {
     gate: ExactGate,
     unit: Unit,
     better: Better,
+    doubt: Option<&'static str>,
+    /// Whether the gate's tolerance is the scatter between seeds.
+    is_scatter: bool,
+    /// Whether the figure is what users get from the cache, such as hits, and not a cause or a price of that.
+    is_benefit: bool,
     outcome: Passage,
     /// Whether the row is the highest rate of a search that the machine of the load generator has limited.
     is_spoilt: bool,
@@ -33,29 +39,42 @@ pub(super) struct Row {
     has_no_fewer_misses: bool,
 }
 
-/// The variants whose results differ from the baseline by design, by their labels there, each with the reasons.
-pub(super) type ByDesign = Vec<(String, Vec<&'static Change>)>;
+/// What else than a regression can have made a figure worse.
+#[derive(Clone, Copy)]
+pub(super) enum Excuses<'a> {
+    /// Against a stored baseline: the user's tolerances, and the variants that differ only in their release.
+    Stored(&'a [Allowance], &'a [[Measured<'a>; 2]]),
+    WholeRuns(&'a WholeRuns),
+}
 
-pub(super) fn by_design(
-    baseline: (&Recording, &Provenance),
-    candidate: (&Recording, &Provenance),
-) -> ByDesign {
-    fn measured<'a>(of: (&'a Recording, &'a Provenance), index: usize) -> Option<Measured<'a>> {
-        Some(Measured {
-            recording: of.0,
-            provenance: of.1,
-            variant: of.0.variants.get(index)?,
-        })
+impl Excuses<'_> {
+    /// The tolerance that the user has given, and why a figure beyond it is inconclusive, if it is.
+    fn of(self, figure: &Figure, gate: &ExactGate) -> (f64, Option<&'static str>) {
+        let beside = |allowed: Option<Amount>| allowed.map_or(0.0, |one| one.beside(gate.baseline));
+        match self {
+            Self::Stored(allowances, variants) => {
+                let variant = variants
+                    .iter()
+                    .find(|[one, _]| one.variant.label == gate.variant);
+                let most = variant.map_or(0.0, |[before, now]| {
+                    behaviour::explained(*before, *now, figure, gate.baseline)
+                });
+                let why = "the baseline is from a release of cachebench with other results, so record it again";
+                (
+                    beside(figure.tolerance(allowances)),
+                    (most > 0.0 && gate.worse_by <= gate.tolerance + most).then_some(why),
+                )
+            }
+            Self::WholeRuns(runs) => {
+                let one = runs.figures.iter().find(|one| one.gate == *gate);
+                let why = "the runs are too few to rule out chance; raise `repeat` or --time-limit";
+                (
+                    beside(one.map(|one| one.allowed)),
+                    one.is_some_and(|one| !one.is_sure).then_some(why),
+                )
+            }
+        }
     }
-    let pairs = matching_variants(baseline.0, candidate.0).into_iter();
-    let pairs = pairs.filter_map(|(first, other)| {
-        let (before, now) = (measured(baseline, first)?, measured(candidate, other)?);
-        Some((
-            before.variant.label.clone(),
-            behaviour::reasons(before, now),
-        ))
-    });
-    pairs.filter(|(_, reasons)| !reasons.is_empty()).collect()
 }
 
 /// Chooses the metrics that say something. One that only repeats another, as the misses repeat the hit ratio, is left out.
@@ -63,7 +82,7 @@ pub(super) fn by_design(
 pub(super) fn rows(
     [baseline, candidate]: [&Recording; 2],
     gates: &[ExactGate],
-    by_design: &ByDesign,
+    excuses: Excuses<'_>,
     retraced: &[usize],
 ) -> Vec<Row> {
     let figures = figures::of(&baseline.plan);
@@ -75,34 +94,31 @@ pub(super) fn rows(
         };
         let compared = figures.iter().filter_map(|one| Some((one, gate_of(one)?)));
         let compared: Vec<(&Figure, &ExactGate)> = compared.collect();
-        let changes = by_design
-            .iter()
-            .filter(|(label, _)| *label == variant.label);
-        let changes: Vec<&Change> = changes.flat_map(|(_, changes)| changes).copied().collect();
         for &(figure, gate) in &compared {
             let leader = compared
                 .iter()
                 .find(|(one, _)| one.metric == figure.leader());
             let measure = figure.measure_in(retraced);
+            let (given, doubt) = excuses.of(figure, gate);
             let is_told = match leader {
                 _ if figure.is_requests() || measure == Some(PhaseMeasure::Misses) => true,
-                _ if figure.is_main() || gate.tolerance > 0.0 => true,
+                _ if figure.is_main() || given > 0.0 => true,
                 Some((one, leader)) if one.metric != figure.metric => leader.held && !gate.held,
                 _ => !gate.held || gate.difference > 0.0,
             };
-            let explains =
-                |change: &&Change| !change.is_only_memory || figure.unit() == Unit::Bytes;
-            let is_by_design = changes.iter().any(explains);
             let is_spoilt = is_spoilt_search(figure, &variant.label, candidate);
             let outcome = match gate.held {
                 true => Passage::Passed,
-                false if is_by_design || is_spoilt => Passage::CannotTell,
+                false if doubt.is_some() || is_spoilt => Passage::CannotTell,
                 false => Passage::Failed,
             };
             rows.extend(is_told.then(|| Row {
                 gate: gate.clone(),
                 unit: figure.unit(),
                 better: figure.better(),
+                doubt,
+                is_scatter: gate.tolerance > given,
+                is_benefit: figure.is_main() && figure.better() == Better::Higher,
                 outcome,
                 is_spoilt,
                 has_no_fewer_misses: measure == Some(PhaseMeasure::HitRatio)
@@ -134,19 +150,19 @@ impl Row {
             Some(_) if self.is_same() => format!("{before}, same as the baseline"),
             Some(now) => {
                 let mut how = match gate.worse_by > 0.0 {
-                    true => format!("worse by up to {}", self.amount(gate.worse_by)),
+                    true => format!("worse by {}", self.amount(gate.worse_by)),
                     false => "not worse".to_owned(),
                 };
                 if gate.worse_by > 0.0 && gate.tolerance > 0.0 {
-                    how += &format!(", tolerance {}", self.amount(gate.tolerance));
+                    how += &format!(", {}", self.accepted());
                 }
                 format!("{}, {before} in the baseline ({how})", self.say(now))
             }
         };
         if self.outcome == Passage::CannotTell && self.is_spoilt {
             detail += "; this machine was the limit of the search, and not the server";
-        } else if self.outcome == Passage::CannotTell {
-            detail += "; the baseline is from a release of cachebench with other results, so record it again";
+        } else if let (Passage::CannotTell, Some(why)) = (self.outcome, self.doubt) {
+            detail += &format!("; {why}");
         }
         Check {
             kind: Kind::Exact,
@@ -156,13 +172,38 @@ impl Row {
         }
     }
 
+    pub(super) fn change_in_words(&self, many: bool) -> Option<Change> {
+        let values = [self.gate.baseline, self.gate.candidate?];
+        let name = in_variant(&self.gate.variant, &self.gate.figure, many);
+        Some(Change::of(
+            name,
+            values,
+            values.map(|value| self.say(value)),
+            self.is_benefit,
+        ))
+    }
+
+    fn accepted(&self) -> String {
+        let name = if self.is_scatter {
+            "scatter between seeds"
+        } else {
+            "tolerance"
+        };
+        format!("{name} {}", self.amount(self.gate.tolerance))
+    }
+
     fn is_same(&self) -> bool {
         self.gate.held && self.gate.difference == 0.0
     }
 
     /// Ratios get two decimals, and four where two would hide the difference.
     fn decimals(&self) -> usize {
-        if self.is_same() || self.gate.difference >= 1e-4 {
+        if self.is_same()
+            || self
+                .gate
+                .candidate
+                .is_none_or(|now| (now - self.gate.baseline).abs() >= 1e-4)
+        {
             2
         } else {
             4
@@ -210,21 +251,17 @@ impl Row {
             (Passage::Failed, _) if self.better == Better::Neither => "differs",
             (Passage::Failed, _) => "worse",
             _ if self.is_same() => "same",
+            _ if self.is_scatter => "within scatter",
             _ if gate.worse_by > 0.0 => "tolerated",
             // The catalogue calls the value worse, but it is the price of a gain elsewhere.
             (_, Some(by)) if by > 0.0 => "accepted",
             _ if self.has_no_fewer_misses => "not worse",
             _ => "better",
         };
-        let is_of_one = mean_worse_by.is_some_and(|by| gate.worse_by > by * 1.001 + 1e-9);
-        let remarks = [
-            is_of_one.then(|| format!("worse by {} in one repetition", self.amount(gate.worse_by))),
-            (gate.tolerance > 0.0).then(|| format!("tolerance {}", self.amount(gate.tolerance))),
-        ];
         let sign = mark(self.outcome);
         Cell::from(brief(format!("{} ", sign.sign())) + word)
             .mark(Some(sign))
-            .remarks(remarks.into_iter().flatten())
+            .remarks((gate.tolerance > 0.0).then(|| self.accepted()))
     }
 }
 
@@ -240,7 +277,7 @@ fn table(rows: Vec<&Row>, many: bool) -> TableOf<&Row> {
             Cell::or_missing(row.gate.candidate.map(|now| row.say(now)))
         })
         .column("change", |row| row.change())
-        .column(Column::words("verdict"), |row| row.verdict())
+        .column(Column::verdict(), |row| row.verdict())
 }
 
 /// Adds the table of before and after. If there are many metrics, those that are the same are folded.

@@ -5,16 +5,19 @@ use std::borrow::Cow;
 use schemars::JsonSchema;
 use serde::Serialize;
 
-use super::baseline::{self, ByDesign, Row};
+use super::baseline::{self, Excuses, Row};
+use super::first_line::Change;
 use super::traces::ByPattern;
-use super::{Check, GateFigures, Parts, Passage, SCHEMA, SPEED_NOTE, ab, ab_notes, failures};
-use super::{candidate, incomparable, objective, passage, unchecked};
+use super::{Check, GateFigures, Kind, Parts, Passage, SCHEMA, SPEED_NOTE, ab, ab_notes, failures};
+use super::{candidate, incomparable, objective, passage, unchecked, whole_runs};
 use crate::model::plan::Plan;
 use crate::model::recording::provenance::Provenance;
 use crate::model::recording::records::{Outcome, Recording};
 use crate::model::recording::warning;
 use crate::output::report::figures::Figures;
 use crate::requests::workload::tolerance::Allowance;
+use crate::verdicts::gate::ab::whole::WholeRuns;
+use crate::verdicts::gate::behaviour::{self, Measured};
 use crate::verdicts::gate::comparable::{Aspect, Difference};
 use crate::verdicts::gate::failures::Unexpected;
 use crate::verdicts::gate::{AbResult, changes, figures, settings, unanswered};
@@ -28,6 +31,14 @@ pub(crate) struct Basis<'a> {
     /// The plans of the baseline and the candidate in an A/B test, without passwords.
     pub(crate) plans: Option<&'a [Plan; 2]>,
     pub(crate) ab_test: Option<&'a AbResult>,
+    pub(crate) whole_runs: Option<&'a WholeRuns>,
+}
+
+impl<'a> Basis<'a> {
+    /// The whole runs of the baseline and the candidate in an A/B test.
+    fn compared_runs(&self) -> Option<&'a [Recording; 2]> {
+        self.whole_runs?.both.as_ref()
+    }
 }
 
 /// The result of a gate.
@@ -48,7 +59,7 @@ pub(crate) struct Context {
     pub(super) candidate_provenance: Provenance,
     /// The same for a stored baseline.
     pub(super) baseline_provenance: Provenance,
-    /// Why results differ from the baseline by design, which makes them inconclusive; absent if they do not.
+    /// Why results differ from the baseline by design, and what that excuses; absent if they do not.
     pub(super) other_release: Option<String>,
     /// Says which phases have replayed another trace than in the baseline; absent if none has.
     pub(super) other_trace: Option<String>,
@@ -63,6 +74,8 @@ pub(crate) struct Context {
     pub(super) has_evicted_others: bool,
     #[serde(skip)]
     pub(super) rows: Vec<Row>,
+    #[serde(skip)]
+    pub(super) changes: Vec<Change>,
 }
 
 impl Explained {
@@ -71,7 +84,9 @@ impl Explained {
         let mut context = Context::of(parts, basis);
         context.has_evicted_others = parts
             .recording
-            .is_some_and(|one| one.has_warning(warning::Kind::EvictedOthers))
+            .into_iter()
+            .chain(basis.compared_runs().into_iter().flatten())
+            .any(|one| one.has_warning(warning::Kind::EvictedOthers))
             || basis.ab_test.is_some_and(|one| !one.evictions.is_empty());
         let (inherited, unexpected) = unexpected(parts, basis);
         let unexpected = unexpected.iter().map(|one| failures::unexpected(one, many));
@@ -81,29 +96,37 @@ impl Explained {
             let name = row.check(many).name;
             unexpected.iter().all(|check| check.name != name)
         });
+        context.changes.extend(
+            context
+                .rows
+                .iter()
+                .filter_map(|row| row.change_in_words(many)),
+        );
+        context
+            .changes
+            .extend(context.ab_test.iter().flat_map(ab::changes));
         let mut checks: Vec<Check> = context.rows.iter().map(|row| row.check(many)).collect();
         let compared = parts.baseline.zip(parts.recording);
         checks.extend(compared.and_then(|(baseline, one)| incomparable(parts, baseline, one)));
         if let Some(recording) = parts.recording {
             let expected = Figures::new(recording).expectations;
             checks.extend(expected.iter().map(|one| objective(one, many)));
+            let sides = expected.iter().zip(&recording.expectations);
+            context.changes.extend(sides.filter_map(|(one, sides)| {
+                Some(Change::of_objective(
+                    &objective(one, many),
+                    [sides.left?, sides.right?],
+                ))
+            }));
             checks.extend(unexpected);
             checks.extend(unchecked::of_run(recording));
             let unanswered = unanswered::decide(recording);
             checks.extend(unanswered.iter().map(|gate| failures::answered(gate, many)));
         }
-        if let Some(contest) = parts.contest {
-            checks.extend(context.ab_test.iter().flat_map(ab::checks));
-            checks.extend(context.ab_test.iter().flat_map(unchecked::held_back));
-            let plan = parts.recording.map(|one| &one.plan);
-            let failed = crate::verdicts::gate::failures::unexpected_in_contest(contest, plan);
-            checks.extend(failed.iter().map(failures::of_contest));
-            checks.extend(
-                basis
-                    .plans
-                    .and_then(|[_, plan]| unchecked::of_ab_test(plan)),
-            );
+        if let Some(result) = &context.ab_test {
+            checks.extend(of_ab_test(result, parts, basis, &checks));
         }
+        checks.extend(unused_tolerances(parts, basis));
         let outcome = parts.outcome();
         let complete = match outcome {
             Outcome::Complete => Passage::Passed,
@@ -111,9 +134,9 @@ impl Explained {
         };
         let mut notes: Vec<String> = context.configuration_note().into_iter().collect();
         notes.extend(inherited.iter().map(|one| failures::inherited(one, many)));
-        notes.extend(unused_tolerances(parts, basis));
+
         notes.extend(context.ab_test.iter().flat_map(ab_notes::notes));
-        notes.extend(other_notes(parts));
+        notes.extend(other_notes(parts, basis));
         let figures = GateFigures {
             schema: SCHEMA.to_owned(),
             workload: parts
@@ -133,6 +156,35 @@ impl Explained {
     }
 }
 
+/// The checks of an A/B test that are not among the `known` ones.
+fn of_ab_test(
+    result: &AbResult,
+    parts: &Parts<'_>,
+    basis: &Basis<'_>,
+    known: &[Check],
+) -> Vec<Check> {
+    let mut checks = ab::checks(result);
+    checks.extend(unchecked::held_back(result));
+    let plan = parts.recording.map(|one| &one.plan);
+    for gate in crate::verdicts::gate::failures::unexpected_in_contest(&result.contested, plan) {
+        let mut check = failures::of_contest(&gate);
+        // The endless load can fill a server that the workload does not. If it does so to both, it has only spoilt their speed.
+        if basis.compared_runs().is_some() && gate.held() {
+            check.outcome = Passage::CannotTell;
+            check.detail.insert_str(0, "while speed was measured, ");
+        }
+        checks.extend(
+            known
+                .iter()
+                .all(|one| one.name != check.name)
+                .then_some(check),
+        );
+    }
+    let runs = basis.whole_runs.into_iter();
+    checks.extend(runs.flat_map(|runs| whole_runs::checks(runs, parts.recording.is_some())));
+    checks
+}
+
 impl Context {
     fn of(parts: &Parts<'_>, basis: &Basis<'_>) -> Self {
         let mut context = Self {
@@ -148,12 +200,19 @@ impl Context {
             context.settings = Some(settings::of_contest(contest, baseline, candidate));
         }
         if let (Some(before), Some(now)) = (parts.baseline, parts.recording) {
-            let by_design = baseline::by_design((before, &basis.baseline), (now, &basis.candidate));
+            let variants = behaviour::pairs((before, &basis.baseline), (now, &basis.candidate));
+            let is_changed = settings::are_changed(before, now);
+            let excuses =
+                Excuses::Stored(basis.allowances, if is_changed { &[] } else { &variants });
             context.settings = Some(settings::of_recordings(before, now));
             let retraced = changes::phases_with_other_trace(before, now);
-            context.rows = baseline::rows([before, now], parts.exact, &by_design, &retraced);
+            context.rows = baseline::rows([before, now], parts.exact, excuses, &retraced);
             context.other_trace = other_trace(&now.plan, &retraced);
-            context.other_release = other_release(before, now, basis, &by_design);
+            context.other_release = other_release(&variants, is_changed);
+        }
+        if let Some((runs, both)) = basis.whole_runs.zip(basis.compared_runs()) {
+            context.rows =
+                baseline::rows(both.each_ref(), parts.exact, Excuses::WholeRuns(runs), &[]);
         }
         context
     }
@@ -188,29 +247,27 @@ fn other_trace(plan: &Plan, phases: &[usize]) -> Option<String> {
     })
 }
 
-fn other_release(
-    baseline: &Recording,
-    candidate: &Recording,
-    basis: &Basis<'_>,
-    by_design: &ByDesign,
-) -> Option<String> {
-    let mut reasons: Vec<&str> = by_design
+fn other_release(variants: &[[Measured<'_>; 2]], is_changed: bool) -> Option<String> {
+    let mut reasons: Vec<&str> = variants
         .iter()
-        .flat_map(|(_, why)| why)
+        .flat_map(|[before, now]| behaviour::reasons(*before, *now))
         .map(|change| change.before)
         .collect();
     reasons.sort_unstable();
     reasons.dedup();
-    let before = basis.baseline.behaviour_of(baseline);
-    let now = basis.candidate.behaviour_of(candidate);
+    let [before, now] = variants.first()?.map(Measured::behaviour);
+    let excused = match is_changed {
+        true => "That excuses no effect of a changed setting",
+        false => "Worse figures that this can explain are inconclusive",
+    };
     let (older, cure) = match before < now {
         true => ("baseline", "Record a new baseline with `cachebench run`"),
         false => ("candidate", "Measure both with the same release"),
     };
     (!reasons.is_empty()).then(|| {
         format!(
-            "The {older} is from an earlier release of cachebench (behaviour {}, not {}), whose results differ by design: {}. Figures \
-             that this may have made worse are inconclusive. {cure}.",
+            "The {older} is from an earlier release of cachebench (behaviour {}, not {}), whose results differ by design: {}. \
+             {excused}. {cure}.",
             before.min(now),
             before.max(now),
             reasons.join("; ")
@@ -243,25 +300,31 @@ fn unexpected(parts: &Parts<'_>, basis: &Basis<'_>) -> (Vec<Unexpected>, Vec<Une
         .partition(|one| basis.baseline.behaviour.is_none() && one.is_as_in_baseline())
 }
 
-fn unused_tolerances(parts: &Parts<'_>, basis: &Basis<'_>) -> Vec<String> {
-    let figures = parts.baseline.map(|one| figures::of(&one.plan));
+/// A tolerance asks for a comparison, so it does not pass without one.
+fn unused_tolerances(parts: &Parts<'_>, basis: &Basis<'_>) -> Vec<Check> {
+    let figures = parts
+        .baseline
+        .or(parts.recording)
+        .map(|one| figures::of(&one.plan));
     let is_compared =
         |one: &&figures::Figure| parts.exact.iter().any(|gate| gate.figure == one.name);
     let compared: Vec<_> = figures.iter().flatten().filter(is_compared).collect();
     let unused = basis.allowances.iter();
     unused
         .filter(|one| !compared.iter().any(|figure| figure.answers_to(one)))
-        .map(|one| {
-            format!(
-                "The tolerance for `{}` has no effect, because the baseline has no such value.",
-                one.name
-            )
-        })
-        .collect()
+        .map(|one| Check {
+kind: Kind::Objective, name: format!("--tolerance {}", one.name), outcome: Passage::CannotTell,
+detail: "nothing was compared, because the baseline has no such value; remove the option, or measure the metric".to_owned(),
+}).collect()
 }
 
-fn other_notes(parts: &Parts<'_>) -> Vec<String> {
+fn other_notes(parts: &Parts<'_>, basis: &Basis<'_>) -> Vec<String> {
     let mut notes = Vec::new();
+    if let (Some(runs), Some(contest), Some([plan, _])) =
+        (basis.whole_runs, parts.contest, basis.plans)
+    {
+        notes.extend(whole_runs::note(runs, contest, plan));
+    }
     if parts.baseline.is_some() {
         notes.push(SPEED_NOTE.to_owned());
     }
@@ -272,6 +335,7 @@ fn other_notes(parts: &Parts<'_>) -> Vec<String> {
     notes.extend_from_slice(&warnings);
     let of_baseline = parts
         .baseline
+        .or(basis.compared_runs().map(|[baseline, _]| baseline))
         .into_iter()
         .flat_map(Recording::warning_sentences);
     let of_baseline = of_baseline.filter(|warning| !warnings.contains(warning));

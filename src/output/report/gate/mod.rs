@@ -6,6 +6,7 @@ mod ab_notes;
 mod baseline;
 mod explained;
 mod failures;
+mod first_line;
 pub(crate) mod junit;
 pub(crate) mod markdown;
 mod sections;
@@ -14,6 +15,7 @@ mod tests;
 pub(crate) mod text;
 mod traces;
 mod unchecked;
+mod whole_runs;
 
 use std::io::Write as _;
 use std::path::{Path, PathBuf};

@@ -1,11 +1,12 @@
 //! Describes the result of a gate: the verdict, the checks of each kind, and the notes.
 
 use super::baseline::with_table;
-use super::{Check, Context, GateFigures, Kind, Passage};
+use super::{Check, Context, GateFigures, Kind, Passage, first_line};
 use crate::model::recording::provenance::Provenance;
+use crate::model::recording::records::Outcome;
 use crate::output::plot::Svg;
 use crate::output::report::document::{
-    self, Block, Column, Document, Mark, Notice, Section, TableOf, Text, Tone, detail, literal,
+    self, Block, Column, Document, Mark, Section, TableOf, Text, Tone, detail, literal,
 };
 use crate::output::report::headline::EVICTED_OTHERS;
 use crate::verdicts::gate::comparable::Aspect;
@@ -57,19 +58,21 @@ impl GateFigures {
         };
         sections.push(Section::default().with_all(report));
         sections.push(Section::new("Notes").with(Block::list(Tone::Plain, notes)));
+        let reason = first_line::reason(self, &context.changes)
+            .filter(|_| self.outcome == Outcome::Complete);
+        let (answer, count) = match reason {
+            Some(reason) => (reason, format!(". {}", self.sentence()).into()),
+            None => (self.sentence(), detail(".")),
+        };
         Document {
             name: format!("{}: gate – cachebench", self.workload),
             title: title.into(),
             verdict: Some((mark(self.verdict), self.workload.clone())),
-            subject: subject + &self.candidate + against + detail("."),
+            subject: subject + &self.candidate + against + count,
             answer: match context.has_evicted_others {
-                true => format!("{EVICTED_OTHERS} {}", self.sentence()).into(),
-                false => self.sentence().into(),
+                true => format!("{EVICTED_OTHERS} {answer}").into(),
+                false => answer.into(),
             },
-            caveat: context
-                .other_release
-                .as_ref()
-                .map(|why| Notice::caution("another release", why)),
             sections,
             ..Document::default()
         }
@@ -82,7 +85,13 @@ impl GateFigures {
             svg,
         });
         vec![
-            settings(context).with_all(context.other_trace.as_deref().map(document::prose)),
+            settings(context).with_all(
+                context
+                    .other_release
+                    .iter()
+                    .chain(&context.other_trace)
+                    .map(|text| document::prose(text)),
+            ),
             match context.rows.as_slice() {
                 [] => checks(Kind::Exact),
                 rows => with_table(Section::headed(Kind::Exact.name()), rows),

@@ -89,7 +89,8 @@ fn every_format_lists_failed_checks() {
     assert_eq!(figures.sentence(), "6 of 49 checks failed.");
     let plain = anstream::adapter::strip_str(&text::summary(&figures, 80)).to_string();
     for line in [
-        "FAILED 6 of 49 checks failed.",
+        "FAILED allkeys-lru: evicted keys: ",
+        "6 of 49 checks failed.",
         "✗ allkeys-lru: evicted keys (",
         "✓ 35 more passed",
         "throughput −16",

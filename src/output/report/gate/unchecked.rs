@@ -1,7 +1,6 @@
 //! Inconclusive checks for what a workload asks to verify, but its run could not. A count of 0 must not pass for a check that never ran.
 
 use super::{Check, Kind, Passage};
-use crate::model::plan::Plan;
 use crate::model::recording::records::Recording;
 use crate::verdicts::gate::AbResult;
 
@@ -19,13 +18,6 @@ pub(super) fn of_run(recording: &Recording) -> Vec<Check> {
         .into_iter()
         .chain(values(recording))
         .collect()
-}
-
-/// An A/B test ends its servers in the middle of a phase, so it reads nothing back.
-pub(super) fn of_ab_test(plan: &Plan) -> Option<Check> {
-    let detail = "an A/B test does not check for lost writes; run `cachebench gate` with each server as --target";
-    plan.read_back
-        .then(|| inconclusive("read_back.lost", detail.to_owned()))
 }
 
 /// Requests that wait for an allowance measure the free memory of a server, and not its speed.

@@ -2,12 +2,15 @@
 
 use super::metric::AbMetric;
 use super::sample::{Latencies, Sample};
+use super::stalls;
 use crate::model::plan::metric::PhaseMeasure;
 use crate::model::stats::student_t;
 use crate::verdicts::gate::ab_decision::PAIRS_A_LAUNCH;
 
 /// Fewer pairs say too little about their own spread.
 pub(super) const PAIRS_MIN: usize = 10;
+/// A histogram has three significant digits, and gives the upper end of a bucket.
+const RESOLUTION: f64 = 1e-3;
 
 /// The values of a metric, and the bounds of the other server's value divided by the baseline's.
 #[derive(Debug, Clone, Copy)]
@@ -74,13 +77,33 @@ fn of_percentile(pairs: &[[&Sample; 2]], share: f64, level: f64) -> Option<Estim
     // The servers share the uncertainty of the difference in proportion to their own.
     let spreads = [&of_baseline, &of_other].map(|one| standard_error(one).max(f64::EPSILON));
     let [by_baseline, by_other] = spreads.map(|one| width * one / spreads.iter().sum::<f64>());
-    let seconds = |all: &[&Latencies], shift: f64| quantile_ns(all, share + shift) as f64 * 1e-9;
+    let [baseline, other] = [(baseline, by_baseline), (other, by_other)]
+        .map(|(all, by)| percentile_s(&all, share, by, level));
+    let ([baseline_low, baseline, baseline_high], [low, other, high]) = (baseline?, other?);
     Some(Estimate {
-        baseline: seconds(&baseline, 0.0),
-        other: seconds(&other, 0.0),
-        low: seconds(&other, -by_other) / seconds(&baseline, by_baseline),
-        high: seconds(&other, by_other) / seconds(&baseline, -by_baseline),
+        baseline,
+        other,
+        low: low / baseline_high,
+        high: high / baseline_low,
     })
+}
+
+/// The percentile between its lower and its upper bound, whose ranks are at least the share `by` away.
+fn percentile_s(all: &[&Latencies], share: f64, by: f64, level: f64) -> Option<[f64; 3]> {
+    // Pairs with a handful of requests in the tail can agree by chance, but a rank is never surer than among independent requests.
+    // Each server carries half of the error of the difference.
+    let count = all.iter().map(|one| one.count()).sum::<u64>() as f64;
+    let spread = student_t::quantile(f64::midpoint(1.0, level), all.len() as f64 - 1.0)?;
+    let by = by.max(spread * (share * (1.0 - share) / (2.0 * count)).sqrt());
+    let [low, value, high] =
+        [-by, 0.0, by].map(|shift| quantile_ns(all, share + shift) as f64 * 1e-9);
+    // Beyond the slowest request, only the assumption about the tail of stalls gives a bound.
+    let high = if share + by > 1.0 {
+        stalls::shortest_sure_s(high)
+    } else {
+        high
+    };
+    Some([low * (1.0 - RESOLUTION), value, high])
 }
 
 /// The lowest latency that at least `share` of the requests in `all` do not exceed.

@@ -20,7 +20,7 @@ pub struct Finding {
     pub values: Option<[f64; 2]>,
     /// The relative change of the metric.
     pub change: f64,
-    /// The ends of the confidence interval of the change; absent for the longest stall.
+    /// The ends of the confidence interval of the change; absent for the longest stall, and for the hit ratio of a single run.
     pub interval: Option<[f64; 2]>,
     /// The confidence level of the verdict.
     pub level: f64,
@@ -53,10 +53,25 @@ pub struct Judgement {
 /// Judges the measured `pairs`. A metric that a server does not report is left out.
 #[must_use]
 pub fn judge(pairs: &[Samples], rules: &Rules) -> Judgement {
+    let both: Vec<_> = pairs
+        .iter()
+        .map(|pair| [&pair.baseline, &pair.candidate])
+        .collect();
+    judge_with(pairs, rules, finding(AbMetric::HitRatio, &both, rules))
+}
+
+/// Like [`judge`], with a hit ratio that was measured elsewhere. That of the pairs is the one of a cache which their own endless load
+/// has filled.
+pub(crate) fn judge_with(
+    pairs: &[Samples],
+    rules: &Rules,
+    hit_ratio: Option<Finding>,
+) -> Judgement {
     let stalls = rules.judges(AbMetric::Stall);
     let stalls = stalls.then(|| judge_stalls(pairs, rules)).flatten();
     let mut candidate = compare(pairs, rules, |pair| Some(&pair.candidate));
     candidate.extend(stalls);
+    candidate.extend(hit_ratio.filter(|one| rules.judges(one.metric) && pairs.len() >= PAIRS_MIN));
     candidate.sort_by_key(|one| AbMetric::ALL.iter().position(|of| *of == one.metric));
     let again = compare(pairs, rules, |pair| pair.again.as_ref());
     let differs = |one: &&Finding| matches!(one.verdict, Verdict::Worse | Verdict::Better);
@@ -82,7 +97,7 @@ pub fn judge(pairs: &[Samples], rules: &Rules) -> Judgement {
     }
 }
 
-/// Compares `side` with the baseline in all metrics that have a confidence interval.
+/// Compares `side` with the baseline in the metrics whose confidence intervals follow from the pairs.
 fn compare(
     pairs: &[Samples],
     rules: &Rules,
@@ -92,7 +107,9 @@ fn compare(
         .iter()
         .filter_map(|pair| Some([&pair.baseline, side(pair)?]));
     let both: Vec<[&Sample; 2]> = both.collect();
-    let is_compared = |metric: &AbMetric| *metric != AbMetric::Stall && rules.judges(*metric);
+    let is_compared = |metric: &AbMetric| {
+        !matches!(metric, AbMetric::Stall | AbMetric::HitRatio) && rules.judges(*metric)
+    };
     let metrics = AbMetric::ALL.into_iter().filter(is_compared);
     metrics
         .filter_map(|metric| finding(metric, &both, rules))
@@ -101,7 +118,34 @@ fn compare(
 
 fn finding(metric: AbMetric, pairs: &[[&Sample; 2]], rules: &Rules) -> Option<Finding> {
     // The level does not depend on how many metrics are judged, so neither does the verdict on one of them.
-    let level = 1.0 - ALPHA / AbMetric::ALL.len() as f64;
+    let strict = finding_at(
+        1.0 - ALPHA / AbMetric::ALL.len() as f64,
+        metric,
+        pairs,
+        rules,
+    )?;
+    if strict.verdict != Verdict::CannotTell {
+        return Some(strict);
+    }
+    // Any metric can fail a gate, but only all together let it pass. So passing needs no correction for their number, and only one end
+    // of the interval: it is an intersection-union test.
+    let one_sided = finding_at(1.0 - 2.0 * ALPHA, metric, pairs, rules)?;
+    Some(match one_sided.verdict {
+        Verdict::Same | Verdict::Better => Finding {
+            verdict: Verdict::Same,
+            smallest_shown: strict.smallest_shown,
+            ..one_sided
+        },
+        Verdict::Worse | Verdict::CannotTell => strict,
+    })
+}
+
+fn finding_at(
+    level: f64,
+    metric: AbMetric,
+    pairs: &[[&Sample; 2]],
+    rules: &Rules,
+) -> Option<Finding> {
     let found = estimate(metric, pairs, level)?;
     let tolerance = rules.tolerance(metric, found.baseline);
     let floor = tolerance.share_of(found.baseline);
@@ -267,7 +311,7 @@ impl From<&Judgement> for Decision {
     /// Leaves out the metrics that a decision cannot name.
     fn from(judgement: &Judgement) -> Self {
         let compared = |one: &Finding| {
-            let [low, high] = one.interval?;
+            let [low, high] = one.interval.unwrap_or([one.change; 2]);
             Some(Compared {
                 metric: one.metric.public()?,
                 change: one.change,

@@ -4,6 +4,7 @@ use schemars::JsonSchema;
 use serde::Serialize;
 
 use crate::model::plan::metric::{Definition, PhaseMeasure, RunMeasure};
+use crate::requests::workload::tolerance::Allowance;
 pub use crate::requests::workload::tolerance::Amount;
 use crate::verdicts::gate::ab_decision::Metric;
 
@@ -136,6 +137,8 @@ pub struct Rules {
     pub tolerances: Vec<(AbMetric, Amount)>,
     /// The default tolerance of memory is at least this, because a server that was running before has buffers from its past.
     pub(crate) memory_noise_bytes: f64,
+    /// Tolerances for figures of the whole runs, such as `survivors`.
+    pub(crate) allowances: Vec<Allowance>,
 }
 
 impl Rules {

@@ -18,7 +18,9 @@ mod sample;
 mod stalls;
 #[cfg(test)]
 mod tests;
+pub(crate) mod whole;
 
+pub(crate) use judgement::judge_with;
 pub use judgement::{Finding, Judgement, judge};
 pub use metric::{AbMetric, Amount, Rules};
 pub(crate) use sample::Latencies;

@@ -8,7 +8,7 @@ use super::metric::AbMetric;
 use crate::verdicts::gate::ab_decision::{Figures, Pair};
 
 /// Lower hit ratios are raised to this value before two servers are compared, because a ratio to zero is undefined.
-const HIT_RATIO_MIN: f64 = 1e-4;
+pub(super) const HIT_RATIO_MIN: f64 = 1e-4;
 
 /// The measurements of one server over a short period, beyond those in the list of pairs.
 #[derive(Debug, Clone, PartialEq, Serialize, JsonSchema)]

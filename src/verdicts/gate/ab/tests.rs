@@ -204,3 +204,23 @@ fn on_a_busy_machine_more_cpu_time_is_found_and_equal_servers_do_not_fail() {
     assert_eq!((0..25).filter(|seed| fails(1.0, *seed)).count(), 0);
     assert!((25..35).filter(|seed| fails(1.1, *seed)).count() >= 9);
 }
+
+#[test]
+fn a_handful_of_tail_requests_decides_nothing() {
+    let pair = |index| {
+        let side = |slowest_us| sample(&[(100.0, 3), (slowest_us, u64::from(index == 7))], 10.0);
+        Samples {
+            baseline: side(200.0),
+            again: None,
+            candidate: side(400.0),
+        }
+    };
+    let judgement = judge(&(0..30).map(pair).collect::<Vec<_>>(), &Rules::default());
+    let p99 = finding(&judgement, AbMetric::P99);
+    let [low, high] = p99.interval.unwrap();
+    assert!(
+        low < 0.0 && p99.change > 0.9 && high > p99.change,
+        "{p99:?}"
+    );
+    assert_eq!(p99.verdict, Verdict::CannotTell);
+}

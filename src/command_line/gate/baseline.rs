@@ -1,0 +1,106 @@
+//! Compares a run with a stored baseline. Where chance or another release may be the cause of a difference, further runs on the embedded
+//! server find out.
+
+use crate::command_line::long_step::LongStep;
+use crate::load::runner::{self, NoObserver, StopFlag};
+use crate::model::plan::Plan;
+use crate::model::recording::records::{Outcome, Recording};
+use crate::output::report::gate::Basis;
+use crate::verdicts::gate::exact::{self, ExactGate};
+use crate::verdicts::gate::{behaviour, changes, settings};
+
+/// Number of repetitions that show the scatter between seeds if the baseline has only one.
+const SEEDS: u32 = 5;
+
+/// How the gate has made the candidate's recording.
+pub(super) struct Rerun {
+    pub(super) plan: Box<Plan>,
+    pub(super) interrupt: StopFlag,
+    pub(super) is_quiet: bool,
+}
+
+/// Returns the compared figures, and notes on the further runs. Without `rerun` there are none.
+pub(super) fn compare(
+    [baseline, candidate]: [&Recording; 2],
+    basis: &Basis<'_>,
+    rerun: Option<&Rerun>,
+) -> (Vec<ExactGate>, Vec<String>) {
+    let with = |baseline, seeds| exact::compare(baseline, candidate, basis.allowances, seeds);
+    let repeats = exact::nondeterminism_reason_of_pair(baseline, candidate).is_none()
+        && candidate.outcome == Outcome::Complete;
+    let Some(rerun) = rerun.filter(|_| repeats) else {
+        return (with(baseline, None), Vec::new());
+    };
+    let mut notes = Vec::new();
+    let variants = behaviour::pairs((baseline, &basis.baseline), (candidate, &basis.candidate));
+    let is_outdated = variants
+        .iter()
+        .any(|[before, now]| !behaviour::reasons(*before, *now).is_empty())
+        && settings::are_changed(baseline, candidate)
+        && changes::phases_with_other_trace(baseline, candidate).is_empty();
+    let what = "running the baseline's settings with this release";
+    let renewed = is_outdated
+        .then(|| rerun.run(&renewed(&baseline.plan, &rerun.plan), what, &mut notes))
+        .flatten();
+    let has_failed = with(renewed.as_ref().unwrap_or(baseline), None)
+        .iter()
+        .any(|one| !one.held);
+    let mut plan = rerun.plan.clone();
+    plan.change_all(|own| own.repeat = SEEDS);
+    let what = "measuring the scatter between seeds";
+    let seeds = (has_failed && baseline.plan.repeat < 2)
+        .then(|| rerun.run(&plan, what, &mut notes))
+        .flatten();
+    let mut gates = with(baseline, seeds.as_ref());
+    if let Some(renewed) = &renewed {
+        notes.extend(correct(&mut gates, &with(renewed, seeds.as_ref())));
+    }
+    (gates, notes)
+}
+
+impl Rerun {
+    fn run(&self, plan: &Plan, what: &'static str, notes: &mut Vec<String>) -> Option<Recording> {
+        let _step = LongStep::begin(what, self.is_quiet);
+        let why = match runner::run(plan, Vec::new(), &mut NoObserver, &self.interrupt) {
+            Ok(recording) => match &recording.outcome {
+                Outcome::Complete => return Some(recording),
+                Outcome::Interrupted => "interrupted".to_owned(),
+                Outcome::Failed(why) => why.clone(),
+            },
+            Err(error) => error.to_string(),
+        };
+        notes.push(format!("The verdict was made without {what}: {why}."));
+        None
+    }
+}
+
+/// The plan of a baseline with this release's defaults.
+fn renewed(baseline: &Plan, candidate: &Plan) -> Plan {
+    let mut plan = baseline.clone();
+    plan.change_all(|own| {
+        own.capacity_tolerance = own.capacity_tolerance.max(candidate.capacity_tolerance);
+        if !own.has_given_rate() && !candidate.has_given_rate() {
+            own.nominal_rate = candidate.nominal_rate;
+        }
+    });
+    plan
+}
+
+/// Where the releases' own difference has decided a verdict, takes that against the renewed baseline.
+fn correct(gates: &mut [ExactGate], renewed: &[ExactGate]) -> Option<String> {
+    let mut names = Vec::new();
+    for gate in gates {
+        let same = renewed
+            .iter()
+            .find(|one| (&one.variant, &one.figure) == (&gate.variant, &gate.figure));
+        if let Some(same) = same.filter(|one| one.held != gate.held) {
+            gate.clone_from(same);
+            names.push(same.figure.as_str());
+        }
+    }
+    names.sort_unstable();
+    names.dedup();
+    (!names.is_empty()).then(|| {
+        format!("For these figures, the baseline's value is the one that its settings give with this release: {}.", names.join(", "))
+    })
+}

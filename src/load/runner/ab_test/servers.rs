@@ -1,0 +1,143 @@
+//! The servers of one launch of an A/B test. The ordinary runner starts them, and sends them the phases before the measured one.
+
+use std::time::Duration;
+
+use crate::load::runner::repetition::RepetitionState;
+use crate::load::runner::{NoObserver, Run, RunEnd, RunError, StopFlag, to_recording};
+use crate::load::targets::RunningTarget;
+use crate::model::plan::{Action, Phase, Plan};
+use crate::model::recording::records::Server;
+
+/// The baseline or the candidate.
+#[derive(Clone, Copy)]
+pub(super) struct Side<'a> {
+    pub(super) plan: &'a Plan,
+    maxmemory_bytes: Option<u64>,
+    interrupt: &'a StopFlag,
+}
+
+impl<'a> Side<'a> {
+    pub(super) fn calibrated(plan: &'a Plan, interrupt: &'a StopFlag) -> Result<Self, RunError> {
+        let mut side = Self {
+            plan,
+            maxmemory_bytes: None,
+            interrupt,
+        };
+        side.maxmemory_bytes =
+            side.step(|run| run.set_memory_limit().map(|()| run.maxmemory_bytes))?;
+        Ok(side)
+    }
+
+    /// Takes one step of a run. Its warnings are dropped, because the whole run of this side gives them too.
+    fn step<T>(self, step: impl FnOnce(&mut Run<'_>) -> Result<T, RunEnd>) -> Result<T, RunError> {
+        let mut silent = NoObserver;
+        let mut run = Run::new(self.plan, &mut silent, self.interrupt);
+        run.maxmemory_bytes = self.maxmemory_bytes;
+        step(&mut run).map_err(|end| match end {
+            RunEnd::Interrupted => RunError::Interrupted,
+            RunEnd::Failed(error) => error,
+        })
+    }
+}
+
+pub(super) struct Instance<'a> {
+    pub(super) name: &'static str,
+    pub(super) side: Side<'a>,
+    pub(super) state: RepetitionState,
+    pub(super) identity: Option<Server>,
+}
+
+/// The servers that run at the same time, with the baseline first and the candidate last.
+pub(super) struct AbServers<'a>(pub(super) Vec<Instance<'a>>);
+
+impl<'a> AbServers<'a> {
+    pub(super) fn start(
+        [baseline, candidate]: [Side<'a>; 2],
+        variant: usize,
+        launch: u32,
+    ) -> Result<Self, RunError> {
+        let mut sides = vec![("baseline", baseline), ("candidate", candidate)];
+        // More connections to an external server would share its keys, memory and CPU time with the baseline.
+        if !baseline.plan.target.is_external() {
+            sides.insert(1, ("second instance of the baseline", baseline));
+        }
+        let start = |(name, side): (&'static str, Side<'a>)| {
+            let (mut state, identity) =
+                side.step(|run| Ok((run.begin(variant, launch)?, run.server.take())))?;
+            // One thread sends all time slices, and no launch looks at survivors or lost writes.
+            (state.workers, state.known) = (1, Default::default());
+            Ok(Instance {
+                name,
+                side,
+                state,
+                identity,
+            })
+        };
+        sides
+            .into_iter()
+            .map(start)
+            .collect::<Result<_, _>>()
+            .map(Self)
+    }
+
+    pub(super) fn present(&mut self) -> impl Iterator<Item = &mut RunningTarget> {
+        self.0.iter_mut().map(|one| &mut one.state.server)
+    }
+
+    /// Returns how servers have ended, with the last lines of their logs. The text is empty if all servers are running.
+    pub(super) fn post_mortem(&mut self) -> String {
+        let end = |one: &mut Instance<'_>| {
+            Some(format!(
+                "\n{}: {}",
+                one.name,
+                one.state.server.post_mortem()?
+            ))
+        };
+        self.0.iter_mut().filter_map(end).collect()
+    }
+
+    /// Runs the phases before the index `end`. The servers pause together, so that their keys have the same age.
+    pub(super) fn prepare(
+        &mut self,
+        plan: &Plan,
+        end: usize,
+        interrupt: &StopFlag,
+    ) -> Result<(), RunError> {
+        let mut index = 0;
+        for together in plan.phases[..end].chunk_by(|_, next| next.beside) {
+            let phases = index..index + together.len();
+            if let [
+                Phase {
+                    name,
+                    action: Action::Pause(length),
+                    ..
+                },
+            ] = together
+            {
+                self.wait(*length, interrupt)?;
+                for one in &mut self.0 {
+                    (one.state.repetition.phases).extend(to_recording::pause(name, 0.0, 0.0));
+                }
+            } else {
+                for Instance { side, state, .. } in &mut self.0 {
+                    let own = side.plan.phases.get(phases.clone()).unwrap_or_default();
+                    side.step(|run| run.together(state, index, own))?;
+                }
+            }
+            self.wait(plan.settle, interrupt)?;
+            index = phases.end;
+        }
+        Ok(())
+    }
+
+    fn wait(&mut self, length: Duration, interrupt: &StopFlag) -> Result<(), RunError> {
+        let mut is_real = false;
+        for server in self.present() {
+            is_real |= !length.is_zero() && !server.advance(length);
+        }
+        match is_real && interrupt.wait(length) {
+            true => Err(RunError::Interrupted),
+            false => Ok(()),
+        }
+    }
+}

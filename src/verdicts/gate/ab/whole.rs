@@ -1,0 +1,189 @@
+//! Compares the whole runs of both sides of an A/B test in hit ratios, survivors and expected errors.
+
+use super::judgement::Finding;
+use super::metric::{AbMetric, Amount, Rules};
+use crate::model::plan::Better;
+use crate::model::plan::metric::{AnyMetric, Part, PhaseMeasure, RunMeasure};
+use crate::model::recording::metric::Selector;
+use crate::model::recording::records::{Recording, VariantRecord};
+use crate::model::stats::Summary;
+use crate::verdicts::gate::ab_decision::Verdict;
+use crate::verdicts::gate::exact::{self, ExactGate};
+use crate::verdicts::gate::figures::{self, Figure};
+use crate::verdicts::gate::limits::{Stance, stance};
+
+/// Two seeds give the same difference too often by chance.
+const SEEDS_MIN: usize = 3;
+const SEEDS_MAX: usize = 8;
+/// The confidence level at which the seeds must agree that a figure is worse.
+const LEVEL: f64 = 0.99;
+
+#[derive(Debug, Clone, Default)]
+pub(crate) struct WholeRuns {
+    /// The candidate's run with the workload's own seed. It may be incomplete.
+    pub(crate) candidate: Option<Recording>,
+    /// The baseline and the candidate with a repetition for each seed, once both have completed a run.
+    pub(crate) both: Option<[Recording; 2]>,
+    pub(crate) figures: Vec<WholeFigure>,
+}
+
+#[derive(Debug, Clone)]
+pub(crate) struct WholeFigure {
+    variant: usize,
+    metric: AnyMetric,
+    pub(crate) gate: ExactGate,
+    /// The tolerance without the scatter between seeds.
+    pub(crate) allowed: Amount,
+    /// The confidence interval of the candidate's value minus the baseline's.
+    interval: Option<(f64, f64)>,
+    /// Whether the seeds agree that the figure is worse.
+    pub(crate) is_sure: bool,
+}
+
+impl WholeRuns {
+    /// Adds a complete run of the baseline and one of the candidate, with the same seed.
+    pub(crate) fn add(&mut self, runs: [Recording; 2], rules: &Rules) {
+        let both = match self.both.take() {
+            None => runs,
+            Some(mut both) => {
+                for (all, run) in both.iter_mut().zip(runs) {
+                    for (all, variant) in all.variants.iter_mut().zip(run.variants) {
+                        all.repetitions.extend(variant.repetitions);
+                    }
+                }
+                both
+            }
+        };
+        self.figures = compare(self.both.insert(both), rules);
+    }
+
+    pub(crate) fn seeds(&self) -> usize {
+        let first = self
+            .both
+            .as_ref()
+            .and_then(|[baseline, _]| baseline.variants.first());
+        first.map_or(0, |one| one.repetitions.len())
+    }
+
+    /// Whether a figure is beyond its tolerance, but none is sure to fail.
+    pub(crate) fn wants_more(&self) -> bool {
+        let is_beyond =
+            |one: &WholeFigure| one.gate.worse_by > one.allowed.beside(one.gate.baseline);
+        self.seeds() < SEEDS_MAX
+            && self.figures.iter().any(is_beyond)
+            && self.figures.iter().all(|one| one.gate.held || !one.is_sure)
+    }
+
+    /// The requests that a phase has sent; 0 if no run has reached it.
+    pub(crate) fn requests(&self, variant: usize, phase: usize) -> f64 {
+        let baseline = self.both.as_ref().map(|[baseline, _]| baseline);
+        let metric = AnyMetric::Phase(phase, Part::Whole, PhaseMeasure::Operations);
+        let of =
+            |run: &Recording| Selector::of(&run.plan, metric)?.value(run.variants.get(variant)?);
+        baseline
+            .or(self.candidate.as_ref())
+            .and_then(of)
+            .unwrap_or(0.0)
+    }
+
+    /// The hit ratio of a phase, for the table of the A/B test's metrics.
+    pub(crate) fn hit_ratio(&self, variant: usize, phase: usize) -> Option<Finding> {
+        let metric = AnyMetric::Phase(phase, Part::Whole, PhaseMeasure::HitRatio);
+        let one = self
+            .figures
+            .iter()
+            .find(|one| (one.variant, one.metric) == (variant, metric))?;
+        let (before, now) = (one.gate.baseline, one.gate.candidate?);
+        let relative = |difference: f64| difference / before.max(super::sample::HIT_RATIO_MIN);
+        let (low, high) = one.interval.unwrap_or((now - before, now - before));
+        let is_scatter = one.gate.tolerance > one.allowed.beside(before);
+        Some(Finding {
+            metric: AbMetric::HitRatio,
+            values: Some([before, now]),
+            change: relative(now - before),
+            interval: one
+                .interval
+                .map(|_| [low, high].map(|end| relative(end).max(-1.0))),
+            level: LEVEL,
+            tolerance: if is_scatter {
+                Amount::Absolute(one.gate.tolerance)
+            } else {
+                one.allowed
+            },
+            verdict: match (one.gate.held, one.is_sure) {
+                (true, _) if low > one.gate.tolerance => Verdict::Better,
+                (true, _) => Verdict::Same,
+                (false, true) => Verdict::Worse,
+                (false, false) => Verdict::CannotTell,
+            },
+            smallest_shown: relative(one.gate.tolerance.max((high - low) / 2.0)),
+        })
+    }
+}
+
+fn compare([baseline, candidate]: &[Recording; 2], rules: &Rules) -> Vec<WholeFigure> {
+    let figures = figures::of(&baseline.plan);
+    let variants = baseline
+        .variants
+        .iter()
+        .zip(&candidate.variants)
+        .enumerate();
+    let all = variants.flat_map(|variant| figures.iter().map(move |figure| (variant, figure)));
+    let compared = all.filter_map(|((variant, (before, now)), figure)| {
+        let is_expected = figure.is_failure()
+            && stance(&candidate.plan, variant, figure.metric) == Stance::Expected;
+        let allowed = tolerance(figure, rules, is_expected)?;
+        let gate = exact::gate(
+            figure,
+            [(&baseline.plan, before), (&candidate.plan, now)],
+            allowed,
+            before,
+        )?;
+        let interval = interval(Selector::of(&baseline.plan, figure.metric)?, before, now);
+        let is_worse = |(low, high): (f64, f64)| match figure.better() {
+            Better::Higher => high < 0.0,
+            Better::Lower => low > 0.0,
+            Better::Neither => high < 0.0 || low > 0.0,
+        };
+        let is_sure = gate.candidate.is_none() || interval.is_some_and(is_worse);
+        Some(WholeFigure {
+            variant,
+            metric: figure.metric,
+            gate,
+            allowed,
+            interval,
+            is_sure,
+        })
+    });
+    compared.collect()
+}
+
+/// `None` if the figure is not compared. Survivors are the hits of later reads, so they go with the hit ratio.
+fn tolerance(figure: &Figure, rules: &Rules, is_expected_failure: bool) -> Option<Amount> {
+    let of_hits = rules
+        .judges(AbMetric::HitRatio)
+        .then(|| rules.tolerance(AbMetric::HitRatio, 1.0));
+    figure.tolerance(&rules.allowances).or(match figure.metric {
+        AnyMetric::Phase(_, _, PhaseMeasure::HitRatio) => of_hits,
+        AnyMetric::Run(RunMeasure::Survivors | RunMeasure::GroupSurvivors(_)) => {
+            of_hits.map(|amount| Amount::Relative(amount.share_of(1.0)))
+        }
+        // A phase that ends after a time has more errors on a faster server, so their rate is compared.
+        AnyMetric::Phase(_, _, PhaseMeasure::Errors | PhaseMeasure::Unanswered) => None,
+        _ => is_expected_failure.then(|| AbMetric::HitRatio.default_tolerance()),
+    })
+}
+
+fn interval(
+    metric: Selector<'_>,
+    before: &VariantRecord,
+    now: &VariantRecord,
+) -> Option<(f64, f64)> {
+    let pairs = before.repetitions.iter().zip(&now.repetitions);
+    let differences = pairs.filter_map(|(before, now)| {
+        Some(metric.of_repetition(now)? - metric.of_repetition(before)?)
+    });
+    let differences =
+        Summary::of(&differences.collect::<Vec<_>>()).filter(|all| all.count >= SEEDS_MIN)?;
+    differences.mean_interval(LEVEL)
+}

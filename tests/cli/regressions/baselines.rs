@@ -1,0 +1,129 @@
+//! What seeds and releases excuse in a comparison with a stored baseline, and what they do not.
+
+use serde_json::Value;
+
+use super::{Proxy, equal, failed, gate, loses};
+use crate::tool::Place;
+
+const ZIPFIAN: &str = "
+target: { embedded: { maxmemory-policy: allkeys-lru, nominal_rate: 50/s } }
+keys: { count: 2k }
+capacity: { bytes: 60kb }
+phases: [ mix: { operations: get, keys: zipfian, on_miss: set, count: 3k, pipeline: 16 } ]
+";
+
+fn change_baseline(place: &Place, change: impl FnOnce(&mut Value)) {
+    let mut baseline = place.json("base/recording.json");
+    change(&mut baseline);
+    std::fs::write(place.folder().join("changed.json"), baseline.to_string()).unwrap();
+}
+
+/// Turns misses of the baseline's first repetition into hits.
+fn with_more_hits(place: &Place, more: u64) {
+    change_baseline(place, |all| {
+        let phase = &mut all["cells"][0]["repetitions"][0]["phases"][0];
+        phase["hits"] = (phase["hits"].as_u64().unwrap() + more).into();
+        phase["misses"] = (phase["misses"].as_u64().unwrap() - more).into();
+    });
+}
+
+/// The hits among 3,000 independent reads scatter by about 27.
+#[test]
+fn a_change_within_the_scatter_between_seeds_is_no_regression() {
+    let place = Place::with_baseline(ZIPFIAN, "");
+    for (more, expected) in [(5, ""), (100, "mix.hit_ratio")] {
+        with_more_hits(&place, more);
+        assert_eq!(
+            failed(&place, "workload.yaml --baseline changed.json --out new"),
+            expected
+        );
+    }
+}
+
+#[test]
+fn the_mean_of_the_repetitions_is_judged() {
+    let place = Place::with_baseline(&format!("{ZIPFIAN}repeat: 4"), "");
+    with_more_hits(&place, 60);
+    let result = gate(
+        &place,
+        "base --baseline changed.json --tolerance hit_ratio=0.01",
+    );
+    let row = &result["exact"][0];
+    assert!(
+        (row["worse_by"].as_f64().unwrap() - 0.005).abs() < 1e-9,
+        "{row}"
+    );
+    assert_eq!(
+        (&row["tolerance"], &result["verdict"]),
+        (&0.01.into(), &"passed".into())
+    );
+}
+
+#[test]
+fn an_earlier_release_excuses_no_changed_setting() {
+    let place = Place::with_baseline(ZIPFIAN, "");
+    change_baseline(&place, |all| {
+        all["behaviour"] = 1.into();
+        let last = all["cells"][0]["repetitions"][0]["samples"]
+            .as_array_mut()
+            .unwrap()
+            .last_mut()
+            .unwrap();
+        last["used_memory_bytes"] = (last["used_memory_bytes"].as_u64().unwrap() - 2000).into();
+    });
+    for (set, verdict) in [
+        ("", "cannot_tell"),
+        ("--set capacity.bytes=40kb", "failed"),
+        ("--set target.embedded.timeout=99", "passed"),
+    ] {
+        let result = gate(
+            &place,
+            &format!("workload.yaml --baseline changed.json --out new {set}"),
+        );
+        assert_eq!(result["verdict"], verdict, "{result:#}");
+    }
+}
+
+/// Earlier releases left out some commands of a log, but none of this one.
+#[test]
+fn an_earlier_release_excuses_no_more_than_it_can_explain() {
+    let proxy = Proxy::start();
+    let place = Place::with(
+        "phases: [ replay: { file: app.log, format: monitor, speed: as_fast_as_possible } ]",
+    );
+    let log = [r#""SET" "session:1" "x""#, r#""GET" "session:1""#]
+        .map(|command| format!("1700000000.000000 [0 127.0.0.1:5000] {command}\n"));
+    std::fs::write(place.folder().join("app.log"), log.concat()).unwrap();
+    place.must_end(
+        0,
+        &format!("run workload.yaml --quiet --out base {}", proxy.with(equal)),
+    );
+    change_baseline(&place, |all| all["behaviour"] = 3.into());
+    let options = format!(
+        "workload.yaml --baseline changed.json --tolerance hit_ratio=1% --out new {}",
+        proxy.with(loses)
+    );
+    assert_eq!(failed(&place, &options), "replay.hit_ratio");
+}
+
+#[test]
+fn another_workload_is_described_in_words() {
+    let place = Place::with_baseline(ZIPFIAN, "");
+    for (set, words) in [
+        (
+            "phases.mix.count=4k",
+            "(mix: 3,000 requests in the baseline, mix: 4,000 requests now)",
+        ),
+        (
+            "timeouts.request=3s",
+            "(request 10s in the baseline, request 3s now)",
+        ),
+    ] {
+        place
+            .must_end(
+                2,
+                &format!("gate workload.yaml --baseline base --set {set}"),
+            )
+            .must_be(2, &[words]);
+    }
+}

@@ -1,0 +1,116 @@
+//! An A/B test runs the workload as written. No test here judges speed.
+
+use std::sync::Mutex;
+
+use super::{Change, Proxy, TWO_SPACES, Words, equal, failed, gate, loses, refuses, with_outcome};
+use crate::tool::Place;
+
+const SHORT: &str = "--metric hit_ratio --slice 1ms --pair 2ms --warm-up 2ms --out ab";
+
+/// LFU keeps the pages through the flood, and LRU none. Reading them once more brings them back.
+const FLOODED: &str = "
+target: { embedded: { maxmemory-policy: allkeys-lfu, nominal_rate: 100/s } }
+keys: { count: 1200 }
+values: { fixed: 1000b }
+capacity: { bytes: 300kb }
+phases:
+  - read: { name: before, keys: { uniform: { range: 0..20 } }, count: 600, on_miss: set, pipeline: 32 }
+  - flood: { keys: 20..1200, pipeline: 32 }
+  - read: { name: after, keys: 0..20, on_miss: set }
+";
+
+#[test]
+fn hits_and_survivors_are_those_of_the_workload_whichever_phase_is_timed() {
+    let options = format!(
+        "workload.yaml --baseline embedded --candidate embedded {SHORT} --candidate-set target.embedded.maxmemory-policy=allkeys-lru"
+    );
+    let place = Place::with(FLOODED);
+    let said = place.must_end(3, &format!("gate {options} --quiet")).stdout;
+    assert_eq!(
+        said.lines().next(),
+        Some("FAILED  after.hit_ratio fell from 100.00% to 0.00%.")
+    );
+    let finding = &place.json("ab/gate.json")["ab_test"]["judgement"]["candidate"][0];
+    assert_eq!(finding["values"], serde_json::json!([1.0, 0.0]));
+
+    let unread = FLOODED.replace("0..20, on_miss: set }", "0..20 }")
+        + "survival: { groups: { pages: 0..20 } }";
+    let place = Place::with(&unread);
+    let options = format!("{options} --phase before");
+    assert_eq!(
+        failed(&place, &options),
+        "after.hit_ratio, survivors of pages"
+    );
+    let tolerated = format!("{options} --tolerance after.hit_ratio=100% --tolerance survivors=20");
+    assert_eq!(failed(&place, &tolerated), "");
+}
+
+#[test]
+fn failures_before_the_timed_phase_fail() {
+    let proxy = Proxy::start();
+    let place = Place::with(&format!("{TWO_SPACES}read_back: true"));
+    let cases: [(Change, &str); 3] = [
+        (equal, ""),
+        (refuses, "save.errors"),
+        (loses, "read_back.lost"),
+    ];
+    for (change, expected) in cases {
+        let candidate = proxy.with(change).replace("--target", "--candidate");
+        let options = format!(
+            "workload.yaml --baseline embedded {candidate} {SHORT} --tolerance hit_ratio=100%"
+        );
+        assert_eq!(failed(&place, &options), expected);
+    }
+}
+
+#[test]
+fn parallel_phases_are_timed_together_in_their_proportions() {
+    static SEEN: Mutex<[f64; 2]> = Mutex::new([0.0; 2]);
+    fn count(words: &mut Words) {
+        if words.get(1).is_some_and(|key| key.ends_with(b":page")) {
+            let mut seen = SEEN.lock().unwrap();
+            seen[0] += f64::from(words[0] == b"GET");
+            seen[1] += f64::from(words[0] == b"SET");
+        }
+    }
+    let proxy = Proxy::start();
+    let place = Place::with(
+        "keys: { name: '{i}:page', count: 20 }
+phases: [ parallel: [ mix: { name: writers, operations: set, count: 10 }, mix: { name: readers, operations: get, count: 40 } ] ]",
+    );
+    let candidate = proxy.with(count).replace("--target", "--candidate");
+    let options =
+        format!("workload.yaml --baseline embedded {candidate} {SHORT} --tolerance hit_ratio=100%");
+    assert_eq!(failed(&place, &options), "");
+    let [reads, writes] = *SEEN.lock().unwrap();
+    // Each of three launches can end with a fraction of a write.
+    assert!(
+        reads >= 340.0 && (reads / 4.0 - writes).abs() < 3.0,
+        "{reads} and {writes}"
+    );
+}
+
+#[test]
+fn a_workload_that_the_time_limit_cuts_short_does_not_pass() {
+    let place = Place::with(
+        "keys: { count: 9 }\nphases: [ mix: { operations: get, for: 1h, rate: 10/s } ]",
+    );
+    let result = gate(
+        &place,
+        &format!("workload.yaml --baseline embedded --candidate embedded {SHORT} --time-limit 30s"),
+    );
+    assert!(
+        with_outcome(&result, "cannot_tell").contains(&"whole runs"),
+        "{result:#}"
+    );
+}
+
+#[test]
+fn a_tolerance_for_a_metric_that_is_not_judged_is_refused() {
+    let line = format!(
+        "gate workload.yaml --baseline embedded --candidate embedded {SHORT} --tolerance p99=1ms"
+    );
+    Place::with(FLOODED)
+        .must_end(2, &line)
+        .must_be(2, &["--tolerance p99=1ms has no effect"]);
+}
