@@ -52,8 +52,14 @@ pub(super) fn compare(
         .then(|| rerun.run(&plan, what, &mut notes))
         .flatten();
     let mut gates = with(baseline, seeds.as_ref());
-    if let Some(renewed) = &renewed {
-        notes.extend(correct(&mut gates, &with(renewed, seeds.as_ref())));
+    // The stored figures are the ones that users know, so they stay unless the releases' own difference would decide a verdict.
+    if let Some(renewed) = renewed.as_ref().map(|one| with(one, seeds.as_ref()))
+        && !failed(&gates).eq(failed(&renewed))
+    {
+        gates = renewed;
+        notes.push(
+            "The baseline's figures are those that its settings give with this release.".to_owned(),
+        );
     }
     (gates, notes)
 }
@@ -86,21 +92,9 @@ fn renewed(baseline: &Plan, candidate: &Plan) -> Plan {
     plan
 }
 
-/// Where the releases' own difference has decided a verdict, takes that against the renewed baseline.
-fn correct(gates: &mut [ExactGate], renewed: &[ExactGate]) -> Option<String> {
-    let mut names = Vec::new();
-    for gate in gates {
-        let same = renewed
-            .iter()
-            .find(|one| (&one.variant, &one.figure) == (&gate.variant, &gate.figure));
-        if let Some(same) = same.filter(|one| one.held != gate.held) {
-            gate.clone_from(same);
-            names.push(same.figure.as_str());
-        }
-    }
-    names.sort_unstable();
-    names.dedup();
-    (!names.is_empty()).then(|| {
-        format!("For these figures, the baseline's value is the one that its settings give with this release: {}.", names.join(", "))
-    })
+fn failed(gates: &[ExactGate]) -> impl Iterator<Item = (&String, &String)> {
+    gates
+        .iter()
+        .filter(|one| !one.held)
+        .map(|one| (&one.variant, &one.figure))
 }

@@ -20,7 +20,7 @@ use super::open_files_limit::raise_open_files_limit;
 use super::progress::Progress;
 use super::workload_args::WorkloadArgs;
 use super::{Exit, password, provenance, run, signals, terminal};
-use crate::load::runner::{RunError, StopFlag};
+use crate::load::runner::{RunError, StopFlag, own_data};
 use crate::model::plan::{Expectation, Plan};
 use crate::model::recording::provenance::Provenance;
 use crate::model::recording::records::{Outcome, Recording};
@@ -318,7 +318,23 @@ const SAME_WORKLOAD: &str = "use the same workload file, --clients, --seed and -
 
 /// Returns an error if the baseline was recorded with another workload, because its metrics are not comparable.
 fn require_same_workload(baseline: &Recording, plan: &Plan) -> anyhow::Result<()> {
-    let plan = &plan.clone().masked();
+    let mut plan = plan.clone();
+    // The baseline knows a file of values by its hash, which a plan gets only when it is run.
+    let is_unread = |own: &Plan| {
+        own.value_options
+            .files
+            .iter()
+            .any(|file| file.xxh128.is_none())
+    };
+    plan.try_change_all(|own| {
+        if is_unread(own) {
+            own_data::describe_value_files(own)
+        } else {
+            Ok(())
+        }
+    })
+    .map_err(BadInput)?;
+    let plan = &plan.masked();
     let differing: Vec<String> = gate::changes::others(&baseline.plan, plan)
         .into_iter()
         .filter(|one| one.aspect.makes_incomparable())

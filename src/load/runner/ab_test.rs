@@ -26,6 +26,7 @@ use crate::load::targets;
 use crate::load::targets::calibrate_maxmemory::directives;
 use crate::load::targets::{Reservation, TargetError};
 use crate::model::host;
+use crate::model::plan::clean_up::CleanUp;
 use crate::model::plan::{Directive, Load, Phase, PhaseEnd, Plan, Rate, Speed};
 use crate::model::recording::records::{Outcome, Server};
 use crate::model::stats::percentile_s;
@@ -34,7 +35,7 @@ use crate::requests::phase::own_data::OwnData;
 use crate::requests::traffic::Stream;
 use crate::requests::traffic::rng::derive;
 use crate::verdicts::gate::ab::whole::WholeRuns;
-use crate::verdicts::gate::ab::{Judgement, Latencies, Rules, Sample, Samples, judge_with};
+use crate::verdicts::gate::ab::{Judgement, Latencies, Rules, Sample, Samples, judge, judge_with};
 use crate::verdicts::gate::ab_decision::{
     Decision, Figures, PAIRS_A_LAUNCH, Pair, next_checkpoint,
 };
@@ -244,6 +245,10 @@ fn check(contest: &AbTest<'_>, interrupt: &StopFlag) -> Result<Load, RunError> {
             ));
         }
     }
+    let has_one_external = plans[0].target.is_external() != plans[1].target.is_external();
+    if has_one_external && plans.iter().any(|plan| plan.clean_up != CleanUp::Always) {
+        return refuse("with this `clean_up`, only the external server of the A/B test would begin with keys; remove it".to_owned());
+    }
     for plan in plans {
         targets::permit(plan).map_err(failed)?;
         refuse_shared_files(plan, contest.variant)?;
@@ -344,6 +349,10 @@ impl<'a> AbRun<'a> {
     }
 
     fn judgement(&self) -> Judgement {
+        // A gate without whole runs does not pass, but the hits of the time slices can still fail it.
+        if self.runs.both.is_none() {
+            return judge(&self.pairs, &self.rules);
+        }
         let hit_ratio = self
             .runs
             .hit_ratio(self.contest.variant, self.contest.phase);

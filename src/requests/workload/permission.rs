@@ -131,7 +131,7 @@ pub(crate) fn unknown_commands(plan: &Plan) -> Vec<&str> {
 
 /// Adds `prefix` to the keys in the command template of `operation`. The names of the workload's own keys already have
 /// the prefix.
-pub(super) fn add_prefix(prefix: &str, operation: &mut Operation) {
+pub(crate) fn add_prefix(prefix: &str, operation: &mut Operation) {
     for place in other_keys(operation).unwrap_or_default() {
         if let Some(Argument::One(parts)) = operation.words.get_mut(place)
             && !begins_with(parts, prefix)

@@ -30,7 +30,37 @@ fn unjudged(baseline: &Plan, candidate: &Plan) -> Vec<Difference> {
             trace.content.clone_from(&before.content);
         }
     }
+    undo_ttls_of_spaces(&baseline, &mut candidate);
     plan_differences(&baseline, &candidate)
+}
+
+/// The commands of a `traffic` phase follow from the key spaces, and have their TTLs as arguments.
+fn undo_ttls_of_spaces(baseline: &Plan, candidate: &mut Plan) {
+    let (Some(before), Some(now)) = (&baseline.key_traffic, &mut candidate.key_traffic) else {
+        return;
+    };
+    for (space, before) in now.spaces.iter_mut().zip(&before.spaces) {
+        space.ttl = before.ttl;
+    }
+    if now.spaces != before.spaces {
+        return;
+    }
+    for (index, (phase, old)) in candidate
+        .phases
+        .iter_mut()
+        .zip(&baseline.phases)
+        .enumerate()
+    {
+        if let (Some(load), Some(old), Some(_), Some(_)) = (
+            phase.load_mut(),
+            old.load(),
+            before.requests_before(index),
+            now.requests_before(index),
+        ) {
+            load.operations.clone_from(&old.operations);
+            load.options.commands.clone_from(&old.options.commands);
+        }
+    }
 }
 
 fn without_ttls(plan: &Plan) -> Plan {
@@ -78,12 +108,21 @@ fn judged(baseline: &Recording, candidate: &Recording) -> Vec<Difference> {
             note(format!("values of {}", now.name), texts);
         }
     }
+    let text = |ttl| describe::ttl_setting(ttl).unwrap_or_else(|| "none".to_owned());
+    let [before, now] = [a, b].map(|plan| plan.key_traffic.iter().flat_map(|one| &one.spaces));
+    for ((before, now), space) in before.zip(now).zip(&b.keys.spaces) {
+        if before.ttl != now.ttl {
+            note(
+                format!("ttl of {}", space.name),
+                [before.ttl, now.ttl].map(text),
+            );
+        }
+    }
     for (index, (before, now)) in a.phases.iter().zip(&b.phases).enumerate() {
         let (name, Some(before), Some(now)) = (&now.name, before.load(), now.load()) else {
             continue;
         };
         if before.ttl != now.ttl {
-            let text = |ttl| describe::ttl_setting(ttl).unwrap_or_else(|| "none".to_owned());
             note(format!("ttl of {name}"), [before.ttl, now.ttl].map(text));
         }
         if let (Some(before), Some(now)) = (&before.recorded, &now.recorded)

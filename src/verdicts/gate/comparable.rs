@@ -5,9 +5,9 @@ use serde::Serialize;
 use serde_json::Value;
 
 use super::in_words;
-use crate::model::plan::{Action, Client, Plan, Target};
+use crate::model::plan::{Action, Client, Phase, Plan, Target};
 use crate::model::recording::records::{Machine, Recording};
-use crate::requests::workload::describe;
+use crate::requests::workload::{describe, permission};
 
 /// A respect in which two recordings can differ, such as the seed or the server.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, JsonSchema)]
@@ -291,8 +291,14 @@ fn with_traces_as_in(mut plan: Plan, beside: &Plan) -> Plan {
 /// Returns the fields of a plan that define the workload. If one of the plans uses an endpoint, the key names are left
 /// out, because they have a prefix there.
 fn parts(of: &Plan, beside: &Plan) -> serde_json::Map<String, Value> {
-    let mut parts = with_traces_as_in(of.clone(), beside).workload();
+    let mut plan = with_traces_as_in(of.clone(), beside);
     let is_endpoint = |one: &Plan| one.target.is_external() && !one.reads_existing_keys();
+    if is_endpoint(beside) && !is_endpoint(of) {
+        let loads = plan.phases.iter_mut().filter_map(Phase::load_mut);
+        (loads.flat_map(|load| &mut load.operations))
+            .for_each(|one| permission::add_prefix(&beside.key_prefix(), one));
+    }
+    let mut parts = plan.workload();
     if let (true, Some(Value::Object(keys))) = (
         is_endpoint(of) || is_endpoint(beside),
         parts.get_mut("keys"),

@@ -22,6 +22,10 @@ use crate::requests::workload::tolerance::{Allowance, Amount};
 
 /// Differences between two metrics up to this value are ignored, because sums have rounding errors.
 const ROUNDING: f64 = 1e-9;
+/// Two seeds give the same difference too often by chance.
+pub(super) const SEEDS_MIN: usize = 3;
+/// The confidence level at which seeds agree that a figure is worse.
+pub(super) const LEVEL: f64 = 0.99;
 
 /// The comparison of one metric in one variant between baseline and candidate.
 #[derive(Debug, Clone, PartialEq, Serialize, JsonSchema)]
@@ -259,6 +263,14 @@ pub(super) fn gate(
         .collect();
     let scatter = Summary::of(&each).map_or(0.0, |all| all.standard_deviation);
     let tolerance = match allowed.beside(old_value) {
+        // The seeds may differ widely, and still agree that the tolerance is exceeded.
+        given
+            if given > 0.0
+                && interval(before, baseline, candidate)
+                    .is_some_and(|ends| least_worse_by(better, ends) > given) =>
+        {
+            given
+        }
         given if worse_by > given + ROUNDING && worse_by < scatter => scatter,
         given => given,
     };
@@ -272,6 +284,26 @@ pub(super) fn gate(
         tolerance,
         held: new_value.is_some() && worse_by <= tolerance + ROUNDING,
     })
+}
+
+/// The confidence interval of the value `now` minus that `before`, from the differences with each seed.
+pub(super) fn interval(
+    metric: Selector<'_>,
+    before: &VariantRecord,
+    now: &VariantRecord,
+) -> Option<(f64, f64)> {
+    let pairs = before.repetitions.iter().zip(&now.repetitions);
+    let differences = pairs.filter_map(|(before, now)| {
+        Some(metric.of_repetition(now)? - metric.of_repetition(before)?)
+    });
+    let differences =
+        Summary::of(&differences.collect::<Vec<_>>()).filter(|all| all.count >= SEEDS_MIN)?;
+    differences.mean_interval(LEVEL)
+}
+
+/// The smallest regression among the differences from `low` to `high`.
+pub(super) fn least_worse_by(better: Better, (low, high): (f64, f64)) -> f64 {
+    better.worse_by(0.0, low.max(0.0).min(high))
 }
 
 /// Whether `metric` is the optimal hit ratio, and was computed for caches of different sizes.

@@ -71,6 +71,10 @@ fn fields(path: &[&str], value: &Value, found: &mut Vec<String>) {
                 .iter()
                 .for_each(|(name, value)| fields(&[path, &[name]].concat(), value, found));
         }
+        (Value::Array(all), _) if path.last() == Some(&"words") => format!(
+            "`{}`",
+            all.iter().map(argument).collect::<Vec<_>>().join(" ")
+        ),
         (Value::Array(all), _) => {
             for (number, value) in (1_usize..).zip(all) {
                 let name = value["name"]
@@ -83,12 +87,27 @@ fn fields(path: &[&str], value: &Value, found: &mut Vec<String>) {
         (Value::String(text), _) => text.clone(),
         (other, _) => other.to_string(),
     };
-    // These two only wrap the settings of a phase.
+    // These only wrap the settings of a phase, and a command.
     let names = path
         .iter()
         .copied()
-        .filter(|name| !["action", "load"].contains(name));
+        .filter(|name| !["action", "load", "words"].contains(name));
     found.push(names.chain([text.as_str()]).collect::<Vec<_>>().join(" "));
+}
+
+/// An argument of a command, with its placeholders in braces.
+fn argument(value: &Value) -> String {
+    if let Some(parts) = value["one"].as_array() {
+        return parts.iter().map(argument).collect();
+    }
+    value["text"].as_str().map_or_else(
+        || {
+            let mut found = Vec::new();
+            fields(&[], value, &mut found);
+            format!("{{{}}}", found.join(", "))
+        },
+        str::to_owned,
+    )
 }
 
 fn listed(parts: &[String]) -> String {

@@ -127,3 +127,47 @@ fn another_workload_is_described_in_words() {
             .must_be(2, &[words]);
     }
 }
+
+#[test]
+fn the_scatter_hides_no_change_beyond_a_tolerance_that_all_seeds_show() {
+    let place = Place::with_baseline(&format!("{ZIPFIAN}repeat: 4"), "");
+    change_baseline(&place, |all| {
+        for one in all["cells"][0]["repetitions"].as_array_mut().unwrap() {
+            let misses = &mut one["phases"][0]["misses"];
+            *misses = (misses.as_u64().unwrap() - 6).into();
+        }
+    });
+    assert_eq!(failed(&place, "base --baseline changed.json"), "");
+    assert_eq!(
+        failed(
+            &place,
+            "base --baseline changed.json --tolerance hit_ratio=0.01%"
+        ),
+        "mix.hit_ratio"
+    );
+}
+
+#[test]
+fn the_same_file_of_values_is_the_same_workload() {
+    let place =
+        Place::with("keys: { count: 4 }\nvalues: { file: values.txt }\nphases: [ save, read ]");
+    std::fs::write(place.folder().join("values.txt"), "one\nthree\n").unwrap();
+    place.must_end(0, "run workload.yaml --quiet --out base");
+    assert_eq!(
+        failed(&place, "workload.yaml --baseline base --out new"),
+        ""
+    );
+}
+
+#[test]
+fn another_ttl_of_a_key_space_is_judged() {
+    let place = Place::with_baseline(
+        "keys: { pages: { count: 5, rate: 200/s, ttl: 1h } }\nphases: [ traffic: { for: 1s } ]",
+        "",
+    );
+    let result = gate(
+        &place,
+        "workload.yaml --baseline base --set keys.pages.ttl=2h --tolerance hit_ratio=100% --out new",
+    );
+    assert_eq!(result["settings"][0]["what"], "ttl of pages");
+}

@@ -48,7 +48,10 @@ fn hits_and_survivors_are_those_of_the_workload_whichever_phase_is_timed() {
 #[test]
 fn failures_before_the_timed_phase_fail() {
     let proxy = Proxy::start();
-    let place = Place::with(&format!("{TWO_SPACES}read_back: true"));
+    // The prefix of the external side is no difference in the load.
+    let place = Place::with(&format!(
+        "{TWO_SPACES}  - mix: {{ operations: 'GET other:{{key}}', count: 9 }}\nread_back: true"
+    ));
     let cases: [(Change, &str); 3] = [
         (equal, ""),
         (refuses, "save.errors"),

@@ -103,9 +103,7 @@ pub(super) fn checks(result: &AbResult) -> Vec<Check> {
             _ if result.is_one_server => {
                 "baseline and candidate are the same server; start a second one"
             }
-            AbMetric::HitRatio => {
-                "the phase has read nothing in the whole runs; choose another one with --phase"
-            }
+            AbMetric::HitRatio => "the phase reads too few keys; choose another one with --phase",
             _ => {
                 "a server does not report it in INFO; allow this user to send INFO, or judge other metrics"
             }

@@ -172,15 +172,17 @@ impl Row {
         }
     }
 
-    pub(super) fn change_in_words(&self, many: bool) -> Option<Change> {
-        let values = [self.gate.baseline, self.gate.candidate?];
-        let name = in_variant(&self.gate.variant, &self.gate.figure, many);
-        Some(Change::of(
-            name,
-            values,
-            values.map(|value| self.say(value)),
-            self.is_benefit,
-        ))
+    pub(super) fn change_in_words(&self, many: bool) -> Change {
+        let check = self.check(many);
+        match self.gate.candidate.map(|now| [self.gate.baseline, now]) {
+            Some(values) => Change::of(
+                check.name,
+                values,
+                values.map(|value| self.say(value)),
+                self.is_benefit,
+            ),
+            None => Change::of_check(&check, [0.0; 2]),
+        }
     }
 
     fn accepted(&self) -> String {

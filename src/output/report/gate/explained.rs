@@ -96,12 +96,9 @@ impl Explained {
             let name = row.check(many).name;
             unexpected.iter().all(|check| check.name != name)
         });
-        context.changes.extend(
-            context
-                .rows
-                .iter()
-                .filter_map(|row| row.change_in_words(many)),
-        );
+        context
+            .changes
+            .extend(context.rows.iter().map(|row| row.change_in_words(many)));
         context
             .changes
             .extend(context.ab_test.iter().flat_map(ab::changes));
@@ -113,7 +110,7 @@ impl Explained {
             checks.extend(expected.iter().map(|one| objective(one, many)));
             let sides = expected.iter().zip(&recording.expectations);
             context.changes.extend(sides.filter_map(|(one, sides)| {
-                Some(Change::of_objective(
+                Some(Change::of_check(
                     &objective(one, many),
                     [sides.left?, sides.right?],
                 ))

@@ -2,14 +2,16 @@
 
 use super::{Check, GateFigures, Passage};
 
+/// What users notice, such as hits, weighs this much more than its causes and its price, which move with it and further.
+const NOTICED: f64 = 4.0;
+
 /// The two figures behind a check.
 #[derive(Debug, Clone)]
 pub(super) struct Change {
     /// The name of the check.
     name: String,
     sentence: String,
-    /// What users notice comes before its causes and its price, and then the larger change.
-    weight: (bool, f64),
+    weight: f64,
 }
 
 impl Change {
@@ -27,7 +29,7 @@ impl Change {
         Self {
             sentence: format!("{name} {verb} from {before} to {now}"),
             name,
-            weight: (is_noticed, apart(values)),
+            weight: apart(values) * if is_noticed { NOTICED } else { 1.0 },
         }
     }
 
@@ -36,11 +38,11 @@ impl Change {
         self
     }
 
-    pub(super) fn of_objective(check: &Check, sides: [f64; 2]) -> Self {
+    pub(super) fn of_check(check: &Check, sides: [f64; 2]) -> Self {
         Self {
             name: check.name.clone(),
             sentence: found(check),
-            weight: (true, apart(sides)),
+            weight: NOTICED * apart(sides),
         }
     }
 }
@@ -65,7 +67,7 @@ pub(super) fn reason(figures: &GateFigures, changes: &[Change]) -> Option<String
     let weighed = deciding.map(
         |check| match changes.iter().find(|one| one.name == check.name) {
             Some(change) => (change.weight, change.sentence.clone()),
-            None => ((true, f64::INFINITY), found(check)),
+            None => (f64::INFINITY, found(check)),
         },
     );
     let (_, sentence) = weighed.reduce(|worst, one| if one.0 > worst.0 { one } else { worst })?;

@@ -9,10 +9,12 @@ use crate::output::report::document::{
     self, Block, Column, Document, Mark, Section, TableOf, Text, Tone, detail, literal,
 };
 use crate::output::report::headline::EVICTED_OTHERS;
-use crate::verdicts::gate::comparable::Aspect;
+use crate::verdicts::gate::comparable::{Aspect, Difference};
 
 /// Maximum number of passed checks of one kind that are listed. More are folded on pages, and only counted in the terminal.
 pub(super) const PASSED_SHOWN: usize = 12;
+/// The characters that three columns of settings have in a terminal of the usual width.
+const SETTINGS_WIDTH: usize = 72;
 
 impl GateFigures {
     /// `svg` is the plot of the A/B test's pairs.
@@ -110,15 +112,39 @@ fn settings(context: &Context) -> Section {
     match context.settings.as_deref() {
         None => section,
         Some([]) => Section::default().with(Text::from("The settings are those of the baseline.")),
-        Some(settings) => section.with(
-            TableOf::new(settings)
-                .column("setting", |one| match one.aspect {
-                    Aspect::Tool => Text::from("cachebench"),
-                    _ => Text::from(&one.what),
-                })
+        Some(settings) => {
+            let name = |one: &Difference| match one.aspect {
+                Aspect::Tool => "cachebench".to_owned(),
+                _ => one.what.clone(),
+            };
+            let table = TableOf::new(settings)
+                .column("setting", |one| name(one))
                 .column(Column::words("baseline"), |one| literal(&one.first))
-                .column(Column::words("now"), |one| literal(&one.other)),
-        ),
+                .column(Column::words("now"), |one| literal(&one.other));
+            let widest = |of: fn(&Difference) -> &String| {
+                settings
+                    .iter()
+                    .map(|one| of(one).chars().count())
+                    .max()
+                    .unwrap_or(0)
+            };
+            // A terminal would drop the baseline's column.
+            section.with(
+                match widest(|one| &one.what) + widest(|one| &one.first) + widest(|one| &one.other)
+                    > SETTINGS_WIDTH
+                {
+                    true => table.sentences(|one| {
+                        Some(format!(
+                            "{}: {} in the baseline, {} now",
+                            name(one),
+                            one.first,
+                            one.other
+                        ))
+                    }),
+                    false => table,
+                },
+            )
+        }
     }
 }
 

@@ -25,9 +25,8 @@ pub(super) fn checks(runs: &WholeRuns, is_checked: bool) -> Vec<Check> {
         kind: Kind::Exact,
         name: "whole runs".to_owned(),
         outcome: Passage::CannotTell,
-        detail: "the workload did not run to its end on both servers, so hits, survivors and failures were not compared; both runs \
-                 must fit into half of --time-limit"
-            .to_owned(),
+        detail: "the workload did not run to its end on both servers; both runs must fit into half of --time-limit, and without them \
+                 the hit ratio is that of the time slices".to_owned(),
     }];
     if let Some(cut_short) = runs.candidate.as_ref().filter(|_| !is_checked) {
         let many = cut_short.variants.len() > 1;

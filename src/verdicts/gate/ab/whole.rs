@@ -2,21 +2,18 @@
 
 use super::judgement::Finding;
 use super::metric::{AbMetric, Amount, Rules};
-use crate::model::plan::Better;
+use crate::model::plan::Unit;
 use crate::model::plan::metric::{AnyMetric, Part, PhaseMeasure, RunMeasure};
 use crate::model::recording::metric::Selector;
 use crate::model::recording::records::{Recording, VariantRecord};
-use crate::model::stats::Summary;
 use crate::verdicts::gate::ab_decision::Verdict;
-use crate::verdicts::gate::exact::{self, ExactGate};
+use crate::verdicts::gate::exact::{self, ExactGate, LEVEL, SEEDS_MIN};
 use crate::verdicts::gate::figures::{self, Figure};
 use crate::verdicts::gate::limits::{Stance, stance};
 
-/// Two seeds give the same difference too often by chance.
-const SEEDS_MIN: usize = 3;
 const SEEDS_MAX: usize = 8;
-/// The confidence level at which the seeds must agree that a figure is worse.
-const LEVEL: f64 = 0.99;
+/// Standard errors beyond which chance does not explain a difference between two counts.
+const ERRORS: f64 = 4.0;
 
 #[derive(Debug, Clone, Default)]
 pub(crate) struct WholeRuns {
@@ -36,7 +33,7 @@ pub(crate) struct WholeFigure {
     pub(crate) allowed: Amount,
     /// The confidence interval of the candidate's value minus the baseline's.
     interval: Option<(f64, f64)>,
-    /// Whether the seeds agree that the figure is worse.
+    /// Whether chance does not explain that the figure is worse.
     pub(crate) is_sure: bool,
 }
 
@@ -65,8 +62,15 @@ impl WholeRuns {
         first.map_or(0, |one| one.repetitions.len())
     }
 
-    /// Whether a figure is beyond its tolerance, but none is sure to fail.
+    /// Whether further seeds can change a verdict.
     pub(crate) fn wants_more(&self) -> bool {
+        if self.seeds() < SEEDS_MIN {
+            // A better figure can be luck too.
+            return self
+                .figures
+                .iter()
+                .any(|one| one.gate.difference > one.allowed.beside(one.gate.baseline));
+        }
         let is_beyond =
             |one: &WholeFigure| one.gate.worse_by > one.allowed.beside(one.gate.baseline);
         self.seeds() < SEEDS_MAX
@@ -106,7 +110,7 @@ impl WholeRuns {
                 .map(|_| [low, high].map(|end| relative(end).max(-1.0))),
             level: LEVEL,
             tolerance: if is_scatter {
-                Amount::Absolute(one.gate.tolerance)
+                Amount::Relative(relative(one.gate.tolerance))
             } else {
                 one.allowed
             },
@@ -139,13 +143,13 @@ fn compare([baseline, candidate]: &[Recording; 2], rules: &Rules) -> Vec<WholeFi
             allowed,
             before,
         )?;
-        let interval = interval(Selector::of(&baseline.plan, figure.metric)?, before, now);
-        let is_worse = |(low, high): (f64, f64)| match figure.better() {
-            Better::Higher => high < 0.0,
-            Better::Lower => low > 0.0,
-            Better::Neither => high < 0.0 || low > 0.0,
+        let interval = exact::interval(Selector::of(&baseline.plan, figure.metric)?, before, now);
+        let is_sure = match interval {
+            _ if gate.candidate.is_none() => true,
+            Some(ends) => exact::least_worse_by(figure.better(), ends) > 0.0,
+            None => counting_error(figure, &gate, baseline, before)
+                .is_some_and(|error| gate.worse_by > gate.tolerance + ERRORS * error),
         };
-        let is_sure = gate.candidate.is_none() || interval.is_some_and(is_worse);
         Some(WholeFigure {
             variant,
             metric: figure.metric,
@@ -174,16 +178,23 @@ fn tolerance(figure: &Figure, rules: &Rules, is_expected_failure: bool) -> Optio
     })
 }
 
-fn interval(
-    metric: Selector<'_>,
-    before: &VariantRecord,
-    now: &VariantRecord,
-) -> Option<(f64, f64)> {
-    let pairs = before.repetitions.iter().zip(&now.repetitions);
-    let differences = pairs.filter_map(|(before, now)| {
-        Some(metric.of_repetition(now)? - metric.of_repetition(before)?)
-    });
-    let differences =
-        Summary::of(&differences.collect::<Vec<_>>()).filter(|all| all.count >= SEEDS_MIN)?;
-    differences.mean_interval(LEVEL)
+/// The standard error of a difference if requests and keys were independent. It stands in for seeds that the time limit leaves no room for.
+fn counting_error(
+    figure: &Figure,
+    gate: &ExactGate,
+    run: &Recording,
+    variant: &VariantRecord,
+) -> Option<f64> {
+    let mean = f64::midpoint(gate.baseline, gate.candidate?);
+    let variance = match figure.metric {
+        AnyMetric::Phase(phase, part, PhaseMeasure::HitRatio) => {
+            let count = |measure| {
+                Selector::of(&run.plan, AnyMetric::Phase(phase, part, measure))?.value(variant)
+            };
+            mean * (1.0 - mean) / (count(PhaseMeasure::Hits)? + count(PhaseMeasure::Misses)?)
+        }
+        _ if figure.unit() == Unit::Count => mean,
+        _ => return None,
+    };
+    Some((2.0 * variance).sqrt())
 }
