@@ -350,7 +350,7 @@ events: []                      # (default) events in a cluster during a phase. 
 
 read_back: false                # default: true if there are events. After the last phase, every key with an acknowledged write is read.
                                 # The write is lost if the key is missing or has an older value. To detect that, values contain versions
-                                # (24 bytes, as with verify). Keys that expire, or are deleted or changed otherwise, are not checked
+                                # (24 bytes, as with verify). Collections and keys with a TTL are checked too; see docs/clusters.md
 
 survival:                       # look up every key after the last phase. Default: only if an expectation needs it
   groups: { first: 0..1000, rest: 1000..10000 }       # named key ranges for expectations and plots. Default: none

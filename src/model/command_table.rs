@@ -8,7 +8,9 @@
 
 pub(crate) mod argument_roles;
 pub(crate) mod command_keys;
+mod key_type;
 mod lookup;
+mod write;
 
 use std::sync::LazyLock;
 
@@ -18,7 +20,9 @@ use crate::model::command_table::command_keys::{KnownArgument, UnknownKeys};
 use crate::support::words::counted;
 
 pub(crate) use crate::model::command_table::command_keys::FirstKey;
-pub(crate) use lookup::{KeyType, Lookup, Miss, NoField};
+pub(crate) use key_type::KeyType;
+pub(crate) use lookup::{Lookup, Miss, NoField};
+pub(crate) use write::Write;
 
 const TEXT: &str = include_str!("command_table.txt");
 
@@ -58,6 +62,8 @@ pub(crate) struct Command {
     returns: Option<Returns>,
     /// `returns=with_get`: the value is returned only with the option `GET`.
     returns_with_get: bool,
+    /// `writes=`: what the command leaves in its keys. Without it, they cannot be checked for lost writes.
+    pub(crate) write: Option<Write>,
 }
 
 /// What bounds the size of a reply.
@@ -327,6 +333,7 @@ impl Command {
             grows_with_store: false,
             returns: None,
             returns_with_get: false,
+            write: None,
         };
         for word in flags.split(',').chain(added.split_whitespace()) {
             match word.split_once('=') {
@@ -344,6 +351,7 @@ impl Command {
                     command.returns = Some(returns(name)?);
                     command.returns_with_get = name == "with_get";
                 }
+                Some(("writes", word)) => command.write = Some(Write::parse(word)?),
                 Some(("split", "list")) => command.split = Some(Merge::List),
                 Some(("split", "sum")) => command.split = Some(Merge::Sum),
                 Some(("split", "status")) => command.split = Some(Merge::Status),

@@ -2,7 +2,7 @@
 
 use crate::model::plan::KeySpace;
 use crate::model::recording::packed_columns::{Damaged, unpack_numbers};
-use crate::model::recording::records::ReadBackRecord;
+use crate::model::recording::records::{ReadBackRecord, Repetition};
 use crate::requests::traffic::value_checksum::STEP_NS;
 use crate::requests::traffic::{KeyNames, slot};
 
@@ -63,6 +63,29 @@ pub fn list(
         }
     };
     Ok(rows.take(limit).map(lost).collect())
+}
+
+/// Like [`list`], with the names that templates have made. The flag marks a key that exists, but lacks one of its writes.
+pub(crate) fn of_repetition(
+    repetition: &Repetition,
+    keys: &KeySpace,
+    limit: usize,
+) -> Result<Vec<(LostWrite, bool)>, Damaged> {
+    let Some(record) = &repetition.read_back else {
+        return Ok(Vec::new());
+    };
+    let mut all: Vec<_> = list(record, keys, limit)?
+        .into_iter()
+        .map(|one| (one, false))
+        .collect();
+    for named in repetition.journal.iter().flat_map(|one| &one.lost) {
+        if let Some((lost, is_incomplete)) = all.get_mut(named.row) {
+            lost.name.clone_from(&named.name);
+            lost.slot = slot::of_key(named.name.as_bytes());
+            *is_incomplete = lost.instead == FoundValue::Unknown;
+        }
+    }
+    Ok(all)
 }
 
 fn seconds(version: u32) -> f64 {

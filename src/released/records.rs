@@ -227,6 +227,9 @@ impl Repetition {
     }
 }
 
+/// Like [`OTHERS`], for what the released [`Repetition`] lacks. Its first phase has the entry.
+const OF_REPETITION: &str = "(other results of the repetition)";
+
 impl From<&own::Repetition> for Repetition {
     fn from(other: &own::Repetition) -> Self {
         let own::Repetition {
@@ -240,12 +243,18 @@ impl From<&own::Repetition> for Repetition {
             samples,
             survival,
             read_back,
+            journal,
         } = other;
+        let mut phases: Vec<PhaseRecord> = converted(phases);
+        if let (Some(first), Some(journal)) = (phases.first_mut(), journal) {
+            let name = format!("{OF_REPETITION}{}", serde_json::json!(journal));
+            first.reads_by_space.insert(name, Reads::default());
+        }
         Self {
             started_s: *started_s,
             maxmemory_bytes: *maxmemory_bytes,
             capacity_keys: *capacity_keys,
-            phases: converted(phases),
+            phases,
             timeline: timeline.clone(),
             events: events.clone(),
             cluster: cluster.clone(),
@@ -270,17 +279,26 @@ impl From<&Repetition> for own::Repetition {
             survival,
             read_back,
         } = other;
+        let (mut phases, mut journal): (Vec<own::PhaseRecord>, _) = (converted(phases), None);
+        for phase in &mut phases {
+            phase.reads_by_space.retain(|name, _| {
+                let json = name.strip_prefix(OF_REPETITION);
+                json.map(|json| journal = serde_json::from_str(json).ok())
+                    .is_none()
+            });
+        }
         Self {
             started_s: *started_s,
             maxmemory_bytes: *maxmemory_bytes,
             capacity_keys: *capacity_keys,
-            phases: converted(phases),
+            phases,
             timeline: timeline.clone(),
             events: events.clone(),
             cluster: cluster.clone(),
             samples: samples.clone(),
             survival: survival.clone(),
             read_back: read_back.clone(),
+            journal,
         }
     }
 }

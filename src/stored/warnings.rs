@@ -4,6 +4,7 @@
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
+use crate::model::plan::Plan;
 use crate::model::recording::records::FigureKind;
 use crate::model::recording::warning::{Concern, Kind, Place, Warning};
 
@@ -32,6 +33,22 @@ const KNOWN: [(Kind, &str); 3] = [
         Kind::UnequalStarts,
         "the variants did not start with the same free memory",
     ),
+];
+
+/// Further kinds that void a run. Their first words still tell them apart.
+const VOIDING: [(Kind, &str); 12] = [
+    (Kind::MissedEvent, "did not happen, because it was due"),
+    (Kind::WritesNotChecked, Plan::NO_READ_BACK),
+    (Kind::CommandsLeftOut, "of the log was left out"),
+    (Kind::CountersReset, "counters started again at 0"),
+    (Kind::ForeignDeletions, "sent commands that delete keys"),
+    (Kind::Incident, "restarted or replaced during the run"),
+    (Kind::Incident, "another client flushed the server"),
+    (Kind::KeyCount, "but `capacity` asks for"),
+    (Kind::LateStart, "later in this part than agreed"),
+    (Kind::LostKeys, "it has lost keys in another way"),
+    (Kind::UnreadKeys, "could not be looked up at the end"),
+    (Kind::UnscaledTtls, "but keys expired in real time"),
 ];
 
 /// The number of words that tell the kinds of warnings apart.
@@ -100,8 +117,9 @@ pub(crate) fn read(
 
 fn of_sentence(sentence: &str, labels: &[&str]) -> Warning {
     let known = KNOWN.iter().find(|(_, words)| sentence.contains(words));
+    let voiding = VOIDING.iter().find(|(_, words)| sentence.contains(words));
     let mut warning = Warning::new(
-        known.map_or(Kind::Other, |(kind, _)| *kind),
+        known.or(voiding).map_or(Kind::Other, |(kind, _)| *kind),
         sentence.to_owned(),
     );
     if let Some((place, text)) = labels.iter().find_map(|label| place_in(sentence, label)) {

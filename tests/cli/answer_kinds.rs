@@ -136,12 +136,22 @@ fn only_checked_writes_are_called_kept() {
             "keys: {{ count: 9 }}\nread_back: true\nphases: {phases}"
         )))
     };
-    assert!(with("operations: set").ends_with("No acknowledged write was lost."));
+    for operations in [
+        "operations: set",
+        "operations: hset",
+        "operations: \"SADD other:{key} a\"",
+        "operations: del",
+        "ttl: 1h",
+    ] {
+        let answer = with(operations);
+        assert!(
+            answer.ends_with("No acknowledged write was lost."),
+            "{answer}"
+        );
+    }
     for (operations, command) in [
-        ("operations: hset", "HSET"),
-        ("operations: \"SADD other:{key} a\"", "SADD"),
-        ("operations: del", "DEL"),
-        ("ttl: 1h", "SET with a TTL"),
+        ("operations: \"PFADD {key} a\"", "PFADD"),
+        ("operations: \"EVAL 'return 1' 1 {key}\"", "EVAL"),
     ] {
         let answer = with(operations);
         assert!(
@@ -170,7 +180,7 @@ survival: {}
         "{answer}"
     );
     assert!(
-        answer.ends_with("At least 20 acknowledged writes were lost."),
+        answer.ends_with(". 20 acknowledged writes were lost."),
         "{answer}"
     );
 }
@@ -253,9 +263,9 @@ fn applications_are_compared_by_their_own_memory() {
 fn a_starved_machine_makes_only_reachable_limits_inconclusive() {
     let yaml = "keys: { count: 200 }\nrepeat: 2\nphases: [ save ]\nexpect: [ save.p99 < 1h, save.p99 < 1ns, save.errors == 1 ]";
     let mut idle = run(yaml);
-    // The first limit lies between the fastest request and the 99th percentile.
+    // The first limit is missed by less than a single wait for a core.
     let first = &mut idle.expectations[0];
-    (first.left, first.right, first.held) = (Some(2000.0), Some(1000.0), false);
+    (first.left, first.right, first.held) = (Some(1_000.000_001), Some(1000.0), false);
     let mut starved = idle.clone();
     let last = phases(&mut starved).last().unwrap();
     (
@@ -273,6 +283,9 @@ fn a_starved_machine_makes_only_reachable_limits_inconclusive() {
         (open(&idle), open(&starved)),
         (vec![false; 3], vec![true, false, false])
     );
+    let mut far_off = starved.clone();
+    far_off.expectations[0].left = Some(2000.0);
+    assert_eq!(open(&far_off), [false; 3], "70 s do not explain 1000 s");
     let mut refused = starved.clone();
     phases(&mut refused).for_each(|phase| _ = phase.errors.insert("OOM".to_owned(), 100));
     assert_eq!(

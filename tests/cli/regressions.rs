@@ -359,9 +359,27 @@ fn what_a_run_could_not_check_is_inconclusive() {
     for (values, phases, objective, name) in [
         (
             "",
-            "save: { keys: a }, save: { name: hashes, keys: b, operations: hset }",
+            "save: { keys: a }, save: { name: hashes, keys: b, operations: 'PFADD {key} a' }",
             "read_back.lost==0",
             "read_back.lost",
+        ),
+        (
+            "",
+            "save: { operations: 'PFADD {key} a' }",
+            "errors==0",
+            "read_back.lost",
+        ),
+        (
+            "",
+            "save: { ttl: 1ms }, pause: 20ms",
+            "read_back.lost==0",
+            "read_back.lost",
+        ),
+        (
+            "target: { embedded: { servers: 2 } }\nevents: [{ phase: read, at: 1h, kill: server 1 }]",
+            "save, read",
+            "errors==0",
+            "event: kill server 1",
         ),
         (
             "values: { fixed: 100b, verify: true }",
@@ -379,6 +397,99 @@ fn what_a_run_could_not_check_is_inconclusive() {
         );
         assert_eq!(with_outcome(&result, "cannot_tell"), [name], "{result:#}");
     }
+}
+
+/// The server loses each key that the workload touches.
+fn forgets(words: &mut Words) {
+    if words[0] == b"TOUCH" {
+        words[0] = b"DEL".to_vec();
+    }
+}
+
+#[test]
+fn lost_writes_of_every_type_are_counted_also_if_the_key_was_created_again() {
+    // The writes before and after the loss of 3 of 9 keys, and whether these lack a write at the end.
+    let cases = [
+        ("HSET K a {value}", "HSET K b {value}", true),
+        ("HINCRBY K a 2", "HINCRBY K a 2", true),
+        ("SADD K a b", "SREM K a", true),
+        ("SADD K a b c", "SPOP K 2", true),
+        ("ZADD K 1.5 a", "ZINCRBY K 0.1 a", true),
+        ("RPUSH K a b", "LPOP K", true),
+        ("RPUSH K a b c", "LTRIM K 0 1", true),
+        ("XADD K * a b", "XADD K MAXLEN 5 * a b", true),
+        ("SET K {value} EX 3600", "APPEND K a", true),
+        ("SETEX K 3600 7", "DECR K", true),
+        ("MSET K {value}", "EXPIRE K 3600", true),
+        ("HSET K a b", "DEL K", false),
+        ("SET K a PX 1", "EXISTS K", false),
+    ];
+    let (mut yaml, mut expected) = (
+        "keys: { name: 'k{i}', count: 9 }\nread_back: true\nphases:\n".to_owned(),
+        Vec::new(),
+    );
+    for (case, (before, after, is_lost)) in cases.into_iter().enumerate() {
+        for (step, (command, keys)) in [(before, 9), ("TOUCH K", 3), (after, 9)]
+            .into_iter()
+            .enumerate()
+        {
+            let command = command.replace(" K", &format!(" {{key}}:{case}"));
+            yaml += &format!(
+                "  - save: {{ name: p{case}_{step}, keys: 0..{keys}, clients: 1, operations: '{command}' }}\n"
+            );
+        }
+        expected.extend(
+            (0..3)
+                .filter(|_| is_lost)
+                .map(|key| format!("k{key}:{case}")),
+        );
+    }
+    let (proxy, place) = (Proxy::start(), Place::with(&yaml));
+    let kept = gate(
+        &place,
+        &format!(
+            "workload.yaml {} --objective errors==0 --out kept",
+            proxy.with(equal)
+        ),
+    );
+    assert_eq!(kept["verdict"], "passed", "{kept:#}");
+    let options = format!(
+        "workload.yaml {} --objective errors==0 --out lost",
+        proxy.with(forgets)
+    );
+    assert_eq!(failed(&place, &options), "read_back.lost");
+    let table = std::fs::read_to_string(place.folder().join("lost/lost_writes.csv")).unwrap();
+    let names = table
+        .lines()
+        .skip(1)
+        .map(|row| row.split(',').nth(3).unwrap());
+    let mut names: Vec<&str> = names
+        .map(|name| &name[name.rfind('k').unwrap()..])
+        .collect();
+    names.sort_unstable();
+    expected.sort();
+    assert_eq!(names, expected);
+}
+
+#[test]
+fn overlapping_writes_pops_deletes_and_ttls_are_no_losses() {
+    let place = Place::with(
+        "
+target: { embedded: { clock: real, maxmemory: 1gb, maxmemory-policy: allkeys-lru } }
+threads: 2
+keys: { count: 60 }
+read_back: true
+phases:
+  - mix: { name: a, keys: 0..20, count: 1500, clients: 4, pipeline: 8, operations: { hset: 60%, hdel: 30%, del: 10% } }
+  - mix: { name: b, keys: 20..40, count: 1500, clients: 4, pipeline: 8, ttl: 5ms, operations: { rpush: 60%, lpop: 39%, pexpire: 1% } }
+  - mix: { name: c, keys: 40..60, count: 1500, clients: 4, pipeline: 8, operations: { sadd: 60%, srem: 20%, spop: 20% } }
+",
+    );
+    let result = gate(
+        &place,
+        "workload.yaml --objective read_back.lost==0 --out new",
+    );
+    assert_eq!(result["verdict"], "passed", "{result:#}");
 }
 
 /// Writes a log and a table with `views` views of `pages` pages. The first view of a page stores it, and each view reads it `reads` times.

@@ -152,8 +152,8 @@ read_back: true
     .expect("a workload without flaws");
     let recording = run(&plan, |_| ()).expect("a recording");
     let record = read_back(&recording);
-    assert_eq!((record.keys, record.kept), (30, 30), "{record:?}");
-    assert_eq!(record.left_out, 10);
+    assert_eq!((record.keys, record.kept), (40, 40), "{record:?}");
+    assert_eq!(record.left_out, 0);
     for phase in phases(&recording) {
         let verified = phase.verified.expect("what is read back is verified");
         assert_eq!((verified.corrupt, verified.foreign), (0, 0));

@@ -9,13 +9,14 @@
 //!
 //! A write without an acknowledgement (after an error reply, a timeout or a lost connection) may be executed at any
 //! later time, so its version is accepted as well. Keys that were deleted, changed by other commands or written with a
-//! TTL are not checked.
+//! TTL are left to the [`Journal`].
 //!
 //! Every worker has its own data, with 8 bytes per key. It is merged at the end of the phase.
 
 use std::collections::BTreeSet;
 use std::ops::Range;
 
+use super::journal::Journal;
 use crate::requests::traffic::value_checksum::STEP_NS;
 
 /// Maximum number of unacknowledged writes that are stored. Keys with further unacknowledged writes are not checked.
@@ -58,6 +59,8 @@ pub struct AckedWrites {
     /// The key and the version of each write without an acknowledgement.
     doubts: BTreeSet<(u64, u32)>,
     acknowledged: u64,
+    /// Present if the workload has writes that versions cannot follow.
+    pub(crate) journal: Option<Journal>,
 }
 
 impl AckedWrites {
@@ -68,6 +71,11 @@ impl AckedWrites {
             entries: vec![Entry::default(); usize::try_from(count).unwrap_or(usize::MAX)],
             ..Self::default()
         }
+    }
+
+    pub(crate) fn with_journal(mut self, is_wanted: bool) -> Self {
+        self.journal = is_wanted.then(Journal::default);
+        self
     }
 
     /// Returns the number of keys for which writes are recorded, including keys without any writes.
@@ -140,6 +148,9 @@ impl AckedWrites {
             mine.merge(*theirs, 0);
         }
         self.acknowledged += other.acknowledged;
+        if let (Some(mine), Some(theirs)) = (&mut self.journal, &other.journal) {
+            mine.merge(theirs, 0);
+        }
         other
             .doubts
             .iter()
@@ -155,8 +166,11 @@ impl AckedWrites {
     }
 
     /// Appends what is known about the writes to the keys in `range` to `out`, for another process. The number of
-    /// acknowledged writes is sent with key 0.
+    /// acknowledged writes and the journal are sent with key 0.
     pub(super) fn encode(&self, range: Range<usize>, out: &mut Vec<u8>) {
+        if let (Some(journal), 0) = (&self.journal, range.start) {
+            journal.encode(out);
+        }
         for entry in self.entries.get(range.clone()).unwrap_or_default() {
             out.extend(entry.floor.to_le_bytes());
             out.extend(entry.heard.to_le_bytes());
@@ -184,6 +198,10 @@ impl AckedWrites {
         bytes: &[u8],
         slack_ns: u64,
     ) {
+        let bytes = match (&mut self.journal, first) {
+            (Some(journal), 0) => journal.merge_encoded(bytes, slack_ns),
+            _ => bytes,
+        };
         let slack = u32::try_from(slack_ns.div_ceil(STEP_NS)).unwrap_or(u32::MAX);
         let (entries, rest) = bytes.split_at_checked(count * 8).unwrap_or_default();
         let entries = entries.chunks_exact(8).filter_map(|entry| {

@@ -126,6 +126,7 @@ pub(super) struct PipelinedConnection {
     verifier: Verifier,
     /// The first bytes of the value that is being received, in which a number is searched.
     text: Vec<u8>,
+    pub(super) text_max: usize,
     kept: Vec<u8>,
 }
 
@@ -139,6 +140,8 @@ pub(super) struct Answer<'a> {
     pub(super) verifier: &'a mut Verifier,
     /// The number in the reply, if the reply is an integer or the text of one.
     pub(super) number: Option<u64>,
+    /// The digits of a number, or the first `text_max` bytes of a string.
+    pub(super) text: &'a [u8],
 }
 
 impl PipelinedConnection {
@@ -148,6 +151,7 @@ impl PipelinedConnection {
             scanner: Scanner::default(),
             verifier: Verifier::default(),
             text: Vec::new(),
+            text_max: DIGITS_MAX,
             kept: Vec::new(),
         })
     }
@@ -189,6 +193,7 @@ impl PipelinedConnection {
             scanner,
             verifier,
             text,
+            text_max,
             kept,
             ..
         } = self;
@@ -197,20 +202,23 @@ impl PipelinedConnection {
             let rest = kept.get(used..).unwrap_or_default();
             let mut see = |piece: &[u8]| {
                 verifier.push(piece);
-                let free = DIGITS_MAX.saturating_sub(text.len());
+                let free = text_max.saturating_sub(text.len());
                 text.extend_from_slice(piece.get(..free).unwrap_or(piece));
             };
             match scanner.next_with_contents(rest, &mut see)? {
                 Step::Reply(length, reply) => {
                     let error = scanner.error();
-                    // An integer reply is never split, because the scanner reads its line as a whole.
-                    let integer = rest.get(..length).and_then(|line| line.strip_prefix(b":"));
-                    let number = integer.unwrap_or(text);
-                    let number = std::str::from_utf8(number).ok();
+                    // A number is never split, because the scanner reads its line as a whole.
+                    let content = match rest.get(..length) {
+                        Some([b':' | b',', digits @ ..]) if text.is_empty() => digits,
+                        _ => text.as_slice(),
+                    };
+                    let number = std::str::from_utf8(content).ok();
                     take(Answer {
                         reply,
                         error,
                         verifier,
+                        text: content,
                         number: number.and_then(|text| text.trim_end().parse().ok()),
                     })?;
                     *verifier = Verifier::default();

@@ -11,6 +11,7 @@ use super::cluster::ClusterConnection;
 use super::connect::open_connection;
 use super::engine::{OpenRequests, Purpose};
 use super::error::LoadError;
+use super::journal::Request;
 use super::pubsub::Publication;
 use super::resp::scan::Scanner;
 use super::server_address::Access;
@@ -46,6 +47,8 @@ pub(super) struct Connection {
     pub(super) asked: VecDeque<u8>,
     /// For each pending request, why it was sent. Empty unless the phase replays a log of commands.
     pub(super) purposes: VecDeque<Purpose>,
+    /// The pending writes, if the run keeps a journal.
+    pub(super) writes: VecDeque<Request>,
     /// The state of transactions and other sequences of commands; `None` if the phase has none.
     pub(super) open: Option<Box<OpenRequests>>,
     /// Tells the connections of a worker apart once they have sent a command of a log; 0 before.
@@ -76,6 +79,7 @@ impl Connection {
             further_keys: VecDeque::new(),
             asked: VecDeque::new(),
             purposes: VecDeque::new(),
+            writes: VecDeque::new(),
             open: None,
             number: 0,
             publication: Publication::default(),

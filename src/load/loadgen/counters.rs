@@ -95,6 +95,8 @@ pub(crate) struct Totals {
     /// Number of replies to EXEC, and of those among them that report a change of a watched key.
     pub(crate) transactions: u64,
     pub(crate) aborts: u64,
+    /// The longest time between two turns of the timers of a worker.
+    pub(crate) stall_ns: Option<u64>,
     /// `None` if the requests were not sent by the load generator's connections.
     pub(crate) sockets: Option<SocketCounts>,
 }
@@ -105,6 +107,7 @@ impl Totals {
         self.value_bytes.misses += other.value_bytes.misses;
         self.transactions += other.transactions;
         self.aborts += other.aborts;
+        self.stall_ns = self.stall_ns.max(other.stall_ns);
         if let Some(theirs) = other.sockets {
             self.sockets.get_or_insert_default().add(theirs);
         }

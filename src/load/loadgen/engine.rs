@@ -15,6 +15,7 @@ use super::acked_writes;
 use super::connection::{Connection, Sent};
 use super::counters::WorkerCounters;
 use super::error::LoadError;
+use super::journal::{Outcome, Recorder};
 use super::key_history::KeyHistory;
 use super::lookups::{Answer, Found, integer};
 use super::pubsub::publisher::Publisher;
@@ -43,6 +44,8 @@ pub(super) struct Engine {
     pub(super) time: Option<TimeTeller>,
     pub(super) tally: WorkerCounters,
     pub(super) known: KeyHistory,
+    /// Present if `known` has a journal.
+    pub(super) recorder: Option<Box<Recorder>>,
     /// Maximum number of requests in flight per connection.
     pub(super) pipeline: usize,
     /// Whether the checksums of received values are verified.
@@ -320,6 +323,11 @@ impl Engine {
         if self.known.acked_writes.is_none() {
             return;
         }
+        if let (Some(recorder), Some(journal)) = (&self.recorder, self.known.journal()) {
+            for request in &connection.writes {
+                recorder.enter(request, None, journal);
+            }
+        }
         let mut further_keys = connection.further_keys.iter().copied();
         for sent in &connection.pending {
             let Some(rule) = self.rule(sent.operation) else {
@@ -392,10 +400,16 @@ impl Engine {
                 None => 0,
             },
         };
-        let source = &mut self.source;
+        let (source, start) = (&mut self.source, out.len());
         source
             .encoder
             .append(sent.operation, keys, &mut source.numbers, out);
+        if let Some(recorder) = &mut self.recorder {
+            // Redirections can change the order of requests that are no sequence.
+            let in_order = self.wanted.is_some();
+            let bytes = out.get_mut(start..).unwrap_or_default();
+            recorder.send((sent, others), bytes, &mut connection.writes, in_order);
+        }
         self.note(connection, sent);
     }
 
@@ -457,6 +471,9 @@ impl Engine {
         if rule.inserts {
             self.source.settle(sent.key);
         }
+        if self.recorder.is_some() {
+            self.enter_write(connection, sent, Some((reply, line)), now_ns);
+        }
         if self.verifies {
             let seal = connection.verifier.finish(sent.key);
             if rule.reads_value && reply == Reply::Value {
@@ -491,6 +508,36 @@ impl Engine {
                 None => rule.is_absent(reply),
             };
             self.learn_many(connection, rule, (sent, absent), now_ns, out);
+        }
+    }
+
+    /// Enters the oldest request into the journal, if it is a write. Without an `answer`, its transaction was aborted.
+    #[inline(never)]
+    fn enter_write(
+        &mut self,
+        connection: &mut Connection,
+        sent: Sent,
+        answer: Option<(Reply, &[u8])>,
+        now_ns: u64,
+    ) {
+        if connection
+            .writes
+            .front()
+            .is_some_and(|one| one.operation == sent.operation)
+            && let Some(request) = connection.writes.pop_front()
+            && let (Some(recorder), Some(journal)) = (&mut self.recorder, self.known.journal())
+        {
+            if let Some((reply, line)) = answer {
+                let (integer, elements) = (integer(line), connection.scanner.tally().0);
+                let outcome = (reply != Reply::Error).then_some(Outcome {
+                    reply,
+                    integer,
+                    elements,
+                    now_ns,
+                });
+                recorder.enter(&request, outcome, journal);
+            }
+            recorder.recycle(request);
         }
     }
 

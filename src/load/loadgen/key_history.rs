@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use super::acked_writes::{AckedWrites, ExpectedValue};
 use super::applied_writes::AppliedWrites;
+use super::journal::Journal;
 use crate::model::plan::CountingKey;
 use crate::verdicts::survival::last_access::AccessTimes;
 
@@ -25,7 +26,10 @@ impl KeyHistory {
     pub fn empty_like(&self, count: u64) -> Self {
         Self {
             accesses: self.accesses.as_ref().map(|_| AccessTimes::new(count)),
-            acked_writes: self.acked_writes.as_ref().map(|_| AckedWrites::new(count)),
+            acked_writes: self
+                .acked_writes
+                .as_ref()
+                .map(|own| AckedWrites::new(count).with_journal(own.journal.is_some())),
             applied_writes: self
                 .applied_writes
                 .as_ref()
@@ -89,6 +93,16 @@ impl KeyHistory {
         if let (Some(mine), Some(theirs)) = (&mut self.applied_writes, &other.applied_writes) {
             mine.merge(theirs);
         }
+    }
+
+    pub(super) fn begin_phase(&mut self, phase: u64) {
+        if let Some(applied_writes) = &mut self.applied_writes {
+            applied_writes.begin_phase(phase);
+        }
+    }
+
+    pub(crate) fn journal(&mut self) -> Option<&mut Journal> {
+        self.acked_writes.as_mut()?.journal.as_mut()
     }
 
     /// Excludes a key from all checks after the run, because its value is unknown.

@@ -17,6 +17,7 @@ mod engine;
 mod error;
 mod interleaved;
 mod job;
+pub(crate) mod journal;
 mod key_history;
 pub(crate) mod latency_buckets;
 mod lookups;
@@ -63,6 +64,7 @@ pub use replay::TraceReplay;
 pub use server_address::Access;
 pub use share::{Share, SubscriberShare};
 pub use stop_flag::StopFlag;
+pub(crate) use verify_writes::{Held, read_cells};
 pub use verify_writes::{StoredValue, read_back};
 pub use virtual_clock::VirtualTime;
 

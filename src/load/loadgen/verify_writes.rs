@@ -1,4 +1,4 @@
-//! Reads the values of keys after a run and returns their versions, so that lost writes are found.
+//! Reads the values of keys after a run and returns their versions or contents, so that lost writes are found.
 
 use std::time::{Duration, Instant};
 
@@ -7,10 +7,11 @@ use tokio::time::{sleep, timeout};
 
 use super::bulk::{Answer, PipelinedConnection, WINDOW};
 use super::error::LoadError;
+use super::journal::Content;
 use super::resp::scan::Reply;
 use super::server_address::Access;
 use super::stop_flag::StopFlag;
-use crate::requests::phase::encode::Encoder;
+use crate::requests::phase::encode::{Encoder, append_command};
 use crate::requests::traffic;
 use crate::requests::traffic::value_checksum::ChecksumResult;
 
@@ -46,60 +47,96 @@ pub fn read_back(
     (limit, patience): (Duration, Duration),
     interrupt: &StopFlag,
 ) -> Result<Vec<StoredValue>, LoadError> {
+    let mut draws = traffic::Stream::new(0, 0, 0, 0);
+    let append = |key: &u64, out: &mut Vec<u8>| encoder.append_of(*key, &mut draws, out);
+    let take = |key: &u64, mut answer: Answer<'_>| {
+        Some(what_is_found(*key, &mut answer)).filter(|one| *one != StoredValue::Unread)
+    };
+    let found = ask_all(access, keys, (append, take), (limit, patience), interrupt)?.into_iter();
+    Ok(found
+        .map(|one| one.unwrap_or(StoredValue::Unread))
+        .collect())
+}
+
+/// What the server returned for a cell of a key.
+#[derive(Debug, Clone, Copy, PartialEq)]
+pub(crate) enum Held {
+    Content(Content),
+    OtherType,
+    /// The server is up, but lacks or forbids the command.
+    Refused,
+}
+
+/// Like [`read_back`], for commands with these words. Returns each answer with its time, or none if all attempts failed.
+pub(crate) fn read_cells(
+    access: &Access,
+    commands: &[Vec<&[u8]>],
+    waits: (Duration, Duration),
+    interrupt: &StopFlag,
+) -> Result<Vec<Option<(Held, Instant)>>, LoadError> {
+    let append = |words: &Vec<&[u8]>, out: &mut Vec<u8>| append_command(words, out);
+    let take = |_: &Vec<&[u8]>, answer: Answer<'_>| {
+        let held = match (
+            answer.reply,
+            answer.error.split(|byte| *byte == b' ').next(),
+        ) {
+            (Reply::Value, _) => Held::Content(Content::of(answer.text)),
+            (Reply::Nil | Reply::Zero, _) => Held::Content(Content::Absent),
+            (Reply::Error, Some(b"WRONGTYPE")) => Held::OtherType,
+            (Reply::Error, Some(b"ERR" | b"NOPERM")) => Held::Refused,
+            (Reply::Error, _) => return None,
+        };
+        Some((held, Instant::now()))
+    };
+    ask_all(access, commands, (append, take), waits, interrupt)
+}
+
+/// Asks again while `take` has no result for an answer.
+fn ask_all<Q, T>(
+    access: &Access,
+    questions: &[Q],
+    (mut append, take): (
+        impl FnMut(&Q, &mut Vec<u8>),
+        impl Fn(&Q, Answer<'_>) -> Option<T>,
+    ),
+    (limit, patience): (Duration, Duration),
+    interrupt: &StopFlag,
+) -> Result<Vec<Option<T>>, LoadError> {
     let runtime = Builder::new_current_thread().enable_all().build()?;
     runtime.block_on(async {
-        let mut reader = Reader {
-            pipe: PipelinedConnection::open(access).await?,
-            encoder,
-            limit,
-            interrupt,
-        };
-        let (mut found, mut until) = (Vec::with_capacity(keys.len()), None);
-        for window in keys.chunks(WINDOW as usize) {
-            let mut answers = reader.ask(window).await?;
-            while answers.contains(&StoredValue::Unread) {
-                let until = *until.get_or_insert_with(|| Instant::now() + patience);
-                if Instant::now() >= until {
+        let mut pipe = PipelinedConnection::open(access).await?;
+        pipe.text_max = crate::model::limits::VALUE_BYTES as usize;
+        let (mut found, mut until) = (Vec::with_capacity(questions.len()), None);
+        for window in questions.chunks(WINDOW as usize) {
+            let mut requests = Vec::new();
+            window.iter().for_each(|one| append(one, &mut requests));
+            loop {
+                if interrupt.is_stopped() {
+                    return Err(LoadError::Cancelled);
+                }
+                let (mut answers, mut asked) = (Vec::new(), window.iter());
+                let mut keep = |answer: Answer<'_>| {
+                    answers.push(take(
+                        asked.next().ok_or(LoadError::UnexpectedReply)?,
+                        answer,
+                    ));
+                    Ok(())
+                };
+                let exchange = pipe.exchange(&requests, window.len() as u64, &mut keep);
+                timeout(limit, exchange)
+                    .await
+                    .map_err(|_| LoadError::Timeout(limit))??;
+                if answers.iter().all(Option::is_some)
+                    || *until.get_or_insert_with(|| Instant::now() + patience) <= Instant::now()
+                {
+                    found.append(&mut answers);
                     break;
                 }
                 sleep(PAUSE).await;
-                answers = reader.ask(window).await?;
             }
-            found.append(&mut answers);
         }
         Ok(found)
     })
-}
-
-struct Reader<'a> {
-    pipe: PipelinedConnection,
-    encoder: &'a Encoder,
-    limit: Duration,
-    interrupt: &'a StopFlag,
-}
-
-impl Reader<'_> {
-    /// Sends the read requests for `keys` at once, and returns what the server has stored for each key.
-    async fn ask(&mut self, keys: &[u64]) -> Result<Vec<StoredValue>, LoadError> {
-        if self.interrupt.is_stopped() {
-            return Err(LoadError::Cancelled);
-        }
-        let (mut requests, mut draws) = (Vec::new(), traffic::Stream::new(0, 0, 0, 0));
-        for key in keys {
-            self.encoder.append_of(*key, &mut draws, &mut requests);
-        }
-        let (mut found, mut asked) = (Vec::with_capacity(keys.len()), keys.iter());
-        let mut take = |mut answer: Answer<'_>| {
-            let key = asked.next().ok_or(LoadError::UnexpectedReply)?;
-            found.push(what_is_found(*key, &mut answer));
-            Ok(())
-        };
-        let exchange = self.pipe.exchange(&requests, keys.len() as u64, &mut take);
-        timeout(self.limit, exchange)
-            .await
-            .map_err(|_| LoadError::Timeout(self.limit))??;
-        Ok(found)
-    }
 }
 
 fn what_is_found(key: u64, answer: &mut Answer<'_>) -> StoredValue {

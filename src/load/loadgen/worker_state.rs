@@ -11,6 +11,7 @@ use super::cpu_time::ThreadUsage;
 use super::engine::{Engine, LogInFlight, Sequences};
 use super::error::LoadError;
 use super::job::{Job, Limits};
+use super::journal::Recorder;
 use super::key_history::KeyHistory;
 use super::progress::PhaseProgress;
 use super::pubsub::publisher::Publisher;
@@ -27,6 +28,7 @@ const INPUT_BYTES: usize = 256 * 1024;
 pub(super) struct State {
     origin: Instant,
     began_ns: u64,
+    turned_ns: u64,
     /// The connections to the server. An element is `None` while a lost connection is being re-established.
     connections: Vec<Option<Connection>>,
     pub(super) engine: Engine,
@@ -65,9 +67,7 @@ impl State {
         began_ns: u64,
         number: u64,
     ) -> Result<Self, LoadError> {
-        if let Some(applied_writes) = &mut known.applied_writes {
-            applied_writes.begin_phase(job.traffic.phase);
-        }
+        known.begin_phase(job.traffic.phase);
         let schedule = job.schedule(began_ns, number);
         let operations = &job.traffic.load.operations;
         let mut tally = WorkerCounters::new(operations, schedule.is_open_loop(), began_ns)
@@ -89,6 +89,7 @@ impl State {
             schedule,
             time: job.time_teller(),
             tally,
+            recorder: known.journal().map(|_| Recorder::new(job)),
             known,
             pipeline: job.traffic.load.pipeline.max(1) as usize,
             verifies,
@@ -111,6 +112,7 @@ impl State {
         Ok(Self {
             origin: job.origin,
             began_ns,
+            turned_ns: began_ns,
             connections: connections.into_iter().map(Some).collect(),
             engine,
             input: vec![0; INPUT_BYTES],
@@ -158,7 +160,7 @@ impl State {
     }
 
     pub(super) fn advance(&mut self) -> PhaseProgress {
-        let now_ns = self.now();
+        let now_ns = self.note_turn();
         let engine = &mut self.engine;
         let (taken, owed) = (engine.schedule.taken(), engine.schedule.owed(now_ns));
         PhaseProgress {
@@ -169,6 +171,15 @@ impl State {
             owed,
             ..engine.tally.so_far()
         }
+    }
+
+    /// Returns the time. No wait for a core can have been longer than the time between two calls.
+    fn note_turn(&mut self) -> u64 {
+        let now_ns = self.now();
+        let since_ns = now_ns.saturating_sub(std::mem::replace(&mut self.turned_ns, now_ns));
+        let totals = &mut self.engine.tally.totals;
+        totals.stall_ns = totals.stall_ns.max(Some(since_ns));
+        now_ns
     }
 
     /// Returns the number of connections, including lost ones.
@@ -384,7 +395,7 @@ impl State {
 
     /// Records the latencies of requests that got no reply or were never sent, and returns the results of the phase.
     pub(super) fn finish(&mut self) -> Result<WorkerResult, LoadError> {
-        let now_ns = self.now();
+        let now_ns = self.note_turn();
         for connection in self.connections.iter().flatten() {
             self.engine.mark_uncertain(connection);
         }

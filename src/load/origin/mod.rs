@@ -142,6 +142,10 @@ impl Origin {
         self.calibration.warning()
     }
 
+    pub(crate) fn has_rows(&self) -> bool {
+        self.calibration.has_rows
+    }
+
     /// Opens the connections of one application server.
     pub fn pool(&self) -> Result<Pool, OriginError> {
         Pool::open(&self.source, self.connections)

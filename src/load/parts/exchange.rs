@@ -15,8 +15,8 @@ use crate::model::recording::warning::Warning;
 
 /// Number of keys whose accesses are sent at once. A block takes up to 55 MB before compression.
 const BLOCK_KEYS: usize = 1 << 16;
-/// Maximum size in bytes of a block after decompression.
-const BLOCK_BYTES: usize = 64 << 20;
+/// Maximum size in bytes of a block after decompression. The first one can have a journal of writes too.
+const BLOCK_BYTES: usize = 512 << 20;
 /// Maximum size in bytes of the results of a part after decompression.
 const RESULTS_BYTES: usize = 512 << 20;
 /// The compression level of zstd. Higher levels save little here.

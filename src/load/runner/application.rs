@@ -10,6 +10,7 @@ use crate::load::loadgen::{Access, LoadError, PhaseProgress, PhaseResult};
 use crate::load::origin::Origin;
 use crate::load::targets::{ClusterControl, Control, ServerSwitch, Wait};
 use crate::model::plan::{self, ApplicationAction, ClusterAction, ClusterNode, Load};
+use crate::model::recording::warning::Kind;
 
 /// The node of a distributed cache that events stop.
 const FIRST: ClusterNode = ClusterNode::Master(1);
@@ -31,7 +32,12 @@ impl Run<'_> {
         );
         match origin {
             Ok(origin) => {
-                self.warn(origin.warning());
+                let kind = if origin.has_rows() {
+                    Kind::Other
+                } else {
+                    Kind::EmptyDatabase
+                };
+                self.warn(kind.of(origin.warning()));
                 self.observer.on(Event::DatabaseReady {
                     name: &origin.describe(),
                     page_s: origin.measured_page_time().as_secs_f64(),

@@ -297,7 +297,11 @@ impl<'a> Run<'a> {
         let reservation = reservation.map_err(|error| self.stop(error))?;
         self.warn(reservation.remarks.iter().map(|text| Warning::remark(text)));
         self.with_each_plan(|run| {
-            run.warn(workload::warnings(run.plan));
+            run.warn(
+                workload::warnings(run.plan)
+                    .into_iter()
+                    .map(warnings::of_plan),
+            );
             run.set_memory_limit()
         })?;
         self.start_origin()?;

@@ -106,9 +106,10 @@ fn about_idle_pages(starts: &[Start]) -> Option<Warning> {
             ),
         ));
     }
-    let warning = Warning::from(format!(
-        "{lack}, so it kept fewer keys than a new server would. {CURE}"
-    ));
+    let warning = Warning::new(
+        Kind::IdlePages,
+        format!("{lack}, so it kept fewer keys than a new server would. {CURE}"),
+    );
     Some(warning.spoiling(&[FigureKind::Keys]))
 }
 

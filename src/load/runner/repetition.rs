@@ -196,7 +196,10 @@ impl Run<'_> {
         let count = self.plan.keys.count;
         let known = KeyHistory {
             accesses: self.plan.survival.probe.then(|| AccessTimes::new(count)),
-            acked_writes: self.plan.read_back.then(|| AckedWrites::new(count)),
+            acked_writes: self.plan.read_back.then(|| {
+                AckedWrites::new(count)
+                    .with_journal(self.plan.operations().any(|one| one.needs_journal()))
+            }),
             applied_writes: counts_applied_writes(self.plan).then(|| AppliedWrites::new(count)),
         };
         let map = server.access().cluster.clone();

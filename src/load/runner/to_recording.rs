@@ -142,6 +142,7 @@ pub(super) fn phase(
 }
 
 fn add_totals(record: &mut PhaseRecord, totals: &Totals, load: &Load) {
+    record.client_stall_ns = totals.stall_ns;
     let (count, aborts) = (totals.transactions, totals.aborts);
     record.transactions = load
         .has_transactions()

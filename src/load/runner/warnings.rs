@@ -14,6 +14,13 @@ use crate::model::recording::warning::{EVERYTHING, Kind, Warning};
 use crate::model::stats::format;
 use crate::support::words::counted;
 
+pub(super) fn of_plan(text: String) -> Warning {
+    match text.starts_with(Plan::NO_READ_BACK) {
+        true => Warning::new(Kind::WritesNotChecked, text),
+        false => text.into(),
+    }
+}
+
 /// Warns that the server's counters in INFO were reset during the run.
 pub(super) fn counters_reset() -> String {
     "the server's counters started again at 0 during the run, so the numbers of evicted and expired keys are too \
@@ -35,9 +42,9 @@ pub(super) fn untimed(load: &Load, nominal_rate: Option<f64>) -> Option<String> 
 }
 
 /// Warns about a trace with TTLs that was replayed faster than recorded on a server with a real clock.
-pub(super) fn unscaled(load: &Load) -> Option<String> {
+pub(super) fn unscaled(load: &Load) -> Option<Warning> {
     let recorded = load.recorded.as_ref()?;
-    recorded.format.has_times().then(|| {
+    let text = recorded.format.has_times().then(|| {
         format!(
             "the trace {} was replayed as fast as possible, but keys expired in real time. Keys that had expired in the recorded \
              traffic may still have been there, so the hit ratio may be too high. In the replay phase, write `speed: as_recorded`, \
@@ -45,7 +52,8 @@ pub(super) fn unscaled(load: &Load) -> Option<String> {
              clock: virtual }} }}`",
             recorded.name()
         )
-    })
+    });
+    Kind::UnscaledTtls.of(text)
 }
 
 /// Share of the time for which a thread of the load generator may be busy. Above this share, the thread limits the

@@ -1,10 +1,10 @@
 //! Looks up at the end of a run which of its keys still exist. In a cluster, some nodes may be down at that time.
 
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use super::memcached::extstore::remove_dead_keys;
 use super::{Control, Kind, RunningTarget, TargetError};
-use crate::load::loadgen::{Access, LoadError, StopFlag, StoredValue, read_back};
+use crate::load::loadgen::{Access, Held, LoadError, StopFlag, StoredValue, read_back, read_cells};
 use crate::model::plan::Operation;
 use crate::requests::phase::encode::Encoder;
 
@@ -71,17 +71,39 @@ impl RunningTarget {
         interrupt: &StopFlag,
     ) -> Result<Vec<StoredValue>, LoadError> {
         let encoder = Encoder::without_values(&self.keys, operation);
-        let ask = |keys: &[u64], patience| {
-            let waits = (self.limits.reply, patience);
-            read_back(&self.access, &encoder, keys, waits, interrupt)
-        };
-        let mut found = ask(keys, self.limits.unreachable)?;
-        let is_unread = |(_, found): &(&u64, &mut StoredValue)| **found == StoredValue::Unread;
-        let unread = keys.iter().zip(&mut found).filter(is_unread);
-        let (keys, places): (Vec<u64>, Vec<&mut StoredValue>) = unread.unzip();
+        let ask = |keys: &[u64], waits| read_back(&self.access, &encoder, keys, waits, interrupt);
+        self.ask_patiently(keys, ask, &StoredValue::Unread)
+    }
+
+    /// Like [`Self::read_back`], for commands with these words.
+    pub(crate) fn read_cells(
+        &self,
+        commands: &[Vec<&[u8]>],
+        interrupt: &StopFlag,
+    ) -> Result<Vec<Option<(Held, Instant)>>, LoadError> {
+        self.ask_patiently(
+            commands,
+            |commands, waits| read_cells(&self.access, commands, waits, interrupt),
+            &None,
+        )
+    }
+
+    fn ask_patiently<Q: Clone, T: PartialEq>(
+        &self,
+        keys: &[Q],
+        ask: impl Fn(&[Q], (Duration, Duration)) -> Result<Vec<T>, LoadError>,
+        unread: &T,
+    ) -> Result<Vec<T>, LoadError> {
+        let mut found = ask(keys, (self.limits.reply, self.limits.unreachable))?;
+        let open = keys
+            .iter()
+            .zip(&mut found)
+            .filter(|(_, found)| **found == *unread);
+        let (keys, places): (Vec<Q>, Vec<&mut T>) =
+            open.map(|(key, place)| (key.clone(), place)).unzip();
         if !keys.is_empty() && matches!(self.kind, Kind::Cluster(_)) {
             self.allow_reads_when_down();
-            let again = ask(&keys, Duration::ZERO)?;
+            let again = ask(&keys, (self.limits.reply, Duration::ZERO))?;
             places
                 .into_iter()
                 .zip(again)

@@ -6,6 +6,7 @@
 use serde::Deserialize;
 use serde::de::value::{Error, StrDeserializer};
 
+use super::key_type::KeyType;
 use super::{Command, Flag};
 use crate::model::command_table::command_keys::{KnownArgument, known_arguments};
 use crate::model::plan::{Effect, Operation};
@@ -69,18 +70,6 @@ enum LookedUp {
 pub(crate) enum NoField {
     Nil,
     Zero,
-}
-
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Deserialize)]
-#[serde(rename_all = "snake_case")]
-pub(crate) enum KeyType {
-    String,
-    Hash,
-    List,
-    Set,
-    SortedSet,
-    Stream,
-    HyperLogLog,
 }
 
 impl Lookup {

@@ -34,6 +34,8 @@ mod value_options;
 use std::ops::Range;
 use std::time::Duration;
 
+use crate::model::command_table::Write;
+
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
@@ -83,6 +85,9 @@ pub(crate) use time_notation::TimeNotation;
 pub(crate) use value_options::{NewEachWrite, Split, ValueFile, ValueOptions};
 
 impl Plan {
+    /// Begins the warning of a plan with events whose writes cannot be read back. Stored plans have only its sentence.
+    pub(crate) const NO_READ_BACK: &str = "the run does not look for lost writes";
+
     pub(crate) fn has_given_rate(&self) -> bool {
         self.rate_source != RateSource::Assumed
     }
@@ -104,12 +109,15 @@ impl Plan {
         self.answer.iter().map(|(_, metric)| *metric)
     }
 
-    /// Returns the commands of the workload whose effects are not read back, such as `HSET`.
-    pub(crate) fn commands_not_read_back(&self) -> Vec<String> {
-        let unchecked = self.operations().filter(|one| {
-            one.may_change_data() && !one.keeps_value() && one.counting_key().is_none()
-        });
+    /// Returns the commands of the workload whose effects are not read back, such as `EVAL`. Runs of earlier releases had no journal.
+    pub(crate) fn commands_not_read_back(&self, has_journal: bool) -> Vec<String> {
+        let is_followed = |one: &Operation| {
+            !matches!(one.write(), None | Some((_, Write::Alter | Write::Groups)))
+        };
+        let unchecked = (self.operations())
+            .filter(|one| one.needs_journal() && !(has_journal && is_followed(one)));
         let name = |one: &Operation| match one.command().to_uppercase().as_str() {
+            "SET" if has_journal => "SET with a date".to_owned(),
             "SET" => "SET with a TTL, options or other values".to_owned(),
             name => name.to_owned(),
         };

@@ -5,7 +5,7 @@ use std::ops::Range;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use crate::model::command_table::{Command, Flag, Growth};
+use crate::model::command_table::{Command, Flag, Growth, Write, command_keys};
 
 /// A command that a phase sends, and its share of the requests.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
@@ -352,6 +352,34 @@ impl Operation {
             |command: &Command| command.has(Flag::Write) || command.has(Flag::Scripting);
         matches!(self.effect, Effect::Write | Effect::Alter | Effect::Delete)
             || Command::named(self.command()).is_none_or(may_write)
+    }
+
+    /// Like [`Self::may_change_data`], but trusts a workload which says that its script only reads.
+    pub(crate) fn is_write(&self) -> bool {
+        (self.may_change_data() || self.write().is_some()) && !self.only_reads()
+    }
+
+    /// What the command leaves in its keys, if that is known. A date is a time on the clock of the server, which is not.
+    pub(crate) fn write(&self) -> Option<(&'static Command, Write)> {
+        let command = Command::find(&command_keys::known_arguments(&self.words))?;
+        Some((command, command.write?)).filter(|_| !self.expires_at_a_date())
+    }
+
+    /// The places of the keys among the words of a request; none if the command is unknown or names no keys.
+    pub(crate) fn key_indices(&self) -> Option<Vec<usize>> {
+        let arguments = command_keys::known_arguments(&self.words);
+        let keys = Command::find(&arguments)?.keys(&arguments).ok();
+        keys.filter(|keys| !keys.is_empty())
+    }
+
+    /// Whether the command can delete keys that it does not name, as FLUSHDB and a script without keys can.
+    pub(crate) fn may_delete_any_key(&self) -> bool {
+        self.is_write() && Command::named(self.command()).is_some() && self.key_indices().is_none()
+    }
+
+    /// Whether a version or a count for each key is too little to find out whether this write was lost.
+    pub(crate) fn needs_journal(&self) -> bool {
+        self.is_write() && !self.keeps_value() && self.counting_key().is_none()
     }
 
     /// `None` for a command that only overwrites, as SET and HSET do.

@@ -121,7 +121,7 @@ impl Plan {
     pub(crate) fn workload(&self) -> Map<String, Value> {
         #[rustfmt::skip]
         let Self {
-            timeouts, threads, application, capacity, keys, values, settle, phases, events, read_back, survival,
+            timeouts, threads, application, capacity, keys, values, settle, phases, events, survival,
             key_traffic, existing_keys, value_options, unknown_settings,
             // Differences in these are of other kinds, and each variant is compared by its own plan.
             seed: _, client: _, target: _, servers: _, is_on_replica: _, directives: _, nominal_rate: _, rate_source: _,
@@ -130,7 +130,7 @@ impl Plan {
             scaling: _, chosen_prefix: _, found_keys: _, has_traces_with_replies: _,
             // These change no request of a phase.
             name: _, question: _, answer: _, expect: _, repeat: _, capacity_tolerance: _, allows_evict: _, allows_overwrite: _,
-            clean_up: _, key_statistics: _, survival_csv: _, ignored_settings: _, warnings: _,
+            clean_up: _, key_statistics: _, survival_csv: _, ignored_settings: _, warnings: _, read_back: _,
         } = self;
         let mut value_options = value_options.clone();
         // The hash of a file stands for it, wherever it is.
@@ -156,7 +156,6 @@ impl Plan {
             ("settle", json!(settle)),
             ("phases", phases.iter().map(Phase::workload).collect()),
             ("events", json!((!events.is_empty()).then_some(events))),
-            ("read_back", json!(read_back)),
             ("survival", json!(survival)),
             ("classes", json!(classes)),
             (

@@ -103,6 +103,7 @@ pub(crate) fn zipf_read() -> Recording {
         samples,
         survival: None,
         read_back: None,
+        journal: None,
     };
     let variants = vec![VariantRecord {
         label: "run".to_owned(),
@@ -587,6 +588,7 @@ fn flood_repetition(dice: &mut Dice, label: &str, fate: Fate, number: u64) -> Re
         samples,
         survival,
         read_back: None,
+        journal: None,
     }
 }
 

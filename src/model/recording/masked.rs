@@ -66,7 +66,7 @@ fn messages_of_repetition(repetition: &mut Repetition) -> impl Iterator<Item = &
     #[rustfmt::skip]
     let Repetition {
         phases, events,
-        started_s: _, maxmemory_bytes: _, capacity_keys: _, timeline: _, cluster: _, samples: _, survival: _, read_back: _,
+        started_s: _, maxmemory_bytes: _, capacity_keys: _, timeline: _, cluster: _, samples: _, survival: _, read_back: _, journal: _,
     } = repetition;
     let failures = events.iter_mut().filter_map(|event| event.failure.as_mut());
     failures.chain(phases.iter_mut().filter_map(message_of_phase))
@@ -80,7 +80,7 @@ fn message_of_phase(phase: &mut PhaseRecord) -> Option<&mut String> {
         errors: _, due: _, in_flight: _, hits: _, misses: _, reads_by_space: _, bytes: _, value_bytes: _, transactions: _, search: _,
         missing_fields: _, left_out: _, moved_keys: _, replica_lag: _, verified: _, fan_out: _, application: _, applied: _,
         offered_rate: _, throughput: _, latency: _, service_time: _, lateness: _, queued: _, client_threads: _, client_cpu_s: _,
-        client_spin_s: _, client_delayed_s: _, reconnects: _, cluster: _, server_cpu_s: _, drawn: _,
+        client_spin_s: _, client_delayed_s: _, client_stall_ns: _, reconnects: _, cluster: _, server_cpu_s: _, drawn: _,
     } = phase;
     unspecific_error.as_mut()
 }

@@ -5,6 +5,7 @@
 
 pub(crate) mod application;
 pub(crate) mod counts;
+pub(crate) mod delay;
 #[cfg(test)]
 pub(crate) mod fixture;
 mod flood;

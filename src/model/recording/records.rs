@@ -213,6 +213,37 @@ pub(crate) struct Repetition {
     /// requested.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) read_back: Option<ReadBackRecord>,
+    /// Present if `read_back` also covers other writes than plain SET and MSET.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) journal: Option<JournalRecord>,
+}
+
+/// More about the keys in `read_back` that were checked against a journal of their writes, such as hashes and keys with a TTL.
+#[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
+pub(crate) struct JournalRecord {
+    /// Number of missing keys whose TTL had run out. They are not among the checked keys.
+    pub(crate) expired: u64,
+    /// Whether only some keys were checked, because there were too many writes or a part of the run is missing.
+    pub(crate) is_partial: bool,
+    /// The keys that have lost a write, in the order of their rows.
+    pub(crate) lost: Vec<LostKey>,
+}
+
+/// A key that is missing, or whose content does not follow from its acknowledged writes.
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
+pub(crate) struct LostKey {
+    /// Its index in the columns of `losses`, which have the time of its last acknowledged write.
+    pub(crate) row: usize,
+    /// Its name, which a command template may have made.
+    pub(crate) name: String,
+}
+
+impl Recording {
+    pub(crate) fn commands_not_read_back(&self) -> Vec<String> {
+        let mut repetitions = self.variants.iter().flat_map(|one| &one.repetitions);
+        self.plan
+            .commands_not_read_back(repetitions.any(|one| one.journal.is_some()))
+    }
 }
 
 impl Repetition {
@@ -268,7 +299,8 @@ impl Repetition {
     pub(crate) fn lost_writes(&self) -> Option<u64> {
         let found = self.read_back.as_ref()?;
         let counted = self.phases.iter().filter_map(|phase| phase.applied);
-        (found.keys > 0 || counted.clone().next().is_some()).then_some(())?;
+        (found.keys > 0 || self.journal.is_some() || counted.clone().next().is_some())
+            .then_some(())?;
         // A key whose value could not be read after the run counts as lost.
         let lost = found.lost.saturating_add(found.unread);
         let increments = counted.map(|applied| applied.lost);
@@ -444,6 +476,10 @@ pub(crate) struct PhaseRecord {
     /// unknown.
     #[serde(default)]
     pub(crate) client_delayed_s: f64,
+    /// An upper bound in nanoseconds for a single one of these waits: the longest time between two ticks of a timer with a period
+    /// of 100 ms; absent if unknown.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) client_stall_ns: Option<u64>,
     /// Number of lost connections that were established again. Their unanswered requests are included in `errors`.
     #[serde(default)]
     pub(crate) reconnects: u64,
@@ -927,8 +963,7 @@ pub struct ReadBackRecord {
     pub undetermined: u64,
     /// Number of keys with an acknowledged write that could not be read at the end.
     pub unread: u64,
-    /// Number of keys whose writes were not checked, because the keys had a TTL or were deleted or changed by other
-    /// commands.
+    /// Number of keys whose writes were not checked, because commands with an unknown effect have changed them.
     pub left_out: u64,
     /// The lost writes with their keys and times.
     #[serde(default)]

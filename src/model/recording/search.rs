@@ -4,6 +4,8 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::records::VariantRecord;
+use super::starved::Excuse;
+use crate::model::stats::format;
 
 /// A search for the highest rate within an objective. The other results of its phase are those of the trial that confirmed this rate, or
 /// of the one with the lowest rate if there is none. Rates are scheduled requests per second, without those that follow a reply.
@@ -23,6 +25,27 @@ pub(crate) struct SearchRecord {
     pub(crate) latency_limit_s: Option<f64>,
     /// All trials in time order.
     pub(crate) trials: Vec<Trial>,
+}
+
+impl SearchRecord {
+    fn is_spoilt(&self) -> bool {
+        matches!(self.limit, Some(Limit::Generator | Limit::Machine))
+    }
+
+    /// The most that an idle machine could have found. It is no rate at which the server itself has missed every trial.
+    fn ceiling(&self) -> Option<f64> {
+        let found = self.highest_rate?;
+        let is_too_high = |rate: &f64| {
+            let mut trials = self.trials.iter().filter(|one| one.rate == *rate);
+            *rate > found && trials.all(|one| one.missed == Some(Limit::Server))
+        };
+        let too_high = self.trials.iter().map(|one| one.rate).filter(is_too_high);
+        Some(if self.is_spoilt() {
+            too_high.fold(f64::INFINITY, f64::min)
+        } else {
+            found
+        })
+    }
 }
 
 /// A period with one rate.
@@ -108,10 +131,27 @@ pub(crate) struct Found {
 }
 
 impl Found {
-    /// Whether the machine of the load generator, and not the server, has limited the search in this phase.
-    pub(crate) fn is_spoilt(variant: &VariantRecord, phase: &str) -> bool {
-        let mut all = Self::all(variant).into_iter();
-        all.any(|one| one.phase == phase && matches!(one.limit, Limit::Generator | Limit::Machine))
+    /// What the machine of the load generator has to do with a result below `wanted`; none if it has limited no search of this phase.
+    pub(crate) fn excuse(variant: &VariantRecord, phase: &str, wanted: f64) -> Option<Excuse> {
+        let phases = variant.repetitions.iter().flat_map(|one| &one.phases);
+        let searches = phases
+            .filter(|one| one.name == phase)
+            .filter_map(|one| one.search.as_ref());
+        let spoilt = searches.clone().find(|one| one.is_spoilt())?;
+        let ceilings: Vec<f64> = searches.filter_map(SearchRecord::ceiling).collect();
+        let ceiling = ceilings.iter().sum::<f64>() / ceilings.len() as f64;
+        let mut text = format!(
+            "{} was the limit at {} requests/s",
+            spoilt.limit?.name(),
+            format::short(spoilt.missed_rate.or(spoilt.highest_rate)?)
+        );
+        if ceiling.is_finite() {
+            text += &format!(", and the server itself at {}", format::short(ceiling));
+        }
+        Some(Excuse {
+            suffices: wanted < ceiling,
+            text,
+        })
     }
 
     /// One result for each phase of `variant` whose search has ended in any repetition.
@@ -150,5 +190,38 @@ impl Found {
             }
         }
         all
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_busy_machine_excuses_no_rate_that_the_server_itself_has_missed() {
+        let missed = |rate, limit| Trial {
+            purpose: Purpose::Search,
+            rate,
+            answered_rate: rate,
+            latency_s: None,
+            kept_up: true,
+            queued: false,
+            missed: Some(limit),
+        };
+        let mut variant = super::super::fixture::zipf_read().variants.remove(0);
+        variant.repetitions[0].phases[1].search = Some(SearchRecord {
+            objective: String::new(),
+            highest_rate: Some(1000.0),
+            missed_rate: Some(1100.0),
+            limit: Some(Limit::Machine),
+            latency: String::new(),
+            latency_limit_s: None,
+            trials: vec![
+                missed(2000.0, Limit::Server),
+                missed(1100.0, Limit::Machine),
+            ],
+        });
+        let suffices = |wanted| Found::excuse(&variant, "mix", wanted).unwrap().suffices;
+        assert_eq!([1500.0, 50_000.0].map(suffices), [true, false]);
     }
 }

@@ -1,35 +1,54 @@
-//! Finds the phases in which other programs took the CPU from a run, so that its speed says nothing about the server.
+//! Finds the phases in which other programs took the CPU from a run, and the missed limits that this explains.
 //!
 //! Linux tells how long a thread was ready, but had to wait for a core. Every recording has this time, so older ones are judged too.
 
+use super::delay::Delay;
 use super::metric::{Scope, Selector};
 use super::records::{FigureKind, PhaseRecord, Recording, VariantRecord, Verdict};
 use super::search::Found;
 use crate::model::plan::metric::{AnyMetric, Definition, PhaseMeasure, Topic};
-use crate::model::plan::{Better, Comparison, Database};
+use crate::model::plan::{Better, Comparison, Database, Unit};
+use crate::model::stats::format;
 
 /// A phase is starved if other programs delayed the load generator for this share of its time, and for at least this long.
 const SHARE_MIN: f64 = 0.2;
 const DELAY_MIN_S: f64 = 0.2;
-
-/// The load generator and the server can both wait for a core, so a rate can fall by this factor more than one of them explains.
-const RATE_MARGIN: f64 = 2.0;
-const RUNNING_MIN: f64 = 0.05;
 
 /// Whether a metric gets worse if the run has to wait for a core. CPU times do not.
 pub(crate) fn suffers(metric: Definition) -> bool {
     metric.kind == FigureKind::Speed && !matches!(metric.topic, Topic::ServerCpu | Topic::Cluster)
 }
 
-/// Whether error replies alone make a phase miss every limit for this latency. An idle machine would not prevent them, except in
-/// an application, whose errors include timeouts of its database.
-fn is_refused_too_often(phase: &PhaseRecord, latency: PhaseMeasure) -> bool {
+/// Whether so many `failed` requests make a phase miss every limit for this latency.
+pub(crate) fn fails_too_often(phase: &PhaseRecord, failed: u64, latency: PhaseMeasure) -> bool {
     let allowed = match latency {
         PhaseMeasure::LatencyPercentile(percentile) => 1.0 - percentile / 100.0,
         _ => 0.0,
     };
-    let refused: f64 = phase.error_replies().map(|(_, count)| *count as f64).sum();
-    phase.application.is_none() && refused > allowed * phase.due as f64
+    failed as f64 > allowed * phase.due as f64
+}
+
+/// The measured amount, as in `cachebench waited for a CPU core for 70% of the time`.
+fn measured(delays: &[Delay<'_>]) -> String {
+    let share = delays.iter().map(|one| one.share()).fold(0.0, f64::max);
+    let late = delays
+        .iter()
+        .filter_map(|one| one.longest_s())
+        .reduce(f64::max);
+    let late = late.map(|late| format!(" and was at most {} late", format::seconds(late)));
+    format!(
+        "cachebench waited for a CPU core for {} of the time{}",
+        format::percent(share),
+        late.unwrap_or_default()
+    )
+}
+
+/// What a busy machine has to do with a missed limit.
+pub(crate) struct Excuse {
+    /// Whether the limit might have been met on an idle machine.
+    pub(crate) suffices: bool,
+    /// What was measured, and how much it explains.
+    pub(crate) text: String,
 }
 
 impl Recording {
@@ -73,12 +92,65 @@ impl Recording {
         server_s.unwrap_or(0.0) + query_s * queries as f64
     }
 
-    /// Whether an expectation was not met, but might have been on an idle machine.
-    pub(crate) fn is_inconclusive(&self, verdict: &Verdict) -> bool {
-        !verdict.held && self.may_have_starved(verdict) == Some(true)
+    /// The delays that other programs have caused in a phase. Without a lateness, their effect is too vague to count unless it was starved.
+    fn delays<'a>(&self, variant: &'a VariantRecord, name: &str) -> Vec<Delay<'a>> {
+        let is_local = self.plan.of_label(&variant.label).target.is_local();
+        let phases = variant.repetitions.iter().flat_map(|one| &one.phases);
+        let delays = phases.filter(|one| one.name == name).filter_map(|phase| {
+            let waited_s = phase.client_delayed_s / phase.client_threads.max(1) as f64;
+            let mut delay = Delay {
+                phase,
+                waited_s,
+                is_local,
+            };
+            if self.starved_in(phase, is_local).is_none() {
+                delay.lateness()?;
+                delay.waited_s -=
+                    self.own_cpu_s(phase, is_local) / f64::from(self.machine.cores.max(1));
+            }
+            (delay.waited_s > 0.0).then_some(delay)
+        });
+        delays.collect()
     }
 
-    fn may_have_starved(&self, verdict: &Verdict) -> Option<bool> {
+    fn explained_unanswered(&self, delays: &[Delay<'_>]) -> u64 {
+        let timeout_s = self.plan.timeouts.request.as_secs_f64();
+        delays
+            .iter()
+            .map(|one| one.explained_unanswered(timeout_s))
+            .fold(0, u64::saturating_add)
+    }
+
+    /// What a busy machine has to do with the `count` unanswered requests of these phases; none if it explains none of them.
+    pub(crate) fn excuse_for_unanswered(
+        &self,
+        label: &str,
+        phases: &[String],
+        count: u64,
+    ) -> Option<Excuse> {
+        let variant = self.variants.iter().find(|one| one.label == label)?;
+        let delays: Vec<_> = phases
+            .iter()
+            .flat_map(|name| self.delays(variant, name))
+            .collect();
+        let explained = self.explained_unanswered(&delays);
+        (explained > 0).then(|| Excuse {
+            suffices: explained >= count,
+            text: format!(
+                "{}, which explains up to {} of them",
+                measured(&delays),
+                format::count(explained)
+            ),
+        })
+    }
+
+    /// Whether an expectation was not met, but might have been on an idle machine.
+    pub(crate) fn is_inconclusive(&self, verdict: &Verdict) -> bool {
+        self.excuse(verdict).is_some_and(|one| one.suffices)
+    }
+
+    pub(crate) fn excuse(&self, verdict: &Verdict) -> Option<Excuse> {
+        (!verdict.held).then_some(())?;
         let expectation = self
             .plan
             .expect
@@ -92,71 +164,102 @@ impl Recording {
         let wants_less = match expectation.comparison {
             Comparison::Less | Comparison::AtMost => true,
             Comparison::Greater | Comparison::AtLeast => false,
+            Comparison::Equal if left.min(right) == 0.0 => left > right,
             Comparison::Equal | Comparison::NotEqual => return None,
         };
         let [on_left, on_right] = expectation.sides.map(|side| side.metric());
-        let explains = |metric: Option<AnyMetric>, value, limit, wants_less| {
-            metric.and_then(|metric| self.explains(variant, metric, (value, limit), wants_less))
-                == Some(true)
-        };
-        Some(
-            explains(on_left, left, right, wants_less)
-                || explains(on_right, right, left, !wants_less),
-        )
+        let sides = [
+            (on_left, (left, right), wants_less),
+            (on_right, (right, left), !wants_less),
+        ];
+        let excuses = sides
+            .into_iter()
+            .filter_map(|(metric, values, wants_less)| {
+                self.excuse_for(variant, metric?, values, wants_less)
+            });
+        excuses.max_by_key(|one| one.suffices)
     }
 
-    /// Whether starvation can be the reason why the value of `metric` is on the wrong side of a limit.
-    fn explains(
+    /// What a busy machine has to do with the value of `metric` being on the wrong side of a limit.
+    fn excuse_for(
         &self,
         variant: &VariantRecord,
         metric: AnyMetric,
         (value, limit): (f64, f64),
         wants_less: bool,
-    ) -> Option<bool> {
+    ) -> Option<Excuse> {
+        use PhaseMeasure as Of;
         let Selector::Requests(scope, measure) = Selector::of(&self.plan, metric)? else {
             return None;
         };
         let definition = measure.definition();
         let phase = self.plan.phases.get(metric.phase()?)?;
-        if measure == PhaseMeasure::HighestRate {
-            return Some(!wants_less && Found::is_spoilt(variant, &phase.name));
+        (wants_less == (definition.better == Better::Lower)).then_some(())?;
+        if measure == Of::HighestRate {
+            return Found::excuse(variant, &phase.name, limit);
         }
-        let share = self.starved(variant, Some(&phase.name))?;
-        if !suffers(definition) || wants_less != (definition.better == Better::Lower) {
-            return None;
-        }
-        let mut records = scope.phases(&variant.repetitions);
-        let reachable = limit < value * RATE_MARGIN / (1.0 - share).max(RUNNING_MIN);
-        Some(match measure {
-            PhaseMeasure::Throughput => {
-                reachable
-                    && records.all(|one| {
-                        one.offered_rate
-                            .is_none_or(|rate| rate * RATE_MARGIN > limit)
-                    })
+        let delays = Some(self.delays(variant, &phase.name)).filter(|all| !all.is_empty())?;
+        let records = || scope.phases(&variant.repetitions);
+        let (suffices, amount) = match measure {
+            Of::Unanswered | Of::Errors | Of::ErrorRate => {
+                let count = if measure == Of::Unanswered {
+                    PhaseRecord::unanswered
+                } else {
+                    PhaseRecord::failed
+                };
+                let all: f64 = records().map(|one| count(one) as f64).sum();
+                let explained =
+                    Some(self.explained_unanswered(&delays)).filter(|count| *count > 0)?;
+                (
+                    value * (1.0 - explained as f64 / all) <= limit,
+                    format!("{} unanswered requests", format::count(explained)),
+                )
             }
-            PhaseMeasure::BytesSentPerSecond | PhaseMeasure::BytesReceivedPerSecond => reachable,
-            PhaseMeasure::Operations
-            | PhaseMeasure::Delivered
-            | PhaseMeasure::BytesSent
-            | PhaseMeasure::BytesReceived
-            | PhaseMeasure::Transactions
-            | PhaseMeasure::Connections => reachable && phase.load()?.until.elapsed().is_some(),
-            PhaseMeasure::OutOfOrder | PhaseMeasure::Aborts | PhaseMeasure::AbortRatio => false,
-            _ if definition.topic == Topic::Latency
-                && records.any(|one| is_refused_too_often(one, measure)) =>
+            Of::OutOfOrder | Of::Aborts | Of::AbortRatio => return None,
+            _ if !suffers(definition) => return None,
+            _ if definition.unit == Unit::Seconds => {
+                let seconds = delays
+                    .iter()
+                    .map(|one| one.explained_s(measure))
+                    .fold(0.0, f64::max);
+                let is_in_reach = delays
+                    .iter()
+                    .any(|one| self.is_in_reach(*one, measure, limit));
+                (
+                    value - seconds <= limit && is_in_reach,
+                    format::seconds(seconds.min(value)),
+                )
+            }
+            _ => {
+                let is_rate = matches!(
+                    measure,
+                    Of::Throughput | Of::BytesSentPerSecond | Of::BytesReceivedPerSecond
+                );
+                (is_rate || phase.load()?.until.elapsed().is_some()).then_some(())?;
+                let factor = delays.iter().map(|one| one.gain()).fold(1.0, f64::max);
+                (value * factor >= limit, format!("a factor of {factor:.2}"))
+            }
+        };
+        let text = format!("{}, which explains up to {amount}", measured(&delays));
+        (suffices || self.starved(variant, Some(&phase.name)).is_some())
+            .then_some(Excuse { suffices, text })
+    }
+
+    /// A limit is out of reach on any machine if not even the fastest request has met it, or if the server has failed too many. The
+    /// errors of an application include timeouts of its database, which an idle machine can prevent.
+    fn is_in_reach(&self, delay: Delay<'_>, measure: PhaseMeasure, limit: f64) -> bool {
+        let phase = delay.phase;
+        let failed = phase
+            .failed()
+            .saturating_sub(self.explained_unanswered(&[delay]));
+        match (measure.topic(), &phase.fan_out) {
+            (Topic::Delivery, Some(messages)) => messages.transit.min_s <= limit,
+            (Topic::Latency, _)
+                if phase.application.is_none() && fails_too_often(phase, failed, measure) =>
             {
                 false
             }
-            // A limit that not even the fastest request has met is out of reach on any machine.
-            _ => scope
-                .phases(&variant.repetitions)
-                .any(|one| match &one.fan_out {
-                    Some(messages) if definition.topic == Topic::Delivery => {
-                        messages.transit.min_s <= limit
-                    }
-                    _ => one.service_time.as_ref().unwrap_or(&one.latency).min_s <= limit,
-                }),
-        })
+            _ => phase.service_time.as_ref().unwrap_or(&phase.latency).min_s <= limit,
+        }
     }
 }

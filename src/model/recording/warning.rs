@@ -46,13 +46,17 @@ pub(crate) enum Kind {
     BusyMachine,
     BusySubscribers,
     CoarseLruClock,
+    CommandsLeftOut,
     CountersReset,
+    EmptyDatabase,
     EvictedOthers,
     ForeignDeletions,
     HeldBack,
+    IdlePages,
     Incident,
     KeyCount,
     LateRequests,
+    LateStart,
     LfuDecay,
     LittleMemoryForKeys,
     LostDeliveries,
@@ -64,17 +68,26 @@ pub(crate) enum Kind {
     RepetitionLeftOut,
     SavedMeanwhile,
     SearchLimited,
+    TraceGaps,
     Unanswered,
     UnchosenPolicy,
     UnclearReads,
     UncountedEvictions,
     UnequalStarts,
     UnreadKeys,
+    UnscaledTtls,
+    WritesNotChecked,
     WrongValues,
-    /// No code needs to tell it from others, or it is from another version.
+    /// Advice that voids no run, or a kind of another version.
     #[default]
     #[serde(other)]
     Other,
+}
+
+impl Kind {
+    pub(crate) fn of(self, text: Option<String>) -> Option<Warning> {
+        Some(Warning::new(self, text?))
+    }
 }
 
 /// Where a warning arose.

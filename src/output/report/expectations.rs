@@ -53,13 +53,19 @@ pub(super) fn rows(recording: &Recording) -> Vec<ExpectationFigures> {
             .expect
             .iter()
             .find(|expectation| expectation.text == verdict.text);
+        let observed = observed(recording, verdict, expectation);
         ExpectationFigures {
             variant: verdict.variant.clone(),
             text: verdict.text.clone(),
-            observed: match recording.is_inconclusive(verdict) {
-                true => ExpectationFigures::INCONCLUSIVE.to_owned(),
-                false => String::new(),
-            } + &observed(recording, verdict, expectation),
+            observed: match recording.excuse(verdict) {
+                Some(one) if one.suffices => format!(
+                    "{}{observed}; {}",
+                    ExpectationFigures::INCONCLUSIVE,
+                    one.text
+                ),
+                Some(one) => format!("{observed}; {}", one.text),
+                None => observed,
+            },
             held: verdict.held,
         }
     };

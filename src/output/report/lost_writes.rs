@@ -30,7 +30,7 @@ pub struct ReadBackFigures {
     pub undetermined: u64,
     /// Number of keys with an acknowledged write that could not be read at the end.
     pub unread: u64,
-    /// Number of keys that were not checked, because they had a TTL or were deleted or changed by other commands.
+    /// Number of keys that were not checked, because commands with an unknown effect have changed them.
     pub left_out: u64,
     /// The first lost writes, which the report lists.
     pub first: Vec<LostWriteFigures>,
@@ -73,9 +73,9 @@ impl ReadBackFigures {
         records().next()?;
         let plan = recording.plan.of_label(&variant.label);
         let sum = |count: fn(&ReadBackRecord) -> u64| records().map(count).sum();
-        let first = records().flat_map(|record| {
+        let first = variant.repetitions.iter().flat_map(|one| {
             // If the list of lost writes is corrupt, the counts are still shown.
-            lost_writes::list(record, &plan.keys, LISTED_MAX).unwrap_or_default()
+            lost_writes::of_repetition(one, &plan.keys, LISTED_MAX).unwrap_or_default()
         });
         let is_cluster = plan.has_hash_slots();
         Some(Self {
@@ -147,12 +147,16 @@ fn applied(variant: &VariantRecord) -> Vec<AppliedFigures> {
     figures
 }
 
-fn lost_write_figures(lost: LostWrite, is_cluster: bool) -> LostWriteFigures {
+fn lost_write_figures(
+    (lost, is_incomplete): (LostWrite, bool),
+    is_cluster: bool,
+) -> LostWriteFigures {
     LostWriteFigures {
         key: lost.name,
         slot: is_cluster.then_some(lost.slot),
         written_s: lost.written_s,
         holds: match lost.instead {
+            _ if is_incomplete => "data that lacks this write or an earlier one".to_owned(),
             FoundValue::Nothing => "nothing".to_owned(),
             FoundValue::Older(at_s) => format!("an older value, written at {at_s:.3} s"),
             FoundValue::Unknown => "a value that this run never wrote".to_owned(),
@@ -166,10 +170,10 @@ fn rows(variants: &[VariantFigures]) -> impl Iterator<Item = (&str, &ReadBackFig
         .filter_map(|variant| Some((variant.label.as_str(), variant.read_back.as_ref()?)))
 }
 
-const WRITES_CAPTION: &str = "After the last phase, every key with an acknowledged write was read. Lost: the key is missing \
-    or has an older value. A lost write is not noticed if the key was written again later. Undetermined: the key may have \
+const WRITES_CAPTION: &str = "After the last phase, every key with an acknowledged write was read. Lost: the key is missing, \
+    lacks an element or has an older value. A lost write is not noticed if it was overwritten or its TTL has run out. Undetermined: the key may have \
     been evicted, or overwritten by a delayed write without a reply. Unreadable: the key could not be read after the last \
-    phase. Not checked: the key had a TTL, or other commands deleted or changed it.";
+    phase. Not checked: the run could not follow a command that changed the key.";
 
 const COUNTERS_CAPTION: &str = "After the last phase, the counters and lists were read. They tell how often the server \
     applied the requests. Applied without an acknowledgement: the client sent a request again after its reply was lost, or \
@@ -227,7 +231,7 @@ fn sentence(figures: &ReadBackFigures) -> String {
     let aside = match figures.left_out {
         0 => String::new(),
         count => format!(
-            "; not checked: {} keys with a TTL, or deleted or changed by other commands",
+            "; not checked: {} keys whose changes the run could not follow",
             format::count(count)
         ),
     };

@@ -4,7 +4,7 @@ use std::io::{self, Write};
 
 use super::field;
 use crate::model::plan::KeySpace;
-use crate::model::recording::records::{ReadBackRecord, Recording};
+use crate::model::recording::records::{Recording, Repetition};
 use crate::output::lost_writes;
 use crate::output::lost_writes::{FoundValue, LostWrite};
 
@@ -19,23 +19,23 @@ pub(crate) fn write(recording: &Recording, out: &mut impl Write) -> io::Result<(
     writeln!(out, "{HEADER}")?;
     for variant in &recording.variants {
         for (number, repetition) in variant.repetitions.iter().enumerate() {
-            if let Some(record) = &repetition.read_back {
-                let prefix = format!("{},{}", field(&variant.label), number + 1);
-                let plan = recording.plan.of_label(&variant.label);
-                write_repetition(record, &plan.keys, &prefix, out)?;
-            }
+            let prefix = format!("{},{}", field(&variant.label), number + 1);
+            let plan = recording.plan.of_label(&variant.label);
+            write_repetition(repetition, &plan.keys, &prefix, out)?;
         }
     }
     Ok(())
 }
 
 fn write_repetition(
-    record: &ReadBackRecord,
+    repetition: &Repetition,
     keys: &KeySpace,
     prefix: &str,
     out: &mut impl Write,
 ) -> io::Result<()> {
-    for lost in lost_writes::list(record, keys, usize::MAX).map_err(io::Error::other)? {
+    for (lost, is_incomplete) in
+        lost_writes::of_repetition(repetition, keys, usize::MAX).map_err(io::Error::other)?
+    {
         let LostWrite {
             key,
             name,
@@ -49,6 +49,7 @@ fn write_repetition(
             field(&name)
         )?;
         match instead {
+            _ if is_incomplete => writeln!(out, "incomplete,"),
             FoundValue::Nothing => writeln!(out, "nothing,"),
             FoundValue::Unknown => writeln!(out, "unknown,"),
             FoundValue::Older(written_s) => writeln!(out, "older,{written_s:.5}"),

@@ -48,6 +48,7 @@ pub use setting::{CacheSetting, CacheSize, Policy};
 use crate::model::plan::{Plan, Space};
 use crate::model::recording::counts::Portion;
 use crate::model::recording::records::Recording;
+use crate::model::recording::warning::Kind;
 use crate::model::server_memory::ServerMemory;
 use crate::requests::check_traces;
 use crate::requests::trace::TraceError;
@@ -165,7 +166,9 @@ pub(crate) fn simulate(
     recording.warn(processed.sizes.warning());
     recording.warn(processed.warnings);
     for (phase, coverage) in &processed.coverage {
-        recording.warn(coverage.sentence());
+        recording
+            .warnings
+            .extend(Kind::CommandsLeftOut.of(coverage.sentence()));
         let repetitions = (recording.variants.iter_mut()).flat_map(|one| &mut one.repetitions);
         let records = repetitions.filter_map(|one| one.phases.get_mut(*phase));
         records.for_each(|record| record.left_out = coverage.counts().map(Portion::of));

@@ -435,6 +435,9 @@ impl Turn<'_> {
         if self.sequences.link(sent.operation).calls.is_some() {
             self.open.calls.pop_front();
         }
+        let answer = is_rejected.then_some((Reply::Error, &[][..]));
+        self.engine
+            .enter_write(self.connection, sent, answer, self.now_ns);
         match self.engine.rule(sent.operation) {
             Some(rule) if is_rejected => {
                 self.engine

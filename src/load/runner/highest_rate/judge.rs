@@ -5,14 +5,16 @@ use std::time::Duration;
 use super::Conclusion;
 use crate::load::runner::warnings::{BUSY, CROWDED, OFF};
 use crate::model::plan::Side;
-use crate::model::plan::metric::{AnyMetric, PhaseMeasure};
+use crate::model::plan::metric::{AnyMetric, Part, PhaseMeasure, Topic};
 use crate::model::plan::{Expectation, Plan, Unit, search::Search};
+use crate::model::recording::delay::Delay;
 use crate::model::recording::metric::{Scope, Selector};
 use crate::model::recording::pauses::has_backlog;
 use crate::model::recording::records::{
     FigureKind, Interval, Latency, PhaseRecord, Repetition, VariantRecord,
 };
 use crate::model::recording::search::{Limit, Purpose, SearchRecord, Trial};
+use crate::model::recording::starved::fails_too_often;
 use crate::model::recording::warning::{Kind, Warning};
 use crate::model::stats::format;
 use crate::verdicts::gate::expectations::verdict;
@@ -125,11 +127,43 @@ impl<'a> Judge<'a> {
             .all(|one| verdict(self.plan, one, variant).held)
     }
 
+    /// Whether the server has missed the limit for latency by more than the delays of the load generator explain.
+    fn is_missed_anyway(&self, delay: Delay<'_>) -> bool {
+        let Some((AnyMetric::Phase(_, part, measure), limit)) = self.latency else {
+            return false;
+        };
+        let phase = delay.phase;
+        let refused = phase.failed().saturating_sub(phase.unanswered());
+        match (measure.topic(), part) {
+            (Topic::Latency, Part::Whole) => {
+                delay.of_server_s(measure) > limit || fails_too_often(phase, refused, measure)
+            }
+            // Only the phase as a whole has a service time.
+            _ => (self.selector().value(&alone(phase.clone()))).is_some_and(|seconds| {
+                phase.queued == 0 && seconds - delay.explained_s(measure) > limit
+            }),
+        }
+    }
+
     /// `answered` is the share of the rate that was answered. Requests also wait for connections if the server is too slow, so only another trial can blame these.
     fn cause(&self, mut record: PhaseRecord, answered: f64, kept_up: bool, queued: bool) -> Limit {
         let thread_s = record.elapsed_s * record.client_threads.max(1) as f64;
         let working = (record.client_cpu_s - record.client_spin_s) / thread_s;
         let delayed = record.client_delayed_s / thread_s;
+        // A load generator without idle time also lets replies wait while it works.
+        let away = if working + delayed > BUSY {
+            working + delayed
+        } else {
+            delayed
+        };
+        let delay = Delay {
+            phase: &record,
+            waited_s: away * record.elapsed_s,
+            is_local: self.plan.target.is_local(),
+        };
+        if self.is_missed_anyway(delay) {
+            return Limit::Server;
+        }
         if working > BUSY {
             return Limit::Generator;
         }

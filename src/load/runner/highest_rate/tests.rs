@@ -231,6 +231,38 @@ fn all_of(microseconds: u64) -> Latency {
 }
 
 #[test]
+fn a_busy_machine_is_blamed_only_for_what_its_delays_explain() {
+    let yaml =
+        "keys: { count: 9 }\nphases: [ mix: { operations: get, rate: { highest: p99 < 500ms } } ]";
+    let plan = crate::requests::workload::parse(yaml).unwrap();
+    let search = plan.search("mix").unwrap();
+    for (service_us, limit) in [(499_000, Limit::Machine), (2_000_000, Limit::Server)] {
+        let record = PhaseRecord {
+            name: "mix".to_owned(),
+            elapsed_s: 1.0,
+            due: 5000,
+            operations: 5000,
+            latency: all_of(service_us + 4000),
+            service_time: Some(Latency {
+                min_s: 1e-4,
+                ..all_of(service_us)
+            }),
+            lateness: Some(all_of(4000)),
+            client_delayed_s: 0.7,
+            ..PhaseRecord::default()
+        };
+        let timeline = served(1.0, |_| 5000.0, |_| 5000.0).timeline;
+        let trial = Judge::new(&plan, search).trial(
+            (Purpose::Search, 5000.0),
+            search.trial,
+            record,
+            &timeline,
+        );
+        assert_eq!(trial.missed, Some(limit));
+    }
+}
+
+#[test]
 fn a_miss_is_blamed_on_its_cause() {
     let plan = crate::requests::workload::parse(
         "keys: { count: 9 }\nphases: [ mix: { operations: get, rate: { highest: p99 < 2ms } } ]",

@@ -1,20 +1,32 @@
 //! What is looked up after the last phase: surviving keys, lost writes, and how the requests were distributed.
 
+use std::time::Duration;
+
 use crate::load::loadgen::StoredValue;
 use crate::load::loadgen::applied_writes::AppliedWrites;
+use crate::load::loadgen::journal::Journal;
 use crate::load::read_back::applied_writes;
+use crate::load::read_back::journal;
 use crate::load::read_back::lost_writes;
+use crate::load::read_back::possible::Circumstances;
 use crate::load::runner::key_statistics::{Held, RequestAnalysis, has_other_keys};
 use crate::load::runner::{Event, Run, RunEnd, warnings};
 use crate::load::runner::{evictions, key_statistics};
 use crate::load::targets::TargetError;
-use crate::model::plan::{Action, Capacity, CountingKey, KeySpace, Load, Operation, Phase, Plan};
+use crate::model::plan::{
+    Action, Capacity, Client, CountingKey, KeySpace, Load, Operation, Phase, Plan,
+};
 use crate::model::recording::records::{PhaseRecord, Repetition, Sample};
 use crate::requests::traffic::{KeyNames, slot};
 use crate::verdicts::survival::score;
 
 use super::RepetitionState;
 use super::jobs::job;
+
+/// Servers read their clocks once for many commands, and a key that moves to another node gains the time of the move.
+const TTL_ERROR: Duration = Duration::from_millis(100);
+/// memcached counts whole seconds, on a clock that it sets once in a second.
+const TTL_ERROR_OF_MEMCACHED: Duration = Duration::from_secs(2);
 
 impl Run<'_> {
     /// Looks up which keys survived, and adds the result to the recording.
@@ -51,7 +63,7 @@ impl Run<'_> {
             return Ok(());
         };
         self.observer.on_step("looking for lost writes");
-        let keys = lost_writes::acknowledged_keys(&acked_writes);
+        let mut keys = lost_writes::acknowledged_keys(&acked_writes);
         let found = self.stored(state, &Operation::get(), &keys)?;
         // A missing key may have been evicted. If the server evicted nothing, the write was lost. After a failover, the samples lack
         // the evictions of the new master.
@@ -63,7 +75,8 @@ impl Run<'_> {
                     .info_by_node()
                     .iter()
                     .any(|info| info.count("evicted_keys") > 0);
-        let evicts = state.may_evict && has_evicted;
+        let evicts = state.may_evict && has_evicted
+            || self.plan.operations().any(Operation::may_delete_any_key);
         state.repetition.read_back = Some(lost_writes::find_lost_writes(
             &acked_writes,
             &keys,
@@ -72,7 +85,55 @@ impl Run<'_> {
         ));
         if let Some(applied_writes) = state.known.applied_writes.take() {
             self.compare_applied_writes(state, &applied_writes, evicts)?;
+            keys.extend(applied_writes.keys(CountingKey::Counter));
+            keys.extend(applied_writes.keys(CountingKey::List));
+            keys.sort_unstable();
         }
+        match &acked_writes.journal {
+            Some(written) => self.read_back_journal(state, written, &keys, evicts),
+            None => Ok(()),
+        }
+    }
+
+    /// Checks the keys in a journal, except those with the sorted numbers `checked`.
+    fn read_back_journal(
+        &self,
+        state: &mut RepetitionState,
+        written: &Journal,
+        checked: &[u64],
+        evicts: bool,
+    ) -> Result<(), RunEnd> {
+        let (names, mut plain) = (KeyNames::new(&self.plan.keys), Vec::new());
+        let keys = journal::keys(written, |number, name| {
+            plain.clear();
+            names.append(number, &mut plain);
+            plain == name && checked.binary_search(&number).is_ok()
+        });
+        let questions: Vec<_> = keys.iter().flat_map(journal::Key::questions).collect();
+        let answers = state.server.read_cells(&questions, self.interrupt);
+        let answers =
+            answers.map_err(|fault| self.fault(state, "check for lost writes", &fault))?;
+        let variant = self.plan.variants.get(state.variant);
+        let is_memcached = self.plan.is_on_memcached();
+        let circumstances = Circumstances {
+            evicts,
+            repeats: matches!(
+                variant.map(|one| self.plan.client_of(one)),
+                Some(Client::Library(_))
+            ),
+            may_count_higher: state.had_keys || is_memcached,
+            ttl_error: if is_memcached {
+                TTL_ERROR_OF_MEMCACHED
+            } else {
+                TTL_ERROR
+            },
+            virtual_age: state.server.virtual_age(),
+        };
+        let record = state.repetition.read_back.get_or_insert_default();
+        let mut own = journal::judge(&keys, answers, (state.origin, circumstances), record);
+        record.acknowledged += written.acknowledged;
+        own.is_partial = !written.is_complete();
+        state.repetition.journal = Some(own);
         Ok(())
     }
 

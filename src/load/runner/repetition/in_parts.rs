@@ -242,6 +242,9 @@ impl Run<'_> {
         if !parts.lost().is_empty() {
             // The requests of a lost part are unknown, so its increments would look like duplicates.
             state.known.applied_writes = None;
+            if let Some(journal) = state.known.journal() {
+                journal.give_up();
+            }
         }
         for (index, phase) in state.repetition.phases.iter_mut().enumerate() {
             let in_phase = ended.iter().filter(|phases| **phases > index).count() as u32 + 1;
@@ -291,9 +294,10 @@ impl Run<'_> {
              machine that is not overloaded, and do not suspend the process",
             seconds(late.as_secs_f64())
         );
+        let warning = Warning::new(Kind::LateStart, text);
         Some(match parts.is_first() {
-            true => Warning::from(text).coming_from(&parts.own_name()),
-            false => text.into(),
+            true => warning.coming_from(&parts.own_name()),
+            false => warning,
         })
     }
 

@@ -20,7 +20,7 @@ use crate::load::targets::calibrate_maxmemory::calibrated_start;
 use crate::load::targets::{ClusterControl, RunningTarget};
 use crate::model::plan::{Action, Capacity, Phase, PhaseEnd};
 use crate::model::recording::counts::Portion;
-use crate::model::recording::warning::Kind;
+use crate::model::recording::warning::{Kind, Warning};
 use crate::requests::phase::own_data::OwnData;
 
 use super::RepetitionState;
@@ -283,8 +283,8 @@ impl Run<'_> {
                 .map(TraceReplay::coverage)
                 .unwrap_or_default();
             state.left_out.push_back(coverage.counts());
-            self.warn(coverage.sentence());
-            self.warn(replay.as_ref().and_then(TraceReplay::gaps));
+            self.warn(Kind::CommandsLeftOut.of(coverage.sentence()));
+            self.warn(Kind::TraceGaps.of(replay.as_ref().and_then(TraceReplay::gaps)));
         }
     }
 
@@ -371,14 +371,14 @@ fn read_traces<'a>(
     jobs: &mut [Job<'a>],
     replays: &'a [Option<TraceReplay>],
     nominal_rate: Option<f64>,
-) -> Vec<String> {
+) -> Vec<Warning> {
     let mut untimed = Vec::new();
     for (job, replay) in jobs.iter_mut().zip(replays) {
         job.replay = replay.as_ref();
         // The start of the trace is read before the phase begins, so that the first requests are not late.
         replay.iter().for_each(TraceReplay::read_ahead);
         if replay.as_ref().is_some_and(TraceReplay::counts_time) {
-            untimed.extend(warnings::untimed(job.traffic.load, nominal_rate));
+            untimed.extend(warnings::untimed(job.traffic.load, nominal_rate).map(Warning::from));
         }
     }
     untimed

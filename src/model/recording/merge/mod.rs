@@ -45,7 +45,7 @@ pub(crate) fn add_repetition(
     let Repetition {
         phases, cluster: their_cluster, timeline: _,
         // The first part of a run has these for all. For separate runs, `add_recording` decides.
-        started_s: _, maxmemory_bytes: _, capacity_keys: _, events: _, samples: _, survival: _, read_back: _,
+        started_s: _, maxmemory_bytes: _, capacity_keys: _, events: _, samples: _, survival: _, read_back: _, journal: _,
     } = other;
     let began =
         [&*whole, other].map(|one| one.phases.iter().map(|phase| phase.started_s).collect());
@@ -94,7 +94,7 @@ fn add_phase(mine: &mut PhaseRecord, theirs: &PhaseRecord) -> Result<(), Damaged
         started_s, elapsed_s, operations, operations_by_kind, latency_by_kind, connect, tls_handshake, errors, unspecific_error, due,
         in_flight, hits, misses, reads_by_space, bytes, value_bytes, transactions, missing_fields, left_out, moved_keys, replica_lag,
         verified, fan_out, applied, latency, service_time, lateness, queued, client_threads, client_cpu_s, client_spin_s,
-        client_delayed_s, reconnects, cluster,
+        client_delayed_s, client_stall_ns, reconnects, cluster,
         // These follow from the sums.
         throughput: _, offered_rate: _,
         // The first part of a run has these for all. For separate runs, `leave_out` removes them.
@@ -139,6 +139,7 @@ fn add_phase(mine: &mut PhaseRecord, theirs: &PhaseRecord) -> Result<(), Damaged
     mine.client_cpu_s += client_cpu_s;
     mine.client_spin_s += client_spin_s;
     mine.client_delayed_s += client_delayed_s;
+    mine.client_stall_ns = mine.client_stall_ns.max(*client_stall_ns);
     mine.throughput = per_second(mine.operations, mine.elapsed_s);
     mine.latency = sum(&mine.latency, latency)?;
     mine.service_time = sum_if_any(mine.service_time.take(), service_time.as_ref())?;
@@ -305,7 +306,7 @@ fn leave_out(mine: &mut Repetition, theirs: &Repetition) {
     // The recordings do not contain when each key was accessed. A result that only one of them has is no better: the other one may lack it
     // because it is a sum itself.
     mine.survival = None;
-    mine.read_back = None;
+    (mine.read_back, mine.journal) = (None, None);
     for phase in &mut mine.phases {
         // Duplicate queries and stale reads are recognized only by a process that sees all queries and updates.
         phase.application = None;

@@ -93,7 +93,7 @@ pub(super) fn rows(
             let explains =
                 |change: &&Change| !change.is_only_memory || figure.unit() == Unit::Bytes;
             let is_by_design = changes.iter().any(explains);
-            let is_spoilt = is_spoilt_search(figure, &variant.label, candidate);
+            let is_spoilt = is_spoilt_search(figure, gate, &variant.label, candidate);
             let outcome = match gate.held {
                 true => Passage::Passed,
                 false if is_by_design || is_spoilt => Passage::CannotTell,
@@ -117,13 +117,15 @@ pub(super) fn rows(
     rows
 }
 
-fn is_spoilt_search(figure: &Figure, label: &str, candidate: &Recording) -> bool {
+fn is_spoilt_search(figure: &Figure, gate: &ExactGate, label: &str, candidate: &Recording) -> bool {
     let AnyMetric::Phase(phase, _, PhaseMeasure::HighestRate) = figure.metric else {
         return false;
     };
     let variant = candidate.variants.iter().find(|one| one.label == label);
     let both = variant.zip(candidate.plan.phases.get(phase));
-    both.is_some_and(|(variant, phase)| Found::is_spoilt(variant, &phase.name))
+    let wanted = gate.baseline - gate.tolerance;
+    both.and_then(|(variant, phase)| Found::excuse(variant, &phase.name, wanted))
+        .is_some_and(|excuse| excuse.suffices)
 }
 
 impl Row {

@@ -90,7 +90,11 @@ impl Explained {
             checks.extend(unexpected);
             checks.extend(unchecked::of_run(recording));
             let unanswered = unanswered::decide(recording);
-            checks.extend(unanswered.iter().map(|gate| failures::answered(gate, many)));
+            checks.extend(
+                unanswered
+                    .iter()
+                    .map(|gate| failures::answered(gate, recording, many)),
+            );
         }
         if let Some(contest) = parts.contest {
             checks.extend(context.ab_test.iter().flat_map(ab::checks));

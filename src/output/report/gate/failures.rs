@@ -1,6 +1,7 @@
 //! The checks for failures in the result of a gate: errors, damaged values, lost writes and deliveries, and missing replies.
 
 use super::{Check, Kind, Passage, held, in_variant};
+use crate::model::recording::records::Recording;
 use crate::model::stats::format::count;
 use crate::verdicts::gate::failures::{Failed, Failure, FailureGate, Unexpected};
 use crate::verdicts::gate::unanswered::UnansweredGate;
@@ -86,16 +87,23 @@ pub(super) fn of_contest(gate: &FailureGate) -> Check {
     }
 }
 
-pub(super) fn answered(gate: &UnansweredGate, many: bool) -> Check {
+pub(super) fn answered(gate: &UnansweredGate, recording: &Recording, many: bool) -> Check {
     let requests = count(gate.requests);
+    let excuse = recording.excuse_for_unanswered(&gate.variant, &gate.phases, gate.unanswered);
+    let busy = excuse
+        .as_ref()
+        .map_or(String::new(), |one| format!("; {}", one.text));
     Check {
         kind: Kind::Objective,
         name: in_variant(&gate.variant, "unanswered == 0", many),
-        outcome: held(gate.unanswered == 0),
+        outcome: match excuse {
+            Some(one) if one.suffices => Passage::CannotTell,
+            _ => held(gate.unanswered == 0),
+        },
         detail: match gate.unanswered {
             0 => format!("all {requests} requests were answered"),
             unanswered => format!(
-                "{} of {requests} requests were not answered (in {}); if that is expected, set a limit, as in --objective \
+                "{} of {requests} requests were not answered (in {}){busy}; if that is expected, set a limit, as in --objective \
                  \"{}.error_rate < 1%\"",
                 count(unanswered),
                 gate.phases.join(", "),

@@ -1,8 +1,12 @@
-//! Inconclusive checks for what a workload asks to verify, but its run could not. A count of 0 must not pass for a check that never ran.
+//! Inconclusive checks for what a run did not do as written, or could not verify. A count of 0 must not pass for a check that never ran.
 
 use super::{Check, Kind, Passage};
 use crate::model::plan::Plan;
-use crate::model::recording::records::Recording;
+use crate::model::plan::metric::{AnyMetric, PhaseMeasure};
+use crate::model::plan::{Effect, Operation};
+use crate::model::recording::records::{Recording, Repetition};
+use crate::model::recording::warning::{self, Warning};
+use crate::support::words::counted;
 use crate::verdicts::gate::AbResult;
 
 fn inconclusive(name: &str, detail: String) -> Check {
@@ -15,8 +19,12 @@ fn inconclusive(name: &str, detail: String) -> Check {
 }
 
 pub(super) fn of_run(recording: &Recording) -> Vec<Check> {
-    lost_writes(recording)
-        .into_iter()
+    let warnings = recording.warnings.iter();
+    let voided =
+        warnings.filter_map(|one| Some(inconclusive(&voided(one, recording)?, one.to_string())));
+    voided
+        .chain(failed_events(recording))
+        .chain(lost_writes(recording))
         .chain(values(recording))
         .collect()
 }
@@ -33,26 +41,142 @@ pub(super) fn held_back(result: &AbResult) -> impl Iterator<Item = Check> {
     (result.held_back.iter()).map(|why| inconclusive("speed", why.clone()))
 }
 
-fn lost_writes(recording: &Recording) -> Option<Check> {
-    let mut verdicts = recording.expectations.iter();
-    let is_asked = verdicts.any(|one| one.held && one.text.contains("read_back.lost"));
-    let commands = recording.plan.commands_not_read_back();
-    (is_asked && !commands.is_empty()).then(|| {
-        let detail = format!(
-            "writes with {} are not read back; `survival` shows whether their keys still exist",
-            commands.join(", ")
-        );
-        inconclusive("read_back.lost", detail)
+/// The name of the check for a warning after which the results are not those of the workload as it was written.
+fn voided(warning: &Warning, recording: &Recording) -> Option<String> {
+    use warning::Kind as Of;
+    let plan = &recording.plan;
+    let name = match warning.kind {
+        Of::MissedEvent => return Some(event(warning.text.split('`').nth(1).unwrap_or_default())),
+        Of::WritesNotChecked => {
+            let replays = plan.loads().any(|load| load.recorded.is_some());
+            (replays || plan.operations().any(|one| one.is_write())).then_some("read_back.lost")?
+        }
+        Of::CommandsLeftOut => {
+            let mut named = plan.expect.iter().flat_map(|one| one.metrics());
+            let is_allowed =
+                named.any(|one| matches!(one, AnyMetric::Phase(_, _, PhaseMeasure::LeftOut)));
+            (!is_allowed).then_some("left_out")?
+        }
+        // The restarts of a workload reset them too.
+        Of::CountersReset => repetitions(recording)
+            .all(|one| one.events.is_empty())
+            .then_some("counters of the server")?,
+        Of::Incident | Of::ForeignDeletions | Of::LostKeys => "undisturbed server",
+        Of::KeyCount | Of::IdlePages | Of::UnequalStarts => "capacity",
+        Of::EvictedOthers => "keys of others",
+        Of::HeldBack | Of::NeverSent => "load as written",
+        Of::LateStart | Of::RepetitionLeftOut => "all parts together",
+        Of::TraceGaps => "complete trace",
+        Of::UnscaledTtls => "TTLs of the trace",
+        Of::EmptyDatabase => "rows of the database",
+        Of::UnreadKeys => "survival",
+        // These only make the speed look worse, and a missed limit is weighed against them.
+        Of::BusyGenerator
+        | Of::BusyMachine
+        | Of::BusySubscribers
+        | Of::LateRequests
+        | Of::Queued
+        | Of::SearchLimited => return None,
+        // These failures have their own checks.
+        Of::LostDeliveries
+        | Of::Reconnected
+        | Of::Unanswered
+        | Of::UnchosenPolicy
+        | Of::WrongValues => return None,
+        // These explain what the server has really done, or how it was counted.
+        Of::CoarseLruClock
+        | Of::LfuDecay
+        | Of::LittleMemoryForKeys
+        | Of::SavedMeanwhile
+        | Of::UnclearReads
+        | Of::UncountedEvictions
+        | Of::Other => return None,
+    };
+    Some(name.to_owned())
+}
+
+fn event(what: &str) -> String {
+    format!("event: {what}")
+}
+
+fn repetitions(recording: &Recording) -> impl Iterator<Item = &Repetition> + Clone {
+    recording.variants.iter().flat_map(|one| &one.repetitions)
+}
+
+fn failed_events(recording: &Recording) -> impl Iterator<Item = Check> {
+    let events = repetitions(recording).flat_map(|one| &one.events);
+    events.filter_map(|one| {
+        Some(inconclusive(
+            &event(&one.what),
+            format!("it failed: {}", one.failure.as_ref()?),
+        ))
     })
 }
 
+fn lost_writes(recording: &Recording) -> Option<Check> {
+    recording.plan.read_back.then_some(())?;
+    let all = || repetitions(recording);
+    let found = || all().filter_map(|one| one.read_back.as_ref());
+    let applied = all()
+        .flat_map(|one| &one.phases)
+        .filter_map(|one| one.applied);
+    let open = found()
+        .map(|one| one.undetermined)
+        .chain(applied.map(|one| one.undetermined));
+    let open = open.fold(0, u64::saturating_add);
+    let left_out = found().map(|one| one.left_out).fold(0, u64::saturating_add);
+    let commands = recording.commands_not_read_back();
+    let is_unchecked = |one: &Repetition| {
+        one.read_back.as_ref().is_none_or(|found| found.keys == 0)
+            && one.phases.iter().all(|phase| phase.applied.is_none())
+    };
+    let gaps = [
+        (
+            !commands.is_empty(),
+            format!("writes with {} are not read back", commands.join(", ")),
+        ),
+        (
+            commands.is_empty() && left_out > 0,
+            format!(
+                "the run could not follow the changes to {}",
+                counted(left_out, "key")
+            ),
+        ),
+        (
+            open > 0,
+            format!(
+                "{} may have been evicted, overwritten or lost",
+                counted(open, "write")
+            ),
+        ),
+        (
+            all().any(|one| one.journal.as_ref().is_some_and(|one| one.is_partial)),
+            "only some keys were checked, because there were too many writes or a part is missing"
+                .to_owned(),
+        ),
+        (
+            all().any(is_unchecked),
+            "no key was read back, for example because all had expired".to_owned(),
+        ),
+    ];
+    let gaps: Vec<String> = gaps
+        .into_iter()
+        .filter_map(|(is_there, text)| is_there.then_some(text))
+        .collect();
+    (!gaps.is_empty()).then(|| inconclusive("read_back.lost", gaps.join("; ")))
+}
+
 fn values(recording: &Recording) -> Option<Check> {
-    let repetitions = recording.variants.iter().flat_map(|one| &one.repetitions);
-    let mut phases = repetitions.flat_map(|one| &one.phases);
+    let mut phases = repetitions(recording).flat_map(|one| &one.phases);
     let has_hits = phases.clone().any(|one| one.hits > 0);
     let has_verified =
         phases.any(|one| one.verified.as_ref().is_some_and(|found| found.values > 0));
     let detail = "no value was verified, because the replies of these commands are not checked; read with `get`";
-    (recording.plan.values.are_verified() && has_hits && !has_verified)
+    // `read_back` implies `verify`, but only for the replies that are whole values.
+    let returns_values = |one: &Operation| {
+        matches!(one.effect, Effect::Read | Effect::ReadMany) && !one.uses_elements()
+    };
+    let is_asked = !recording.plan.read_back || recording.plan.operations().any(returns_values);
+    (recording.plan.values.are_verified() && is_asked && has_hits && !has_verified)
         .then(|| inconclusive("corrupt", detail.to_owned()))
 }

@@ -58,7 +58,7 @@ fn tell_absence(run: &Run<'_>, draft: &mut Draft) {
             draft.topic == Topic::Outage && run.plan.operations().any(Operation::may_change_data);
         return draft.add(is_expected.then(|| "The run did not check for lost writes.".to_owned()));
     }
-    let unchecked = run.plan.commands_not_read_back();
+    let unchecked = run.recording.commands_not_read_back();
     let open = sum(|one| one.undetermined)
         + sum(|one| {
             one.applied
@@ -73,6 +73,10 @@ fn tell_absence(run: &Run<'_>, draft: &mut Draft) {
             "{} could not be checked",
             counted(sum(|one| one.left_out), "key")
         ));
+    }
+    let mut repetitions = run.variants.iter().flat_map(|one| &one.record.repetitions);
+    if repetitions.any(|one| one.journal.as_ref().is_some_and(|one| one.is_partial)) {
+        gaps.push("only some of the keys were checked".to_owned());
     }
     if open > 0.0 {
         gaps.push(format!(
@@ -126,7 +130,7 @@ fn lost(run: &Run<'_>, draft: &mut Draft) -> Option<String> {
         each.fold(0, u64::saturating_add)
     });
     let most = entries.first()?;
-    let is_exact = run.plan.commands_not_read_back().is_empty()
+    let is_exact = run.recording.commands_not_read_back().is_empty()
         && entries.iter().all(|one| {
             one.variant
                 .figures
@@ -159,7 +163,7 @@ fn lost(run: &Run<'_>, draft: &mut Draft) -> Option<String> {
 }
 
 /// Returns the number of written keys that were missing at the end, if nothing but an event can have removed them. This finds
-/// lost hashes and other values that are not read back.
+/// lost keys in runs that did not read them back.
 fn vanished(plan: &Plan, repetition: &Repetition) -> u64 {
     let can_stay = plan.operations().all(Operation::only_adds)
         && plan

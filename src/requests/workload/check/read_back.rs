@@ -43,7 +43,8 @@ pub(super) fn decide(plan: &mut Plan, workload: &Workload, cx: &Context<'_>) {
             cx.report(span, format!("lost writes cannot be found: {why}"));
         }
         (Err(why), None) => plan.warnings.push(format!(
-            "the run does not look for lost writes: {why}, or write read_back: false to remove this warning"
+            "{}: {why}, or write read_back: false to remove this warning",
+            Plan::NO_READ_BACK
         )),
     }
 }
@@ -76,7 +77,6 @@ fn obstacle(plan: &Plan) -> Option<String> {
     });
     let needed = GeneratedValues::CHECKSUM_BYTES;
     let keeps_values = plan.operations().any(Operation::keeps_value);
-    let counts = plan.operations().any(|one| one.counting_key().is_some());
     if keeps_values
         && values
             .iter()
@@ -103,12 +103,8 @@ fn obstacle(plan: &Plan) -> Option<String> {
         Some(format!(
             "there are more than {most} keys; lower the `count` of `keys`"
         ))
-    } else if !keeps_values && !counts {
-        Some(
-            "no phase writes keys with `set` or `mset` and without `ttl`, or counts with `incr` or `rpush`; add such a phase, as in \
-            phases: [ save ]"
-                .to_owned(),
-        )
+    } else if plan.operations().all(|one| one.write().is_none()) {
+        Some("no phase writes keys with a command whose effect is known; add such a phase, as in phases: [ save ]".to_owned())
     } else {
         None
     }
