@@ -118,7 +118,11 @@ impl Explained {
             checks.extend(unexpected);
             checks.extend(unchecked::of_run(recording));
             let unanswered = unanswered::decide(recording);
-            checks.extend(unanswered.iter().map(|gate| failures::answered(gate, many)));
+            checks.extend(
+                unanswered
+                    .iter()
+                    .map(|gate| failures::answered(gate, recording, many)),
+            );
         }
         if let Some(result) = &context.ab_test {
             checks.extend(of_ab_test(result, parts, basis, &checks));
