@@ -34,15 +34,15 @@ pub(super) struct Arguments {
     /// masters are then sampled. Or the path of an RDB file, such as dump.rdb
     #[arg(value_name = "URL|FILE")]
     source: String,
-    /// How long the capture takes
-    #[arg(long = "for", value_name = "TIME", default_value = "60s", value_parser = objectives::length)]
-    length: Duration,
+    /// How long the capture takes [default: 60s]
+    #[arg(long = "for", value_name = "TIME", value_parser = objectives::length)]
+    length: Option<Duration>,
     /// File for the result [default: capture-HOST-TIME.json]
     #[arg(long, value_name = "FILE")]
     out: Option<PathBuf>,
-    /// Number of keys that are sampled per second. Each of them takes 5 commands
-    #[arg(long, value_name = "KEYS", default_value_t = 100, value_parser = keys_per_second)]
-    rate: u32,
+    /// Number of keys that are sampled per second. Each of them takes 5 commands [default: 100]
+    #[arg(long, value_name = "KEYS", value_parser = keys_per_second)]
+    rate: Option<u32>,
     /// Instead of sampling keys, record the commands of all clients with MONITOR, as a trace for `cachebench simulate` and
     /// `plan`. This can halve the throughput of the server, and the file contains names and values of keys
     #[arg(long, conflicts_with = "rate")]
@@ -55,6 +55,26 @@ pub(super) struct Arguments {
     password: password::PasswordArgs,
 }
 
+impl Arguments {
+    fn length(&self) -> Duration {
+        self.length.unwrap_or(Duration::from_secs(60))
+    }
+
+    /// The first of the given options that has no effect on an RDB file.
+    fn option_for_server(&self) -> Option<&'static str> {
+        #[rustfmt::skip]
+        let Self { length, rate, monitor, with_log, password, source: _, out: _ } = self;
+        let all = [
+            with_log.then_some("--with-log"),
+            monitor.then_some("--monitor"),
+            length.map(|_| "--for"),
+            rate.map(|_| "--rate"),
+            password.given(),
+        ];
+        all.into_iter().flatten().next()
+    }
+}
+
 /// Parses `--rate`, which is a count such as `1k` or a rate such as `1k/s`.
 fn keys_per_second(text: &str) -> Result<u32, String> {
     match crate::requests::workload::count(text.strip_suffix("/s").unwrap_or(text))? {
@@ -65,9 +85,11 @@ fn keys_per_second(text: &str) -> Result<u32, String> {
 
 pub(super) fn run(arguments: &Arguments) -> anyhow::Result<Exit> {
     if !is_server(&arguments.source) {
-        if arguments.with_log {
-            let message = "--with-log is for a running server; give its address, as in redis://HOST, or leave the option out";
-            return Err(BadInput(message.to_owned()).into());
+        if let Some(option) = arguments.option_for_server() {
+            let message = format!(
+                "{option} is for a running server; give its address, as in redis://HOST, or leave the option out"
+            );
+            return Err(BadInput(message).into());
         }
         return convert(arguments, Path::new(&arguments.source));
     }
@@ -111,11 +133,11 @@ fn convert(arguments: &Arguments, dump: &Path) -> anyhow::Result<Exit> {
 }
 
 fn sample(arguments: &Arguments, endpoint: &Endpoint, interrupt: &StopFlag) -> anyhow::Result<()> {
-    let pace = Pace::new(arguments.length, arguments.rate);
+    let pace = Pace::new(arguments.length(), arguments.rate.unwrap_or(100));
     terminal::note(&format!(
         "Sampling {} keys per second of {endpoint} for {}, with {} commands per second that only read. Ctrl-C ends this early.",
         pace.keys_per_s(),
-        format::seconds(arguments.length.as_secs_f64()),
+        format::seconds(arguments.length().as_secs_f64()),
         pace.commands_per_s(),
     ));
     let path = out(arguments, &host(endpoint), "json");
@@ -124,7 +146,7 @@ fn sample(arguments: &Arguments, endpoint: &Endpoint, interrupt: &StopFlag) -> a
     let mut show = |keys| {
         if terminal::is_interactive() && shown.elapsed() >= PROGRESS_INTERVAL {
             shown = Instant::now();
-            let left_s = arguments.length.saturating_sub(began.elapsed()).as_secs();
+            let left_s = arguments.length().saturating_sub(began.elapsed()).as_secs();
             terminal::show(&[format!(
                 "{} keys, {left_s} s left",
                 format::count(keys as u64)
@@ -136,7 +158,7 @@ fn sample(arguments: &Arguments, endpoint: &Endpoint, interrupt: &StopFlag) -> a
         let mut sample = || capture_all(endpoint, pace, interrupt, &mut show);
         let sample = match arguments.with_log {
             true => with_logs(
-                (arguments.length, pace),
+                (arguments.length(), pace),
                 endpoint,
                 (&path, &mut logs),
                 interrupt,
@@ -302,13 +324,13 @@ fn record(arguments: &Arguments, endpoint: &Endpoint, interrupt: &StopFlag) -> a
     terminal::note(&format!(
         "Recording the commands of all clients of {endpoint} for {} with MONITOR. This can halve the throughput of the server, and \
          the file will contain names and values of keys. Ctrl-C ends this early.",
-        format::seconds(arguments.length.as_secs_f64()),
+        format::seconds(arguments.length().as_secs_f64()),
     ));
     let path = out(arguments, &host(endpoint), "monitor");
     let recorded = save(&path, |file| {
         Ok(monitor::record(
             endpoint,
-            arguments.length,
+            arguments.length(),
             interrupt,
             file,
         )?)

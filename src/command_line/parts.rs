@@ -9,6 +9,7 @@ use crate::load::parts::{
 };
 use crate::load::runner::{StopFlag, threads};
 use crate::model::plan::Plan;
+use crate::model::plan::modes::Mode;
 use crate::model::recording::records::Recording;
 use crate::requests::check_traces::look;
 use crate::requests::workload;
@@ -50,7 +51,7 @@ impl PartArgs {
             return Ok(None);
         };
         let place = self.place(&variable).map_err(BadInput)?;
-        check(plan).map_err(BadInput)?;
+        Mode::Parts.check(plan).map_err(BadInput)?;
         // The parts compare the contents of their traces, because the paths may differ.
         let (look, mut plan) = (look(plan).map_err(BadInput)?, plan.clone());
         // The parts compare files by their contents, because their paths may differ between machines.
@@ -99,6 +100,7 @@ impl PartArgs {
                 name,
                 ". To run the whole workload in this process, unset CACHEBENCH_SIZE and CACHEBENCH_RANK",
             ),
+            (None, None) if self.wait.is_some() => ("--wait", ""),
             (None, None) => return Ok(None),
         };
         Err(format!(
@@ -124,33 +126,6 @@ impl PartArgs {
         };
         workload::duration(text).map_err(|why| BadInput(format!("--wait {text}: {why}")))
     }
-}
-
-/// Returns an error text if `plan` cannot be run in parts.
-fn check(plan: &Plan) -> Result<(), String> {
-    if !plan.own_plans().iter().all(|own| own.target.is_external()) {
-        return Err(
-            "several parts can only measure a server that all of them reach, but cachebench would start one here: add --target \
-             redis://HOST:PORT"
-                .to_owned(),
-        );
-    }
-    if plan
-        .own_plans()
-        .iter()
-        .any(|own| own.searches().next().is_some())
-    {
-        return Err("a search for the highest rate cannot be divided into parts; run it without --part and --meet, or write a ramp, as in rate: { from: 100k/s, to: 2M/s, over: 60s }".to_owned());
-    }
-    if plan.application.is_some() {
-        return Err(
-            "a workload with an `application` cannot be divided into parts: stale reads and duplicate queries are recognized only by a \
-             process that sees all queries and updates. Run it without --part and --meet; to load only the cache from several machines, \
-             remove `application` and `origin`"
-                .to_owned(),
-        );
-    }
-    Ok(())
 }
 
 /// Whether the user has stopped this part while it waited for the others.

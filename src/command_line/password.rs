@@ -55,6 +55,12 @@ impl PasswordArgs {
         self.password_env.as_deref().filter(|name| !name.is_empty())
     }
 
+    /// The name of the option that is given.
+    pub(super) fn given(&self) -> Option<&'static str> {
+        let command = self.password_command.as_ref().map(|_| FROM_COMMAND);
+        self.variable().map(|_| "--password-env").or(command)
+    }
+
     pub(super) fn command(&self) -> Option<PasswordCommand> {
         Some(PasswordCommand {
             text: self.password_command.clone()?,

@@ -133,6 +133,12 @@ fn planned(arguments: &Arguments) -> anyhow::Result<Result<Planned, Mismatch>> {
         .map(price_list)
         .transpose()?
         .unwrap_or_default();
+    let mut rates = prices.nodes.iter().map(|node| node.requests_per_s);
+    if arguments.node_rate.is_some() && !prices.nodes.is_empty() && rates.all(|rate| rate.is_some())
+    {
+        let message = "--node-rate has no effect, because the price list has `requests` for each node; remove the option or the column";
+        return Err(BadInput(message.to_owned()).into());
+    }
     let mut request = PlanRequest {
         traffic_factor: factor(&arguments.traffic)?,
         database_limit_per_s: rate("--database-limit", arguments.database_limit.as_deref())?,

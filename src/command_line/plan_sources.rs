@@ -10,6 +10,7 @@ use super::trace_args::TraceArgs;
 use super::workload_args::read_plan;
 use super::workload_source::{is_server, is_workload};
 use crate::model::plan::Plan;
+use crate::model::plan::modes::Mode;
 use crate::prediction::planning::files::{Files, Sampled};
 use crate::prediction::planning::loaded::{Loaded, Stated};
 use crate::prediction::planning::patterns::PatternRules;
@@ -94,9 +95,13 @@ impl SourceArgs {
 
     /// Returns whether the file of `--sizes` is the only sample.
     fn add_sizes(&self, files: &mut Files) -> anyhow::Result<bool> {
-        let (Some(path), 0) = (&self.sizes, files.samples()) else {
+        let Some(path) = &self.sizes else {
             return Ok(false);
         };
+        if files.samples() > 0 {
+            let message = "--sizes has no effect, because the sizes are those of the sample among the sources; remove one of the two";
+            return Err(BadInput(message.to_owned()).into());
+        }
         add(files, path)?;
         match files.samples() {
             0 => Err(BadInput(format!(
@@ -138,6 +143,7 @@ fn workload_plan(path: &Path) -> anyhow::Result<(Plan, bool)> {
         ..Overrides::default()
     };
     let mut plan = read_plan(path, &overrides)?;
+    Mode::Plan.check(&plan).map_err(BadInput)?;
     let is_steady = steady_workload::extend(&mut plan);
     Ok((plan, is_steady))
 }

@@ -8,7 +8,7 @@ use super::long_step::LongStep;
 use super::output_format::ReportFormat;
 use super::server_name::server_named;
 use super::trace_args::TraceArgs;
-use super::workload_args::read_plan;
+use super::workload_args::{read_plan, refuse_replaced};
 use super::workload_source::is_workload;
 use super::{Exit, run};
 use crate::model::plan::{Directive, MEMORY_LIKE, Plan, Target};
@@ -17,7 +17,7 @@ use crate::model::server_memory::ServerMemory;
 use crate::output::report;
 use crate::output::report::Figures;
 use crate::output::report::simulation::Simulation;
-use crate::prediction::simulate::{self, CacheSetting, Policy, SimulateError, variants};
+use crate::prediction::simulate::{self, CacheSetting, CacheSize, Policy, SimulateError, variants};
 use crate::prediction::usage::table::KeyTable;
 use crate::requests::workload::{self, Overrides};
 use crate::support::input::BadInput;
@@ -84,13 +84,20 @@ pub(super) fn run(arguments: &Arguments) -> anyhow::Result<Exit> {
     let is_workload = is_workload(&arguments.source);
     if is_workload {
         arguments.trace.refuse_for(&arguments.source)?;
+        arguments.check_replaced()?;
     }
     let plan = match is_workload {
         true => read_plan(&arguments.source, &arguments.overrides())?,
-        false => arguments.trace.plan(&arguments.source)?,
+        false => arguments.plan_of_trace()?,
     };
+    let has_one_load = !plan.has_own_plans();
     let recording = simulate::own_plans::for_each(plan, |mut plan| {
         let settings = arguments.settings(&mut plan, is_workload)?;
+        let has_bytes = |one: &CacheSetting| matches!(one.size, CacheSize::Bytes { .. });
+        if arguments.server.is_some() && has_one_load && !settings.iter().any(has_bytes) {
+            let message = "--server has no effect, because no cache has a size in bytes; leave it out, or add one, as in --capacity 64mb";
+            return Err(BadInput(message.to_owned()).into());
+        }
         let work = || simulate::simulate(&plan, &settings, arguments.sample, run::own_command());
         anyhow::Ok(LongStep::run("simulating", false, work).map_err(BadInput::from)?)
     })?;
@@ -129,6 +136,33 @@ fn save_and_print(recording: &Recording, arguments: &Arguments) -> anyhow::Resul
 }
 
 impl Arguments {
+    fn plan_of_trace(&self) -> anyhow::Result<Plan> {
+        if !self.set.is_empty() {
+            let source = self.source.display();
+            let message = format!(
+                "--set changes a workload, but {source} is a trace; leave it out, or write a workload with a `replay` phase"
+            );
+            return Err(BadInput(message).into());
+        }
+        let mut plan = self.trace.plan(&self.source)?;
+        plan.seed = self.seed.unwrap_or(plan.seed);
+        Ok(plan)
+    }
+
+    /// Returns an error if another option replaces a value of --set.
+    fn check_replaced(&self) -> Result<(), BadInput> {
+        let (policy, capacity) = (!self.policy.is_empty(), !self.capacity.is_empty());
+        refuse_replaced(
+            &self.set,
+            &[
+                (policy, "--policy", workload::POLICY),
+                (capacity, "--capacity", "capacity"),
+                (capacity, "--capacity", "maxmemory"),
+                (self.server.is_some(), "--server", MEMORY_LIKE),
+            ],
+        )
+    }
+
     fn overrides(&self) -> Overrides {
         let replaced = (!self.capacity.is_empty()).then(|| "compare.capacity=".to_owned());
         Overrides {

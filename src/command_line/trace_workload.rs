@@ -63,7 +63,15 @@ impl ReplayArgs {
             // With one request in flight, the result is the same in every run.
             .with("clients", if is_embedded { 1 } else { CLIENTS });
         let phases = vec![Map::block().with("replay", replay)];
-        let yaml = Map::of("target", "embedded").with("phases", phases).text() + "\n";
+        // The default is no option, so that a target or a `compare` may replace it.
+        let target = match self.capacity.is_empty() || !self.policy.is_empty() {
+            true => Map::of("target", "embedded"),
+            false => Map::of(
+                "target",
+                Map::of("embedded", Map::of(workload::POLICY, "allkeys-lru")),
+            ),
+        };
+        let yaml = target.with("phases", phases).text() + "\n";
         let no_file = |name: &str| Err(format!("{name} cannot be read without a workload file"));
         let name = format!("{}.yaml", source.name);
         let plan = load_with_support(
@@ -106,10 +114,7 @@ impl ReplayArgs {
             true => name.clone(),
             false => format!("allkeys-{name}"),
         };
-        let mut policies: Vec<String> = self.policy.iter().map(in_full).collect();
-        if policies.is_empty() && capacity.is_some() {
-            policies.push("allkeys-lru".to_owned());
-        }
+        let policies: Vec<String> = self.policy.iter().map(in_full).collect();
         let policy = directive(workload::POLICY, &policies);
         let memory = directive("memory-like", self.memory_like.as_slice());
         let values = (self.values.as_ref()).map(|size| format!("values.fixed={size}"));

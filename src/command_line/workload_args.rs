@@ -79,16 +79,27 @@ impl WorkloadArgs {
     /// Like [`Self::load`]. The result also says whether `file` is a trace.
     pub(super) fn load_any(&self, file: &Path) -> anyhow::Result<(Plan, bool)> {
         let (plan, is_trace) = self.read(file, &self.overrides())?;
-        if self.password.variable().is_some()
+        let options = [
+            (self.password.variable().is_some(), "--password-env"),
+            (self.key_prefix.is_some(), "--key-prefix"),
+        ];
+        if let Some((_, option)) = options.iter().find(|(is_given, _)| *is_given)
             && !plan.own_plans().iter().any(|own| own.target.is_external())
         {
-            let message = "--password-env applies only to a server that is already running; add --target redis://HOST:PORT, or remove it";
-            return Err(BadInput(message.to_owned()).into());
+            let message = format!(
+                "{option} applies only to a server that is already running; add --target redis://HOST:PORT, or remove it"
+            );
+            return Err(BadInput(message).into());
         }
         Ok((plan, is_trace))
     }
 
     fn read(&self, file: &Path, overrides: &Overrides) -> anyhow::Result<(Plan, bool)> {
+        let options = [
+            (self.pipeline.is_some(), "--pipeline", "pipeline"),
+            (self.key_prefix.is_some(), "--key-prefix", "key_prefix"),
+        ];
+        refuse_replaced(&self.set, &options)?;
         match read_plan(file, overrides) {
             Ok(plan) => {
                 self.replay.refuse_for(file)?;
@@ -172,6 +183,25 @@ impl WorkloadArgs {
             ..Overrides::default()
         }
     }
+}
+
+/// Returns an error for a value in `set` that an option replaces, of which the reader of workloads knows nothing. `options` has for each
+/// whether it is given, its name, and the key that it replaces.
+pub(super) fn refuse_replaced(
+    set: &[String],
+    options: &[(bool, &str, &str)],
+) -> Result<(), BadInput> {
+    let settings = set.iter().filter_map(|setting| setting.split_once('='));
+    for (path, _) in settings.filter(|(_, value)| !value.is_empty()) {
+        for (is_given, option, key) in options {
+            if *is_given && path.split('.').any(|step| step == *key) {
+                return Err(BadInput(format!(
+                    "--set {path} has no effect, because {option} replaces it; remove one of the two"
+                )));
+            }
+        }
+    }
+    Ok(())
 }
 
 /// Reads and validates the workload in `file`, or the example with this name, including the files that it refers to.

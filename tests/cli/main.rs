@@ -33,6 +33,7 @@ mod large_runs;
 mod memcached;
 mod metrics;
 mod mishaps;
+mod modes;
 mod old_paths;
 mod one_line;
 mod page;

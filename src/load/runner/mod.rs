@@ -38,6 +38,7 @@ mod warnings;
 mod written_keys;
 
 use crate::model::host;
+use crate::model::plan::modes::Mode;
 use crate::requests::check_traces::{Look, look};
 use std::time::Instant;
 
@@ -119,7 +120,7 @@ pub(crate) fn run_part(
         }
     })?;
     if parts.is_some() {
-        scale::refuse(plan, "a run in parts")?;
+        Mode::Parts.check(plan).map_err(RunError::NotAllowed)?;
     }
     let (plan, scaled) = &scale::to_server(plan.clone(), observer, interrupt)?;
     let started_at = jiff::Timestamp::now().to_string();

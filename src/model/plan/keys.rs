@@ -120,6 +120,8 @@ impl GeneratedValues {
     /// The number of bytes that the key, the version and the checksum take in a verified value. No verified value is
     /// shorter.
     pub const CHECKSUM_BYTES: u64 = 24;
+    /// The size of a value if a workload does not set `values`.
+    pub(crate) const USUAL_BYTES: u64 = 100;
 
     /// Values with these sizes that consist of random text and contain no checksums.
     #[must_use]

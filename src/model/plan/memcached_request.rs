@@ -1,9 +1,6 @@
 //! Which commands of Redis have a counterpart in memcached, and what they ask it to do. The check of a workload, the replay of a log
 //! and the connection to memcached all ask here.
 
-/// The operations with a name that memcached has, for error messages.
-pub(crate) const MEMCACHED_OPERATIONS: &str = "get, set, mget, mset, incr, append, strlen, del, unlink, exists, touch, expire, pexpire, persist and ping";
-
 /// No command that memcached has a counterpart of has a longer name.
 const NAME_BYTES_MAX: usize = 12;
 

@@ -19,6 +19,7 @@ mod masked;
 pub(crate) mod memcached_options;
 mod memcached_request;
 pub(crate) mod metric;
+pub(crate) mod modes;
 mod operation;
 mod phase_options;
 mod scaling;
@@ -61,9 +62,7 @@ pub use load::{
     FanOut, KeyDistribution, PhaseEnd, PopularityShare, Rate, RateStep, ReadFrom, Speed,
     Subscription, TraceContent, TraceOperation, Ttl,
 };
-pub(crate) use memcached_request::{
-    Expiry, MEMCACHED_OPERATIONS, MemcachedRequest, Store, StoreMode,
-};
+pub(crate) use memcached_request::{Expiry, MemcachedRequest, Store, StoreMode};
 use metric::AnyMetric;
 pub use metric::{Better, Measure, Metric, Unit};
 pub(crate) use operation::parts;
@@ -94,6 +93,11 @@ impl Plan {
     pub(crate) fn traces_mut(&mut self) -> impl Iterator<Item = &mut RecordedTrace> {
         let phases = self.phases.iter_mut();
         phases.filter_map(|phase| phase.load_mut()?.recorded.as_deref_mut())
+    }
+
+    pub(crate) fn is_traffic_phase(&self, index: usize) -> bool {
+        let traffic = self.key_traffic.as_ref();
+        traffic.is_some_and(|one| one.requests_before(index).is_some())
     }
 
     pub(crate) fn is_warm_up(&self, phase: &str) -> bool {

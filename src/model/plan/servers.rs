@@ -1,6 +1,8 @@
 //! What a plan says about the servers of its target: their deployment, their number and their names.
 
-use super::{Capacity, ClockKind, Deployment, Plan, Resize, Servers, Target, memcached_options};
+use super::{
+    Capacity, ClockKind, Deployment, Plan, Resize, Servers, Target, Variant, memcached_options,
+};
 use crate::support::words::counted;
 
 impl Plan {
@@ -91,6 +93,12 @@ impl Plan {
         };
         all.saturating_sub(Resize::absent_at_start(&self.events).count())
             .max(1) as u64
+    }
+
+    /// The number of servers that divide the keys of a variant at the start, as far as the plan knows them.
+    pub(crate) fn masters_of(&self, variant: Option<&Variant>) -> u64 {
+        let size = self.target_of(variant).cluster_size();
+        size.map_or_else(|| self.shards_at_start(), |(masters, _)| masters.into())
     }
 
     /// One of the target's servers as a target of its own.

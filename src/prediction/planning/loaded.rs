@@ -3,6 +3,7 @@
 use super::files::Sampled;
 use super::log;
 use super::patterns::{Groups, PatternRules};
+use crate::model::plan::modes::Mode;
 use crate::model::plan::{Operation, Plan};
 use crate::model::server_memory::ServerVersion;
 use crate::prediction::sizing::capture::Capture;
@@ -10,6 +11,7 @@ use crate::prediction::sizing::evidence::{Given, Sources};
 use crate::prediction::sizing::fitted::Fitted;
 use crate::prediction::sizing::log::Log;
 use crate::prediction::workload_writer::collections;
+use crate::requests::workload::{POLICY, directive};
 use crate::support::input::BadInput;
 
 /// The note that hashes, lists and other collections can need more memory than the plan assumes.
@@ -66,7 +68,9 @@ impl Loaded {
         let mut log = None;
         if let Some((plan, is_steady)) = &requests {
             let (read, notes) = log::read(plan, server, &groups, &names)?;
-            sampled.notes.extend(notes);
+            sampled
+                .notes
+                .extend(notes.into_iter().chain(estimates(plan)));
             let has_rate =
                 read.has_times || plan.has_given_rate() || given.requests_per_s.is_some();
             sampled
@@ -90,8 +94,9 @@ impl Loaded {
             .unwrap_or_default();
         patterns.extend(logged.map(|name| (name, 0.0)));
         let warnings = rules.check(&patterns.into_keys().collect::<Vec<_>>())?;
+        let policy = requests.as_ref().and_then(|(plan, _)| policy_of(plan));
         let loaded = Self {
-            given: completed(given, &sampled, log.as_ref()),
+            given: completed(given, &sampled, log.as_ref(), policy),
             log,
             sampled,
             is_for_sizes,
@@ -129,8 +134,20 @@ impl Loaded {
     }
 }
 
-/// The options come before the outputs of INFO.
-fn completed(given: Given, sampled: &Sampled, log: Option<&Log>) -> Given {
+fn estimates(plan: &Plan) -> impl Iterator<Item = String> {
+    let warnings = Mode::Plan.warnings(plan).into_iter();
+    warnings.map(|text| format!("In the workload, {text}."))
+}
+
+/// The `maxmemory-policy` that all variants of a workload have.
+fn policy_of(plan: &Plan) -> Option<String> {
+    let mut all = plan.variants.iter().map(|one| directive(plan, one, POLICY));
+    let first = all.next()??;
+    all.all(|one| one == Some(first)).then(|| first.to_owned())
+}
+
+/// The options come before what a server has said, and that comes before the `policy` of a workload.
+fn completed(given: Given, sampled: &Sampled, log: Option<&Log>, policy: Option<String>) -> Given {
     let info = sampled.info.as_ref();
     let coverage = log.map_or(1.0, |log| log.coverage);
     let counted = info.filter(|info| info.reads_per_s > 0.0);
@@ -142,6 +159,9 @@ fn completed(given: Given, sampled: &Sampled, log: Option<&Log>) -> Given {
         maxmemory_bytes: given
             .maxmemory_bytes
             .or(info.map(|info| (info.maxmemory_bytes as f64 / coverage) as u64)),
-        policy: given.policy.or(info.map(|info| info.policy.clone())),
+        policy: given
+            .policy
+            .or(info.map(|info| info.policy.clone()))
+            .or(policy.filter(|_| sampled.capture.is_none())),
     }
 }

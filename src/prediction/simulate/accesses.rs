@@ -3,6 +3,7 @@
 use super::SimulateError;
 use super::executor::{Executor, Unlimited};
 use super::key_sampling::KeySampling;
+use super::operations::KeyForms;
 use super::plan_requests::PlanRequests;
 use super::plan_steps::PlanSteps;
 use super::reading::has_log;
@@ -58,7 +59,8 @@ pub(crate) fn for_each_chunk(
 ) -> Result<(), SimulateError> {
     let mut sizes = ValueSizes::new(plan, Some(server), true);
     sizes.keeps_unknown = true;
-    if has_log(plan) {
+    // Only the command itself tells the name of a key with a random number.
+    if has_log(plan) || plan.key_traffic.is_none() && KeyForms::of(plan).are_random() {
         return execute_all(plan, sizes, classes, accept);
     }
     let mut requests = PlanRequests::new(plan, sizes);

@@ -45,6 +45,7 @@ pub(crate) use accesses::{for_each_chunk, for_each_use};
 pub(crate) use command_uses::{LogFindings, for_each_command_use};
 pub use setting::{CacheSetting, CacheSize, Policy};
 
+use crate::model::plan::modes::Mode;
 use crate::model::plan::{Plan, Space};
 use crate::model::recording::counts::Portion;
 use crate::model::recording::records::Recording;
@@ -145,8 +146,11 @@ pub(crate) fn simulate(
     check(plan, settings)?;
     let look = check_traces::look(plan).map_err(SimulateError::Trace)?;
     let sampling = KeySampling::new(share);
-    let miniature = |setting: &CacheSetting| sampling.miniature(room_for_keys(plan, *setting));
-    let miniatures: Vec<_> = settings.iter().map(miniature).collect();
+    let miniature = |(index, setting): (usize, &CacheSetting)| {
+        let servers = plan.masters_of(plan.variants.get(index));
+        sampling.miniature(room_for_keys(plan, servers, *setting))
+    };
+    let miniatures: Vec<_> = settings.iter().enumerate().map(miniature).collect();
     // The keys of traces belong to no key space, and a sample does not tell the hits of one.
     let has_spaces = share >= 1.0 && plan.loads().any(|load| load.recorded.is_none());
     let spaces = if has_spaces {
@@ -279,10 +283,12 @@ fn check(plan: &Plan, settings: &[CacheSetting]) -> Result<(), SimulateError> {
     {
         return Err(SimulateError::BeladyInBytes);
     }
-    if plan.application.is_some() {
-        return Err(SimulateError::Application);
-    }
-    reading::check_settings(plan)?;
+    Mode::Simulate
+        .check(plan)
+        .map_err(|why| match plan.application {
+            Some(_) => SimulateError::Application,
+            None => SimulateError::Directive(why),
+        })?;
     let keys = KeyForms::of(plan).keys;
     if keys > KEYS_MAX {
         return Err(SimulateError::TooManyKeys(keys));
@@ -290,15 +296,16 @@ fn check(plan: &Plan, settings: &[CacheSetting]) -> Result<(), SimulateError> {
     Ok(())
 }
 
-/// Returns `setting` with the memory that a server has for keys: its `maxmemory` minus the memory that it uses without any key.
-fn room_for_keys(plan: &Plan, setting: CacheSetting) -> CacheSetting {
+/// Returns `setting` with the memory that its `servers` have for keys: their `maxmemory` minus the memory that they use without any key.
+fn room_for_keys(plan: &Plan, servers: u64, setting: CacheSetting) -> CacheSetting {
     let size = match setting.size {
         CacheSize::Bytes {
             bytes,
             server: Some(server),
         } => CacheSize::Bytes {
-            bytes: bytes
-                .saturating_sub(server.without_keys_bytes(plan.max_clients() + OWN_CLIENTS)),
+            bytes: bytes.saturating_sub(
+                servers * server.without_keys_bytes(plan.max_clients() + OWN_CLIENTS),
+            ),
             server: Some(server),
         },
         other => other,

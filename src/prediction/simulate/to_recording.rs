@@ -4,11 +4,13 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::caches::Simulated;
 use super::generated_steps::is_executed;
+use super::reading::has_inexact_phase;
 use super::timing::closed_loop_rate;
 use super::{CacheSetting, CacheSize, Counts, bytes_of};
 use crate::model::host;
 use crate::model::plan::metric::{AnyMetric, Part, PhaseMeasure};
-use crate::model::plan::{Directive, Expectation, MEMORY_LIKE, Phase, Plan};
+use crate::model::plan::modes::Mode;
+use crate::model::plan::{Directive, Expectation, MEMORY_LIKE, Plan};
 use crate::model::recording::records::reads_by_space;
 use crate::model::recording::records::{
     FigureKind, Latency, Outcome, PhaseRecord, Recording, Repetition, SCHEMA, Sample, Server,
@@ -33,7 +35,8 @@ pub(super) fn recording(
 ) -> Recording {
     let mut warnings = look.remarks.clone();
     let mut plan = look.add_to(plan.clone());
-    warnings.extend(left_out(&plan));
+    warnings.extend(Mode::Simulate.warnings(&plan));
+    warnings.extend(left_out(&plan, bytes_of(settings).1));
     warnings.extend(rejected(&plan, phases));
     plan.change_all(|own| own.expect.retain(|one| !is_about_speed(one)));
     let variants = plan.variants.iter().zip(settings).enumerate();
@@ -148,34 +151,20 @@ fn rejected(plan: &Plan, phases: &[Vec<Counts>]) -> Option<String> {
     is_unnamed.then(|| text.to_owned())
 }
 
-/// Returns a warning for each part of a plan that a simulation does not reproduce.
-fn left_out(plan: &Plan) -> impl Iterator<Item = String> {
-    let is_closed = |phase: &Phase| phase.load().is_some_and(|load| !load.is_open_loop());
+/// Returns a warning for the commands that a simulation does not execute, and for the expectations that it does not check.
+fn left_out(plan: &Plan, is_in_bytes: bool) -> impl Iterator<Item = String> {
     let generated = plan.loads().filter(|load| load.recorded.is_none());
     let mut operations = generated.flat_map(|load| &load.operations);
     [
-        (
-            plan.phases.windows(2).any(|pair| matches!(pair, [one, other] if other.beside && (is_closed(one) || is_closed(other)))),
-            "a phase in `parallel` has no `rate`, so its share of the requests depends on the server, and an assumed rate was \
-             simulated; give each of these phases a `rate`",
-        ),
-        (
-            plan.key_traffic.is_none() && plan.loads().any(|load| !load.is_open_loop() && load.until.elapsed().is_some()),
-            "`for` ends a phase without a `rate` after a number of requests that depends on the server, and an assumed rate was \
-             simulated; write `count` instead, or add a `rate`",
-        ),
         (
             operations.any(|one| !is_executed(one)),
             "commands that the embedded server cannot execute, such as those of modules, EVALSHA and FCALL, were simulated as reads, \
              writes or deletions of a whole value, as their `effect` says; use `cachebench run` if they do more",
         ),
         (
-            plan.searches().next().is_some(),
-            "a search for the highest rate was simulated as one trial with its first rate, because a simulation has no speed; use `cachebench run`",
-        ),
-        (
-            !plan.events.is_empty(),
-            "cluster events were not simulated; use `cachebench run` for them",
+            plan.key_traffic.is_some() && has_inexact_phase(plan, is_in_bytes),
+            "beside a `traffic` phase, the `operations` of other phases were simulated as reads, writes or deletions of a whole value; \
+             use `cachebench run` if they do more",
         ),
         (
             plan.expect.iter().any(|one| one.variants.is_empty()),

@@ -159,7 +159,8 @@ fn of_variant(
     let limit = directive("maxmemory").map(workload::bytes).transpose();
     let limit = limit
         .map_err(SimulateError::Directive)?
-        .filter(|bytes| *bytes > 0);
+        .filter(|bytes| *bytes > 0)
+        .map(|bytes| bytes.saturating_mul(plan.masters_of(Some(variant))));
     let name = directive(POLICY).unwrap_or("noeviction");
     Ok(CacheSetting {
         policy: Policy::named(name).map_err(SimulateError::Directive)?,

@@ -41,6 +41,10 @@ impl Compared {
         };
         written.retain_mut(|(key, values)| {
             let text = key.text().unwrap_or_default();
+            // `--set compare.NAME=` removes the entry.
+            if values.content == Content::Nothing && values.span.source > 0 {
+                return false;
+            }
             let Some(name) = entry::setting_named(text) else {
                 compared.dimensions.push(of_directive(text, values));
                 return true;
@@ -69,6 +73,11 @@ impl Compared {
 
     pub(super) fn has(&self, name: &str) -> bool {
         self.entries.iter().any(|one| one.name == name)
+    }
+
+    /// Whether `name` is one of the other entries, such as a directive, whose values the check gives to the variants.
+    pub(super) fn has_in_variants(&self, name: &str) -> bool {
+        !self.has(name) && self.dimensions.iter().any(|one| one.name == name)
     }
 
     /// The number of combinations, which is 1 without entries. The check refuses a workload with too many.

@@ -5,6 +5,7 @@ use std::path::PathBuf;
 
 use super::csv_files::CsvFiles;
 use super::directives::DirectiveSupport;
+use super::given::Given;
 use super::problem::{ProblemList, Span};
 use super::syntax::{Permission, Workload};
 use crate::model::plan;
@@ -37,6 +38,8 @@ pub(super) struct Context<'a> {
     pub(super) protocol: Option<plan::Protocol>,
     /// The permissions from the command line, which apply to `target`.
     pub(super) permissions: Vec<Permission>,
+    /// The values of `--set`. It is empty if `compare` has targets, since a value may be for one of the others.
+    pub(super) given: &'a [Given],
     /// Asks the embedded server whether it accepts a directive.
     pub(super) try_directive: &'a DirectiveSupport<'a>,
 }
@@ -50,6 +53,19 @@ impl Context<'_> {
     /// Adds a warning to the plan.
     pub(super) fn warn(&self, message: impl Into<String>) {
         self.warnings.borrow_mut().push(message.into());
+    }
+
+    /// The position of the target's setting `name`, if it comes from the command line.
+    pub(super) fn given_for_target(&self, name: &str) -> Option<Span> {
+        Some(self.given.iter().find(|one| one.is_of_target(name))?.span)
+    }
+
+    /// Says that the directive `name` has no effect. A file may have it for another server, but an option was given for this one.
+    pub(super) fn ignore_in_target(&self, name: &str, message: String) {
+        match self.given_for_target(name) {
+            Some(span) => self.report(span, message),
+            None => self.warn(message),
+        }
     }
 
     /// Reports a list if `found`, its number of items, is above `most`. The result says whether the list is too long.

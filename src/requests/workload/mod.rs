@@ -20,6 +20,7 @@ mod directives;
 pub(crate) mod examples;
 pub(crate) mod expression;
 mod from_yaml;
+mod given;
 mod json_schema;
 pub(crate) mod nominal_rate;
 pub(crate) mod objectives;
@@ -29,6 +30,7 @@ mod problem;
 mod properties;
 mod quantity;
 mod rate;
+mod replaced;
 pub(crate) mod schema;
 mod syntax;
 pub(crate) mod target_url;
@@ -66,6 +68,7 @@ use context::Context;
 use csv_files::CsvFiles;
 use directives::DirectiveSupport;
 use from_yaml::{FromText, FromYaml};
+use given::Given;
 use problem::ProblemList;
 use quantity::Name;
 use syntax::{Permission, Workload};
@@ -147,6 +150,7 @@ struct Setup<'a> {
     permissions: Vec<Permission>,
     read: &'a ReadFile<'a>,
     try_directive: &'a DirectiveSupport<'a>,
+    given: &'a [Given],
     compares_ttl: bool,
     needs_real_clock: bool,
 }
@@ -189,10 +193,12 @@ impl Loader {
             return None;
         }
         self.apply(&overrides.set, &mut tree);
+        let given = Given::all_in(&tree);
         if let Some(seed) = overrides.seed {
             self.set("--seed".to_owned(), "seed", &seed.to_string(), &mut tree);
         }
         let compared = Compared::take(&mut tree, overrides, &self.problems);
+        replaced::report(&given, (&tree, &compared), overrides, &self.problems);
         self.warnings.extend_from_slice(&compared.warnings);
         if overrides.target.is_none()
             && !compared.has(Dimension::TARGET)
@@ -209,6 +215,10 @@ impl Loader {
             permissions: self.permissions(&overrides.allow),
             read,
             try_directive,
+            given: match compared.has(Dimension::TARGET) {
+                true => &[],
+                false => &given,
+            },
             compares_ttl: compared.has(Dimension::TTL),
             needs_real_clock: false,
         };
@@ -267,6 +277,7 @@ impl Loader {
             permissions: setup.permissions.clone(),
             is_simulated: overrides.is_simulated,
             clients: overrides.clients,
+            given: setup.given,
             compares_ttl: setup.compares_ttl,
             needs_real_clock: setup.needs_real_clock,
             try_directive: setup.try_directive,

@@ -9,16 +9,15 @@ use crate::model::command_table::Command;
 use crate::model::plan::Expectation;
 use crate::model::plan::metric::{AnyMetric, Topic};
 use crate::model::plan::{
-    Action, Capacity, ClockKind, Directive, Load, Operation, Phase, Plan, SizeDistribution, Target,
-    TraceFormat, Values, Variant,
+    Action, Capacity, ClockKind, Directive, GeneratedValues, Load, Operation, Phase, Plan,
+    SizeDistribution, Target, TraceFormat, Values, Variant,
 };
 use crate::support::words;
 
 /// Slightly more than one tick of the LRU clock of Redis. A server cannot distinguish accesses within one tick.
 const TICK: Duration = Duration::from_millis(1100);
 
-/// The size of a value if a workload does not set `values`.
-const DEFAULT_BYTES: u64 = 100;
+const DEFAULT_BYTES: u64 = GeneratedValues::USUAL_BYTES;
 
 /// The warnings for `plan`, one sentence each.
 pub(crate) fn warnings(plan: &Plan) -> Vec<String> {

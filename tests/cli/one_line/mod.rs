@@ -1,7 +1,7 @@
 //! `cachebench bench` and `cachebench memtier`.
 
 mod beside_originals;
-mod seen;
+pub(crate) mod seen;
 
 use std::collections::BTreeSet;
 

@@ -9,7 +9,7 @@ use std::time::Duration;
 use crate::common::Server;
 
 /// The commands of a benchmark, each with the address of its connection.
-pub(super) struct Seen(pub(super) Vec<(String, Vec<Vec<u8>>)>);
+pub(crate) struct Seen(pub(crate) Vec<(String, Vec<Vec<u8>>)>);
 
 /// The arguments of a command line, quoted as in redis-cli.
 pub(super) fn words(line: &str) -> Vec<String> {
@@ -23,6 +23,18 @@ pub(super) fn words(line: &str) -> Vec<String> {
 impl Seen {
     /// Runs `benchmark`, and leaves out the connections with which it looks after the server.
     pub(super) fn of(server: &Server, benchmark: &mut Command) -> Self {
+        let own = ["info", "config", "del", "unlink", "dbsize"];
+        let (seen, output) = Self::during(server, &own, || benchmark.output().unwrap());
+        assert!(
+            output.status.success(),
+            "{benchmark:?}: {}",
+            String::from_utf8_lossy(&output.stderr)
+        );
+        seen
+    }
+
+    /// Leaves out the connections that send one of the commands `own`.
+    pub(crate) fn during<T>(server: &Server, own: &[&str], work: impl FnOnce() -> T) -> (Self, T) {
         let mut monitor = TcpStream::connect(("127.0.0.1", server.port)).unwrap();
         monitor
             .set_read_timeout(Some(Duration::from_secs(120)))
@@ -30,12 +42,7 @@ impl Seen {
         monitor.write_all(b"MONITOR\r\n").unwrap();
         let mut lines = BufReader::new(monitor).lines().map(Result::unwrap);
         assert_eq!(lines.next().unwrap(), "+OK");
-        let output = benchmark.output().unwrap();
-        assert!(
-            output.status.success(),
-            "{benchmark:?}: {}",
-            String::from_utf8_lossy(&output.stderr)
-        );
+        let result = work();
         redis::cmd("ECHO")
             .arg("the end")
             .exec(&mut server.connect())
@@ -51,8 +58,7 @@ impl Seen {
             .map(parse)
             .collect();
         let looks_after = |words: &[Vec<u8>]| {
-            let names: [&[u8]; 5] = [b"info", b"config", b"del", b"unlink", b"dbsize"];
-            names.contains(&words[0].as_slice())
+            own.iter().any(|name| name.as_bytes() == words[0])
                 || words
                     .iter()
                     .any(|word| word.ends_with(b"cachebench-run") || word == b"cachebench:settings")
@@ -67,7 +73,7 @@ impl Seen {
             *counts.entry(address.clone()).or_default() += 1;
         }
         all.retain(|(address, words)| words[0] != b"ping" || counts[address] > 1);
-        Self(all)
+        (Self(all), result)
     }
 
     /// One line for each form of command: how often it came, and which numbers and sizes it had at each place. With `has_sums`, the sum

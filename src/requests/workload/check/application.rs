@@ -2,9 +2,11 @@
 
 use std::time::Duration;
 
+use super::modes;
 use crate::model::limits;
+use crate::model::plan::modes::Mode;
 use crate::model::plan::{
-    self, ApplicationAction, ApplicationEvent, CachePlace, Database, Directive, Effect, LocalCache,
+    self, ApplicationAction, ApplicationEvent, CachePlace, Database, Directive, LocalCache,
     LocalCapacity, Origin, Phase, Plan,
 };
 use crate::requests::workload::context::Context;
@@ -33,7 +35,6 @@ pub(super) fn application(
         return None;
     }
     let written = workload.application.value_or(syntax::Application::default);
-    check_phases(phases, workload, cx);
     Some(Box::new(plan::Application {
         cache: written.cache.value_or(|| CachePlace::Global),
         servers: written.servers.value().0 as u32,
@@ -66,41 +67,6 @@ fn local(written: &syntax::Application, cx: &Context<'_>) -> LocalCache {
         capacity,
         ttl: ttl.unwrap_or(written.ttl.value().0),
     }
-}
-
-/// Reports requests that an application cannot answer: it only has pages that users view, and rows that they change.
-fn check_phases(phases: &[Phase], workload: &Workload, cx: &Context<'_>) {
-    let span = workload.phases.span().unwrap_or_default();
-    for phase in phases {
-        let Some(load) = phase.load() else { continue };
-        let name = &phase.name;
-        let message = if load.recorded.is_some() || load.fan_out.is_some() {
-            format!(
-                "`{name}` cannot go to an `application`; write a phase with operations such as get and set, or remove `application`"
-            )
-        } else if let Some(other) = load.operations.iter().find(|one| !is_page_request(one)) {
-            format!(
-                "`{}` in `{name}` cannot go to an `application`, which knows only `get` (the view of a page) and `set` (a change of \
-                 its row); use these, or remove `application`",
-                other.name
-            )
-        } else if phase.beside {
-            "phases of an `application` cannot run in `parallel`; write them one after another"
-                .to_owned()
-        } else {
-            continue;
-        };
-        cx.report(span, message);
-    }
-}
-
-fn is_page_request(operation: &plan::Operation) -> bool {
-    let is_known = match operation.effect {
-        Effect::Read => operation.command() == "GET",
-        Effect::Write => operation.command() == "SET",
-        _ => false,
-    };
-    is_known && operation.keys() == 1 && operation.follow.is_none()
 }
 
 fn origin(written: &Spanned<syntax::Origin>, cx: &Context<'_>) -> Origin {
@@ -296,18 +262,8 @@ pub(super) fn check(plan: &mut Plan, workload: &Workload, cx: &Context<'_>) {
 }
 
 fn check_settings(plan: &Plan, workload: &Workload, cx: &Context<'_>) {
-    for (setting, span) in [
-        ("survival", workload.survival.span()),
-        ("read_back", workload.read_back.span()),
-        ("values", workload.values.span()),
-    ] {
-        if let Some(span) = span {
-            let message = format!(
-                "`{setting}` has no effect with an `application`, whose cache contains pages from the database; remove `{setting}`"
-            );
-            cx.report(span, message);
-        }
-    }
+    let span = |refusal: &_| modes::span(refusal, workload, cx);
+    modes::check(Mode::Application, plan, span, cx);
     let origin = plan.application.as_ref().map(|one| &one.origin.database);
     let is_read_only =
         matches!(origin, Some(Database::Postgres { update, .. }) if update.is_empty());
@@ -315,14 +271,6 @@ fn check_settings(plan: &Plan, workload: &Workload, cx: &Context<'_>) {
         let message = "`set` changes a row of your database, but `origin` has no statement for that; write it, as in update: \"UPDATE products \
             SET price = price + 1 WHERE id = $1\" with allow: [update], or remove `set`";
         cx.report(workload.phases.span().unwrap_or_default(), message);
-    }
-    if plan.nominal_rate.is_some() {
-        let message = "an `application` needs the real clock, because its database does; remove clock: virtual";
-        cx.report(cx.target_span(workload), message);
-    }
-    if matches!(plan.capacity, plan::Capacity::Keys(_)) {
-        let message = "with an `application`, the memory limit must be a size, as in capacity: { bytes: 2mb }";
-        cx.report(workload.capacity.span().unwrap_or_default(), message);
     }
 }
 

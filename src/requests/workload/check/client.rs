@@ -65,9 +65,7 @@ pub(super) fn check(plan: &Plan, workload: &Workload, cx: &Context<'_>) {
         are_plain |= client.is_plain();
         are_libraries |= !client.is_plain();
     }
-    if are_libraries && plan.application.is_some() {
-        cx.report(span, "`client` has no effect with an `application`, which has clients of its own; remove one of them");
-    } else if are_libraries && !plan.has_hash_slots() {
+    if plan.application.is_none() && are_libraries && !plan.has_hash_slots() {
         cx.report(span, "`client` needs a cluster, because client libraries differ in how they react to its failures; write target: \
             embedded-cluster, or remove `client`");
     }

@@ -26,8 +26,8 @@ pub(super) fn keep(plan: &mut Plan, workload: &Workload, cx: &Context<'_>) {
             continue;
         };
         let inserts = load.operations.iter().any(|one| one.key == KeyChoice::New);
-        if inserts || load.scattered || !plan.keys.spaces.is_empty() || plan.application.is_some() {
-            cx.report(span, "`cycle` cannot be combined with key spaces, `scattered`, key: new or an `application`; remove one of them");
+        if inserts || load.scattered || !plan.keys.spaces.is_empty() {
+            cx.report(span, "`cycle` cannot be combined with key spaces, `scattered` or key: new; remove one of them");
         }
         let separate = written.separate.value_or(Vec::new);
         let separate = separate.iter().filter_map(Spanned::get);

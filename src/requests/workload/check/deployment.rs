@@ -116,7 +116,7 @@ pub(super) fn check(plan: &mut Plan, servers: &Servers, workload: &Workload, cx:
         let is_for_sentinels =
             |one: &mut plan::Directive| SENTINEL_DIRECTIVES.contains(&one.name.as_str());
         for one in plan.directives.extract_if(.., is_for_sentinels) {
-            cx.warn(format!(
+            cx.ignore_in_target(&one.name, format!(
                 "the run ignores `{}`, because cachebench starts no Sentinels; to start them, write target: {{ spawn: {{ program: \
                  redis-server, sentinels: 3 }} }}",
                 one.name
@@ -125,11 +125,6 @@ pub(super) fn check(plan: &mut Plan, servers: &Servers, workload: &Workload, cx:
     }
     if *servers == Servers::Plain {
         return;
-    }
-    if plan.application.is_some() {
-        report(
-            "an `application` needs one server or a cluster; write such a target, or remove `application`",
-        );
     }
     let varies = |size: fn(&plan::Variant) -> Option<u32>| {
         plan.variants.iter().any(|one| size(one).is_some())

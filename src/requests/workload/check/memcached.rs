@@ -3,12 +3,9 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use crate::model::command_table::command_keys::{KnownArgument, known_arguments};
 use crate::model::plan::memcached_options::{self as options, PAGE_BYTES, PROTOCOL};
-use crate::model::plan::{
-    Capacity, Directive, MEMCACHED_OPERATIONS, MemcachedRequest, Operation, Plan, Protocol,
-    Servers, Target, Ttl,
-};
+use crate::model::plan::modes::Mode;
+use crate::model::plan::{Capacity, Directive, Plan, Protocol, Target, Ttl};
 use crate::requests::workload::context::Context;
 use crate::requests::workload::directives::{NO_EVICTION, POLICY};
 use crate::requests::workload::from_yaml::FromText as _;
@@ -42,28 +39,28 @@ const DISABLE_EVICTIONS: &str = "disable-evictions";
 const COARSE_TTL: Duration = Duration::from_secs(10);
 
 pub(super) fn check(plan: &mut Plan, workload: &Workload, cx: &Context<'_>) {
-    if !plan.is_on_memcached() {
+    if !plan.is_on_memcached() || cx.is_simulated {
         return;
-    }
-    if cx.is_simulated {
-        return cx.warn(
-            "a simulation has neither the queues nor the slabs of memcached, so its results are not those of this target; to \
-             measure memcached, use `cachebench run`",
-        );
     }
     if let Target::Endpoint(endpoint) = &mut plan.target {
         // Its HELLO would hide the login.
         endpoint.protocol = Protocol::Resp2;
     }
-    let mut problems = lacking(plan);
-    if plan.target.is_external() {
-        problems.extend(of_running_server(plan));
-    } else {
-        problems.extend(convert_directives(plan, cx));
-        warn_about_pages(plan, cx);
+    let span = cx.target_span(workload);
+    // An application has refused this target already.
+    if plan.application.is_none() {
+        super::modes::check(Mode::Memcached, plan, |_| span, cx);
     }
-    for problem in problems {
-        cx.report(cx.target_span(workload), problem);
+    if plan.target.is_external() {
+        // They were refused, and a later check would ask for a permission that cannot help.
+        plan.capacity = Capacity::AsConfigured;
+        plan.directives.clear();
+        (plan.variants.iter_mut()).for_each(|variant| variant.directives.clear());
+    } else {
+        for problem in convert_directives(plan, cx) {
+            cx.report(span, problem);
+        }
+        warn_about_pages(plan, cx);
     }
     let is_coarse =
         |ttl| matches!(ttl, Ttl::After(max) | Ttl::Uniform { max, .. } if max < COARSE_TTL);
@@ -75,83 +72,6 @@ pub(super) fn check(plan: &mut Plan, workload: &Workload, cx: &Context<'_>) {
     }
 }
 
-/// A message for each thing in `plan` that memcached does not have.
-fn lacking(plan: &Plan) -> BTreeSet<String> {
-    let generated = plan.loads().filter(|load| load.recorded.is_none());
-    let operations = generated.flat_map(|load| &load.operations);
-    let mut problems: BTreeSet<String> = operations
-        .filter(|operation| plan.application.is_none() && !is_possible(operation))
-        .map(|operation| {
-            format!(
-                "memcached has no counterpart of the operation `{}` ({}); use {MEMCACHED_OPERATIONS}, or a Redis server as the target",
-                operation.name,
-                constant_words(operation)
-            )
-        })
-        .collect();
-    let settings = [
-        (
-            plan.application.is_some(),
-            "`application` needs a Redis server, because its servers use a Redis client",
-        ),
-        (
-            plan.has_hash_slots()
-                || matches!(plan.deployment().servers, Servers::Replicated { .. }),
-            "memcached has neither a cluster mode nor replicas; for several servers, write memcached://a,b or target: { spawn: { program: \
-             memcached, servers: 3 } }",
-        ),
-        (
-            plan.reads_from_replicas(),
-            "memcached has no replicas; remove `read_from`",
-        ),
-    ];
-    let settings = settings.into_iter().filter(|(is_set, _)| *is_set);
-    problems.extend(settings.map(|(_, problem)| problem.to_owned()));
-    problems
-}
-
-fn is_possible(operation: &Operation) -> bool {
-    let arguments = known_arguments(&operation.words);
-    // A number can stand wherever a key, a value or a TTL can.
-    let words = arguments.iter().map(|argument| match argument {
-        KnownArgument::Text(text) => text.as_bytes(),
-        _ => b"1",
-    });
-    MemcachedRequest::of(words).is_some_and(|request| request.is_exact())
-}
-
-/// The command of `operation` with `…` for the arguments that change, as in `SET … KEEPTTL`.
-fn constant_words(operation: &Operation) -> String {
-    let arguments = known_arguments(&operation.words);
-    let mut words: Vec<&str> = (arguments.iter())
-        .map(|argument| match argument {
-            KnownArgument::Text(text) if text.len() <= 20 => text,
-            _ => "…",
-        })
-        .collect();
-    words.dedup();
-    words.join(" ")
-}
-
-/// The configuration of a running memcached cannot be changed, so that no permission would help.
-fn of_running_server(plan: &mut Plan) -> Option<String> {
-    let what = match (
-        plan.capacity != Capacity::AsConfigured,
-        plan.sets_directives(),
-    ) {
-        (true, _) => "`capacity`",
-        (false, true) => "the directives",
-        (false, false) => return None,
-    };
-    plan.capacity = Capacity::AsConfigured;
-    plan.directives.clear();
-    (plan.variants.iter_mut()).for_each(|variant| variant.directives.clear());
-    Some(format!(
-        "the options of a running memcached cannot be changed; remove {what}, or let cachebench start the server with --target \
-         spawn:memcached"
-    ))
-}
-
 /// Gives the values of all directives the form that memcached reads, and returns the problems among them.
 fn convert_directives(plan: &mut Plan, cx: &Context<'_>) -> BTreeSet<String> {
     let mut problems = BTreeSet::new();
@@ -161,7 +81,7 @@ fn convert_directives(plan: &mut Plan, cx: &Context<'_>) -> BTreeSet<String> {
             // They were written for the server in the file, which the command line has replaced.
             Err(_) if cx.target.is_some() && !OPTIONS.contains(&directive.name.as_str()) => {
                 let name = &directive.name;
-                cx.warn(format!(
+                cx.ignore_in_target(name, format!(
                     "the run ignores the directive `{name}`, because memcached has no such option"
                 ));
                 false

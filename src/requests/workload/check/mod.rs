@@ -18,6 +18,7 @@ mod key_classes;
 mod keys;
 mod load;
 mod memcached;
+mod modes;
 mod operations;
 mod order;
 mod phases;

@@ -25,12 +25,11 @@ pub(super) fn decide(plan: &mut Plan, workload: &Workload, cx: &Context<'_>) {
         );
     };
     let is_generated = |load: &plan::Load| load.recorded.is_none() && load.fan_out.is_none();
-    if !plan.keys.spaces.is_empty() || plan.application.is_some() || !plan.loads().all(is_generated)
-    {
+    if !plan.keys.spaces.is_empty() || !plan.loads().all(is_generated) {
         cx.report(
             span,
             "`scale` works with one kind of keys and the phases save, read, flood and mix; remove `scale`, or remove key spaces, \
-             `application`, `replay` and `fan_out`",
+             `replay` and `fan_out`",
         );
     }
     // Filling the server would overwrite and delete keys that do not have the prefix of the workload.
@@ -50,7 +49,11 @@ pub(super) fn decide(plan: &mut Plan, workload: &Workload, cx: &Context<'_>) {
         workload.target.get(),
         Some((Target::Map(TargetMap::Endpoint(_)), _))
     ) {
-        plan.directives.clear();
+        for plan::Directive { name, .. } in plan.directives.drain(..) {
+            if let Some(span) = cx.given_for_target(&name) {
+                cx.report(span, "this value has no effect, because with `scale` a running server keeps its configuration; remove it");
+            }
+        }
     }
     plan.capacity = plan::Capacity::AsConfigured;
     let up_to_bytes = limit.up_to.value().0;

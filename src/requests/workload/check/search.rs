@@ -1,10 +1,12 @@
 //! Phases that search for the highest rate within an objective.
 
+use std::collections::BTreeMap;
 use std::time::Duration;
 
 use crate::model::limits;
 use crate::model::plan::Side;
 use crate::model::plan::metric::{AnyMetric, PhaseMeasure, Topic};
+use crate::model::plan::modes::{Mode, Refusal};
 use crate::model::plan::{Action, Expectation, PhaseEnd, Plan, search::Search};
 use crate::requests::workload::context::Context;
 use crate::requests::workload::expression;
@@ -58,6 +60,7 @@ pub(super) fn keep(plan: &mut Plan, workload: &Workload, cx: &Context<'_>) {
         Some((syntax::Phase::Parallel(phases), _)) => phases.as_slice(),
         _ => std::slice::from_ref(phase),
     });
+    let mut spans = BTreeMap::new();
     for (index, phase) in steps.enumerate() {
         let (rate, connections) = match phase.get().map(|(phase, _)| phase) {
             Some(
@@ -87,10 +90,15 @@ pub(super) fn keep(plan: &mut Plan, workload: &Workload, cx: &Context<'_>) {
         let search = search(settings, phase.name.clone(), span, cx);
         plan.phases[index].search = Some(search);
         check_objective(settings, index, plan, cx);
-        check_surroundings(index, plan, span, cx);
+        spans.insert(index, span);
         if !connections.iter().any(|one| one.is_written()) && plan.application.is_none() {
             give_connections(plan, index, cx);
         }
+    }
+    if !spans.is_empty() {
+        let of_rate = |refusal: &Refusal| spans.get(&refusal.phase?).copied();
+        let span = |refusal: &Refusal| of_rate(refusal).unwrap_or(cx.document);
+        super::modes::check(Mode::Search, plan, span, cx);
     }
 }
 
@@ -155,24 +163,6 @@ fn check_objective(settings: &SearchSettings, phase: usize, plan: &Plan, cx: &Co
                 To demand a rate, write it under `expect`, as in mix.highest_rate > 50k/s"
             )),
         }
-    }
-}
-
-fn check_surroundings(index: usize, plan: &Plan, span: Span, cx: &Context<'_>) {
-    if plan
-        .phases
-        .iter()
-        .skip(index)
-        .take(2)
-        .any(|phase| phase.beside)
-    {
-        cx.report(span, "a search cannot be in `parallel`, because the other phases would end before its trials do; move it out");
-    }
-    let mut of_application = plan.application.iter().flat_map(|one| &one.events);
-    if plan.events.iter().any(|event| event.phase == index)
-        || of_application.any(|event| event.phase == index)
-    {
-        cx.report(span, "a search cannot have `events`, because all its trials must find the same server; move them to an earlier phase");
     }
 }
 

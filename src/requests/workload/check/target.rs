@@ -307,6 +307,7 @@ pub(super) fn key_prefix(
 /// these are a problem too: the variants would have the same results, apart from noise. If the embedded server comes from the
 /// command line, the directives of the target were written for another server, and the user gets only warnings.
 pub(super) fn check_directives(plan: &Plan, workload: &Workload, cx: &Context<'_>) {
+    check_given_settings(plan, cx);
     if !plan.target.is_embedded() {
         return;
     }
@@ -333,7 +334,7 @@ pub(super) fn check_directives(plan: &Plan, workload: &Workload, cx: &Context<'_
         match (support(directive), place) {
             (Ok(None), _) => {}
             (Err(message), Some((_, span))) => cx.report(span, message),
-            (Ok(Some(message)) | Err(message), _) => cx.warn(message),
+            (Ok(Some(message)) | Err(message), _) => cx.ignore_in_target(&directive.name, message),
         }
     }
     let all = || plan.directives.iter().chain(compared());
@@ -343,6 +344,24 @@ pub(super) fn check_directives(plan: &Plan, workload: &Workload, cx: &Context<'_
             "the append-only file is written to a temporary folder, whose disk decides the speed; to measure another disk, write \
              target: { embedded: { appendonly: yes, dir: data } }. The next run then loads what this one has written",
         );
+    }
+}
+
+/// Reports values of `--set` for another kind of target than the one that the command line names.
+fn check_given_settings(plan: &Plan, cx: &Context<'_>) {
+    let has_clock = matches!(plan.target, plan::Target::Embedded { .. });
+    let has_size = plan.target.cluster_size().is_some();
+    let is_replaced = cx.target.is_some();
+    let settings = [
+        ("nominal_rate", has_clock),
+        ("masters", has_size),
+        ("replicas", has_size),
+        ("servers", has_size),
+    ];
+    for (name, _) in settings.iter().filter(|(_, has)| is_replaced && !has) {
+        if let Some(span) = cx.given_for_target(name) {
+            cx.report(span, format!("this value has no effect, because the server on the command line takes no `{name}`; remove it"));
+        }
     }
 }
 

@@ -175,10 +175,6 @@ impl Described {
         let spaces = || plan.keys.spaces.iter().zip(&self.traffic.spaces);
         let conflicts = [
             (
-                plan.application.is_some(),
-                "an `application` has only pages, so it cannot get a `traffic` phase; write a `mix`, or remove `application` and `origin`",
-            ),
-            (
                 matches!(plan.capacity, Capacity::Keys(_)),
                 "the keys of a `traffic` phase differ in type and size, so `capacity` cannot count them; write it in bytes, as in \
                  capacity: { bytes: 64mb }",

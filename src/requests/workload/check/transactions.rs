@@ -66,11 +66,9 @@ pub(super) fn join(
 /// Reports the settings that only the load generator's own clients have.
 pub(super) fn check_clients(plan: &Plan, workload: &Workload, cx: &Context<'_>) {
     let mut clients = plan.variants.iter().map(|variant| plan.client_of(variant));
-    let (others, setting) = match clients.any(|client| !client.is_plain()) {
-        _ if plan.application.is_some() => ("the servers of an application", "application"),
-        true => ("client libraries", "client"),
-        false => return,
-    };
+    if clients.all(|client| client.is_plain()) {
+        return;
+    }
     let is_wait = |one: &Operation| {
         one.share == 0.0 && one.command().to_ascii_lowercase().starts_with("wait")
     };
@@ -90,7 +88,7 @@ pub(super) fn check_clients(plan: &Plan, workload: &Workload, cx: &Context<'_>) 
         };
         let name = &phase.name;
         let message = format!(
-            "{others} do not support {what}; change the phase `{name}`, or remove `{setting}`"
+            "client libraries do not support {what}; change the phase `{name}`, or remove `client`"
         );
         cx.report(workload.phases.span().unwrap_or_default(), message);
     }

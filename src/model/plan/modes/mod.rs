@@ -1,0 +1,131 @@
+//! What each way of using a workload does with each of its settings.
+//!
+//! `uses.rs` names every field of a plan, so a new one does not compile until it has a row in `table.rs`, and a row has a decision
+//! for each mode. `docs/what-works-where.md` is generated from both.
+
+mod manual;
+#[rustfmt::skip]
+mod table;
+mod uses;
+
+use super::Plan;
+
+/// A way to use a workload other than a plain `run`. The order is that of the decisions in a row of the table.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Mode {
+    AbTest,
+    Simulate,
+    /// `cachebench plan` and `cachebench fit`.
+    Plan,
+    Parts,
+    Search,
+    Application,
+    Memcached,
+}
+
+/// A row of the table.
+struct Setting {
+    /// As messages and the manual call it.
+    name: &'static str,
+    at: At,
+    decisions: [Decision; 7],
+}
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Decision {
+    Yes,
+    /// The mode follows the setting in this way.
+    As(&'static str),
+    /// The setting cannot change the result of the mode, for this reason.
+    Same(&'static str),
+    /// The result is an estimate. The text follows the name of the setting in a warning, and ends with a next step.
+    Warns(&'static str),
+    /// The text follows a clause such as "`x` cannot be simulated,", and ends with a next step.
+    No(&'static str),
+    /// The setting is a case of the row above, whose refusal the user gets.
+    Above,
+}
+
+/// The key of a workload file at which a refusal is shown.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum At {
+    Target,
+    Client,
+    Capacity,
+    Keys,
+    Values,
+    Phases,
+    Cycle,
+    ReadBack,
+    Survival,
+}
+
+/// A setting of a plan that a mode refuses.
+#[derive(Debug)]
+pub(crate) struct Refusal {
+    pub(crate) at: At,
+    /// It is none for a setting of the whole workload.
+    pub(crate) phase: Option<usize>,
+    pub(crate) message: String,
+}
+
+impl Mode {
+    /// The error names the first setting of `plan` that this mode refuses.
+    pub(crate) fn check(self, plan: &Plan) -> Result<(), String> {
+        let first = self.refusals(plan).into_iter().next();
+        first.map_or(Ok(()), |refusal| Err(refusal.message))
+    }
+
+    pub(crate) fn refusals(self, plan: &Plan) -> Vec<Refusal> {
+        let refusal = |(decision, one): (Decision, uses::Use)| match decision {
+            Decision::No(why) => Some(Refusal {
+                at: one.setting.at,
+                phase: one.phase,
+                message: format!("{} cannot {}, {why}", one.subject(plan), self.verb()),
+            }),
+            _ => None,
+        };
+        self.decisions(plan).filter_map(refusal).collect()
+    }
+
+    /// One sentence for each setting of `plan` that makes the result an estimate.
+    pub(crate) fn warnings(self, plan: &Plan) -> Vec<String> {
+        let mut all = Vec::new();
+        for (decision, one) in self.decisions(plan) {
+            if let Decision::Warns(text) = decision {
+                let warning = format!("{} {text}", one.setting.name);
+                all.extend((!all.contains(&warning)).then_some(warning));
+            }
+        }
+        all
+    }
+
+    fn decisions(self, plan: &Plan) -> impl Iterator<Item = (Decision, uses::Use)> {
+        let plans = std::iter::once(plan).chain(plan.own_plans().iter().skip(1));
+        let used = plans.flat_map(move |own| {
+            // The other phases of a workload with a search run as usual.
+            let concerns = move |phase: usize| {
+                self != Self::Search
+                    || own
+                        .phases
+                        .get(phase)
+                        .is_some_and(|one| one.search.is_some())
+            };
+            let all = uses::of(own).into_iter();
+            all.filter(move |one| one.is_used && one.phase.is_none_or(concerns))
+        });
+        used.map(move |one| (one.setting.decisions[self as usize], one))
+    }
+
+    fn verb(self) -> &'static str {
+        match self {
+            Self::AbTest => "be in an A/B test",
+            Self::Simulate => "be simulated",
+            Self::Plan => "be a source of `plan` or `fit`",
+            Self::Parts => "be in a run in parts",
+            Self::Search => "be combined with a search",
+            Self::Application => "go to an `application`",
+            Self::Memcached => "run on memcached",
+        }
+    }
+}

@@ -1,0 +1,245 @@
+//! The decision of each mode on each setting. A row has them in this order: A/B test, `simulate`, `plan`, parts, search, application,
+//! memcached.
+
+use super::Decision::{self, Above, As, No, Same, Warns, Yes};
+use super::{At, Setting};
+
+const fn row(name: &'static str, at: At, decisions: [Decision; 7]) -> Setting {
+    Setting { name, at, decisions }
+}
+
+const BY_FIRST: Decision = As("part 1 does it for all parts");
+const POOLED: Decision = As("all servers are one cache with the sum of their memory");
+const ONE_VARIANT: Decision = As("one variant is tested");
+const MERGED: Decision = As("the requests are merged by time");
+const SLICES: Decision = As("in the whole run of each side; the time slices are a closed loop");
+const EVEN: Decision = As("Poisson arrivals are evenly spaced");
+const IN_FLIGHT: Decision = As("in a closed loop, this many reads miss together until the write after the miss; logs keep their order");
+const WHOLE_KEYS: Decision = As("as reads, writes and deletions of whole keys");
+const NO_SERVER: Decision = Same("no server is contacted");
+const NO_SPEED: Decision = Same("there are no connections and no latencies");
+const ONLY_TRAFFIC: Decision = Same("only the traffic is taken from the workload");
+const NO_KEYS: Decision = Same("messages use no keys");
+const NO_LAG: Decision = Same("replicas hold the keys of their master");
+const SAME_SIZES: Decision = Same("only the sizes of values count");
+const OWN_CLOCK: Decision = Same("it belongs to the embedded server, which another target replaces");
+const ONE_THREAD: Decision = Same("more threads draw other requests from the same distribution");
+const ASSUMED_SHARE: Decision =
+    Warns("gives each phase a share of the requests that depends on the server, so a rate was assumed; give each of these phases a \
+        `rate`");
+const FIRST_RATE: Decision =
+    Warns("counts as one trial with its first rate, because only a server has a highest rate; write a fixed `rate`, or use `cachebench \
+        run`");
+const ASSUMED_COUNT: Decision =
+    Warns("ends a phase after a number of requests that depends on the server, so a rate was assumed; write `count` instead, or add a \
+        `rate`");
+const ONE_SIZE: Decision =
+    No("which cannot scale the workload to the server; run it once with `cachebench run`, write the numbers of keys from that report \
+        into the workload, and remove `capacity`");
+const FROM_DATABASE: Decision = No("whose cache contains pages from the database; remove the setting");
+const OWN_CLIENTS: Decision = No("which has clients of its own; remove the setting, or `application`");
+const ONLY_PAGES: Decision =
+    No("which knows only `get` (the view of a page) and `set` (a change of its row); use these, or remove `application`");
+const ONLY_REDIS: Decision = No("which has no such commands; remove them, or use a Redis server as the target");
+const NO_LIBRARY: Decision = No("because the client libraries are those of Redis Cluster; remove the setting");
+const RECORD_IT: Decision =
+    No("because only a run shows which keys and values that uses; remove it, or plan with a trace of the run from `cachebench \
+        record`");
+const OWN_TIMES: Decision = No("because it has times of its own; search with a `mix`");
+const ONE_CACHE: Decision = No("which needs one server or a cluster; write such a target, or remove `application`");
+const ONLY_SHARDS: Decision =
+    No("which has neither a cluster mode nor replicas; for several servers, write memcached://a,b or target: { spawn: { program: \
+        memcached, servers: 3 } }");
+const IN_BYTES: Decision = No("whose memory limit must be a size, as in capacity: { bytes: 2mb }");
+const SIZES: Decision = No("because only a run reads it; write the sizes instead, as in values: { histogram: { file: sizes.csv } }");
+const APART: Decision = No("because the commands of a log are executed, and those of `traffic` are not; write two workloads");
+const SENT_AGAIN: Decision = No("because it makes a client library send requests again; remove it, or use `cachebench run`");
+const NO_END: Decision =
+    No("because the number of its requests depends on the server; write `limit` instead, or a `speed` such as as_recorded");
+const ONE_KEY: Decision = No("because a simulated request has one key and no reply; remove these commands, or use `cachebench run`");
+
+pub(super) const TITLES: Setting = row("`name`, `question`, `answer`, `warm_up`", At::Target, [Yes, Yes, ONLY_TRAFFIC, Yes, Yes, Yes, Yes]);
+pub(super) const SEED: Setting = row("`seed`", At::Target, [Yes, Yes, Yes, Yes, Yes, Yes, Yes]);
+pub(super) const TARGET: Setting = row("`target`", At::Target, [
+    As("--baseline and --candidate replace it"), As("it decides the memory of a key"), ONLY_TRAFFIC, Yes, Yes, Yes, Yes,
+]);
+pub(super) const OWN_SERVER: Setting = row("a `target` that cachebench starts", At::Target, [
+    Yes, NO_SERVER, NO_SERVER,
+    No("because several parts can only measure a server that all of them reach; add --target redis://HOST:PORT"), Yes, Yes, Yes,
+]);
+pub(super) const MEMCACHED: Setting = row("memcached as the `target`", At::Target, [
+    Yes, Warns("has queues and slabs that a simulation lacks, so these results are not its own; to measure it, use `cachebench run`"),
+    Warns("uses memory in another way than Redis and Valkey, for which the nodes are chosen; to measure it, use `cachebench run`"), Yes,
+    Yes, No("whose servers use a Redis client; write a Redis server as the target"), Yes,
+]);
+pub(super) const CLUSTER: Setting = row("a cluster as the `target`", At::Target, [Yes, POOLED, ONLY_TRAFFIC, Yes, Yes, Yes, ONLY_SHARDS]);
+pub(super) const SHARDS: Setting = row("a `target` with sharded `servers`", At::Target, [
+    Yes, POOLED, ONLY_TRAFFIC, Yes, Yes, ONE_CACHE, Yes,
+]);
+pub(super) const REPLICAS: Setting = row("a `target` with `replicas` or Sentinels", At::Target, [
+    Yes, NO_LAG, ONLY_TRAFFIC, Yes, Yes, ONE_CACHE, ONLY_SHARDS,
+]);
+pub(super) const VIRTUAL_CLOCK: Setting = row("`clock: virtual`", At::Target, [
+    As("the time slices have the real clock"), Yes, Yes, OWN_CLOCK, Yes,
+    No("which needs the real clock, because its database does; remove clock: virtual"), OWN_CLOCK,
+]);
+pub(super) const ACCESS: Setting = row("`allow`, `key_prefix`, `timeouts`", At::Target, [Yes, NO_SERVER, NO_SERVER, Yes, Yes, Yes, Yes]);
+pub(super) const EARLIER_KEYS: Setting = row("`clean_up` or `dbfilename`", At::Target, [
+    Yes, Warns("can give a server keys before the first phase, but a simulated cache starts empty; write them in a phase"), ONLY_TRAFFIC,
+    BY_FIRST, Yes, Yes, Yes,
+]);
+pub(super) const THREADS: Setting = row("`threads`", At::Target, [
+    Yes, ONE_THREAD, ONE_THREAD, As("the number is for all parts together"), Yes,
+    Warns("above 1 is not reached, because one thread sends the requests of all users of an `application`; remove it"), Yes,
+]);
+pub(super) const CLIENT: Setting = row("`client`", At::Client, [Yes, NO_SPEED, NO_SPEED, Yes, Yes, OWN_CLIENTS, NO_LIBRARY]);
+pub(super) const APPLICATION: Setting = row("an `application`", At::Target, [
+    No("because its database would be measured too; run the workload on each server, and use `cachebench compare`"),
+    No("because it has several caches and a database; use `cachebench run`, or remove `application` and `origin`"),
+    No("because its requests are views of pages, and not those that its cache gets; remove `application` and `origin`, and write \
+        `values`, `ttl` and `on_miss`"),
+    No("because stale reads and duplicate queries are recognized only by a process that sees all queries and updates; run it without \
+        --part and --meet, or remove `application` and `origin`"),
+    Yes, Yes, No("because its servers use a Redis client; write a Redis server as the target"),
+]);
+pub(super) const DIRECTIVES: Setting = row("directives", At::Target, [
+    Yes, As("those of memory, eviction and encodings count"),
+    As("`maxmemory-policy` is today's policy, unless `compare` varies it or a sample has one"), BY_FIRST, Yes, Yes,
+    As("they are its options"),
+]);
+pub(super) const CONFIG_SET: Setting = row("`capacity` or directives for a running server", At::Target, [
+    Yes, Yes, ONLY_TRAFFIC, BY_FIRST, Yes, Yes,
+    No("whose options cannot be changed after its start; remove `capacity` and the directives, or let cachebench start the server \
+        with --target spawn:memcached"),
+]);
+pub(super) const CAPACITY_BYTES: Setting = row("`capacity` in bytes", At::Capacity, [
+    Yes, Yes, ONLY_TRAFFIC, BY_FIRST, Yes, Yes, As("in pages of 1 MiB"),
+]);
+pub(super) const CAPACITY_KEYS: Setting = row("`capacity` in keys", At::Capacity, [Yes, Yes, ONLY_TRAFFIC, BY_FIRST, Yes, IN_BYTES, Yes]);
+pub(super) const SCALE: Setting = row("`capacity` with `scale`", At::Capacity, [
+    ONE_SIZE, As("the numbers of keys stay as written"), ONLY_TRAFFIC, ONE_SIZE, Yes, IN_BYTES, Yes,
+]);
+pub(super) const KEYS: Setting = row("`keys` and key spaces", At::Keys, [Yes, Yes, Yes, Yes, Yes, Yes, Yes]);
+pub(super) const EXISTING: Setting = row("`existing` keys", At::Keys, [
+    Yes, No("because a simulated cache starts empty; remove `existing`, or use `cachebench run`"),
+    No("because their sizes are unknown; sample the server with `cachebench capture`, or remove `existing`"), Yes, Yes, FROM_DATABASE,
+    Yes,
+]);
+pub(super) const VALUES: Setting = row("`values`", At::Values, [Yes, Yes, Yes, Yes, Yes, FROM_DATABASE, Yes]);
+pub(super) const VALUE_FILE: Setting = row("a `file` in `values`", At::Values, [Yes, SIZES, SIZES, Yes, Yes, FROM_DATABASE, Yes]);
+pub(super) const NEW_BYTES: Setting = row("`new_each_write: bytes`", At::Values, [
+    Yes, SAME_SIZES, SAME_SIZES, Yes, Yes, FROM_DATABASE, Yes,
+]);
+pub(super) const NEW_SIZE: Setting = row("`new_each_write: size`", At::Values, [
+    Yes, No("because a simulated key keeps its size; remove it, or use `cachebench run`"), Same("the sizes have the same distribution"),
+    Yes, Yes, FROM_DATABASE, Yes,
+]);
+pub(super) const TRAFFIC: Setting = row("a `traffic` phase", At::Phases, [Yes, Yes, Yes, Yes, OWN_TIMES, ONLY_PAGES, Yes]);
+pub(super) const TRAFFIC_AND_LOG: Setting = row("`traffic` together with the `replay` of a log", At::Phases, [
+    Yes, APART, APART, Yes, Yes, ONLY_PAGES, Yes,
+]);
+pub(super) const PAUSES: Setting = row("`settle`, `pause`", At::Target, [Yes, Yes, Yes, Yes, Yes, Yes, Yes]);
+pub(super) const EVENTS: Setting = row("`events`", At::Phases, [
+    Yes, Warns("were not simulated; use `cachebench run` for them"), ONLY_TRAFFIC, BY_FIRST,
+    No("because all its trials must find the same server; move them to an earlier phase"), As("it has events of its own"), Yes,
+]);
+pub(super) const READ_BACK: Setting = row("`read_back`", At::ReadBack, [
+    Yes, Same("a simulated cache loses no writes"), ONLY_TRAFFIC, BY_FIRST, Yes, FROM_DATABASE, Yes,
+]);
+pub(super) const SURVIVAL: Setting = row("`survival`", At::Survival, [Yes, Yes, ONLY_TRAFFIC, BY_FIRST, Yes, FROM_DATABASE, Yes]);
+pub(super) const KEY_STATISTICS: Setting = row("`key_statistics`", At::Target, [
+    Yes, Same("--policy belady gives the optimal hit ratio"), ONLY_TRAFFIC, Yes, As("the other phases have them"), Yes, Yes,
+]);
+pub(super) const COMPARE: Setting = row("`compare`", At::Target, [ONE_VARIANT, Yes, ONLY_TRAFFIC, Yes, Yes, Yes, Yes]);
+pub(super) const COMPARED_TRAFFIC: Setting = row("`compare` with `rate`, `values` or `ttl`", At::Target, [
+    ONE_VARIANT, Yes, No("because only one of the variants is today's traffic; write its values, and remove them from `compare`"), Yes,
+    Yes, Yes, Yes,
+]);
+pub(super) const REPEAT: Setting = row("`repeat`", At::Target, [
+    Yes, Warns("gives no more than the first repetition in a simulation; for other draws, use --seed"), ONLY_TRAFFIC, Yes, Yes, Yes, Yes,
+]);
+pub(super) const EXPECT: Setting = row("`expect`", At::Target, [
+    Yes, As("a warning names those whose metrics need a server"), ONLY_TRAFFIC, BY_FIRST, Yes, Yes, Yes,
+]);
+pub(super) const PARALLEL: Setting = row("`parallel`", At::Phases, [
+    Yes, MERGED, MERGED, Yes, No("because the other phases would end before its trials do; move it out"),
+    No("which runs one phase at a time; write them one after another"), Yes,
+]);
+pub(super) const UNPACED_PARALLEL: Setting = row("`parallel` without a `rate`", At::Phases, [
+    Yes, ASSUMED_SHARE, ASSUMED_SHARE, Yes, Above, Above, Yes,
+]);
+pub(super) const SEARCH: Setting = row("`rate: { highest }`", At::Phases, [
+    No("because it searches for the highest rate, and both servers need the same load; give the phase a fixed `rate`, or run it on \
+        each server and use `cachebench compare`"),
+    FIRST_RATE, FIRST_RATE,
+    No("because one process chooses the trials of a search; run it without --part and --meet, or write a ramp, as in rate: { from: \
+        100k/s, to: 2M/s, over: 60s }"),
+    Yes, Yes, Yes,
+]);
+pub(super) const DRAWS: Setting = row("`keys`, `order` and `scattered` of a phase", At::Phases, [Yes, Yes, Yes, Yes, Yes, Yes, Yes]);
+pub(super) const LENGTH: Setting = row("`count`, `for`, `limit`", At::Phases, [
+    SLICES, Yes, As("a single steady phase goes on until nearly all keys were requested"), Yes,
+    As("`for` is the length of the last trial, and `count` is refused"), Yes, Yes,
+]);
+pub(super) const UNPACED_FOR: Setting = row("`for` without a `rate`", At::Phases, [Yes, ASSUMED_COUNT, ASSUMED_COUNT, Yes, Yes, Yes, Yes]);
+pub(super) const RATE: Setting = row("`rate`", At::Phases, [SLICES, EVEN, EVEN, Yes, As("each trial has its own"), Yes, Yes]);
+pub(super) const CLIENTS: Setting = row("`clients`", At::Phases, [
+    Yes, IN_FLIGHT, NO_SPEED, As("the number is for all parts together"), Yes, As("it limits the requests at the same time"), Yes,
+]);
+pub(super) const PIPELINE: Setting = row("`pipeline`", At::Phases, [
+    Yes, IN_FLIGHT, NO_SPEED, Yes, Yes,
+    No("whose users wait for each page; remove it, and raise `clients` for more requests at the same time"), Yes,
+]);
+pub(super) const TTL: Setting = row("`ttl`", At::Phases, [
+    Yes, Yes, Yes, Yes, Yes, No("which decides itself how long it keeps a page; write application: { ttl: 30s } instead"),
+    As("in whole seconds"),
+]);
+pub(super) const READ_FROM: Setting = row("`read_from`", At::Phases, [
+    Yes, NO_LAG, ONLY_TRAFFIC, Yes, Yes, OWN_CLIENTS, No("which has no replicas; remove `read_from`"),
+]);
+pub(super) const LOST_REPLIES: Setting = row("`lost_replies`", At::Phases, [
+    Yes, SENT_AGAIN, SENT_AGAIN, Yes, Yes, OWN_CLIENTS, NO_LIBRARY,
+]);
+pub(super) const REPLAY: Setting = row("`replay`", At::Phases, [Yes, Yes, Yes, Yes, OWN_TIMES, ONLY_PAGES, Yes]);
+pub(super) const UNPACED_REPLAY: Setting = row("`for` with `speed: as_fast_as_possible`", At::Phases, [
+    Yes, NO_END, NO_END, Yes, OWN_TIMES, ONLY_PAGES, Yes,
+]);
+pub(super) const FAN_OUT: Setting = row("`fan_out`", At::Phases, [
+    No("whose time slices have no subscribers; measure another phase with --phase, or use `cachebench run` and `cachebench compare`"),
+    NO_KEYS, NO_KEYS, Yes, Yes, ONLY_PAGES, ONLY_REDIS,
+]);
+pub(super) const CYCLE: Setting = row("`cycle`", At::Cycle, [
+    Yes, Yes, Yes, Yes, Yes, No("whose users have no fixed order; remove `cycle`"), Yes,
+]);
+pub(super) const RECONNECT: Setting = row("`reconnect_every`", At::Phases, [
+    No("which keeps its connections open between time slices; remove it from the measured phase and those beside it, or use \
+        `cachebench run` and `cachebench compare`"),
+    NO_SPEED, NO_SPEED, Yes, Yes, OWN_CLIENTS, Yes,
+]);
+pub(super) const LISTS: Setting = row("a list in `send`", At::Phases, [Yes, Yes, Yes, Yes, Yes, ONLY_PAGES, Yes]);
+pub(super) const TANGLED_LISTS: Setting = row("a list in `send` with `on_miss` or several keys", At::Phases, [
+    Yes, No("because its commands do not wait for each other; write single commands, or use `cachebench run`"), RECORD_IT, Yes, Yes,
+    ONLY_PAGES, Yes,
+]);
+pub(super) const TRANSACTIONS: Setting = row("a transaction", At::Phases, [
+    Yes, No("because it depends on the other clients; remove WATCH, MULTI and EXEC, or use `cachebench run`"), As("none is aborted"),
+    Yes, Yes, ONLY_PAGES, ONLY_REDIS,
+]);
+pub(super) const CURSOR: Setting = row("`{cursor}`", At::Phases, [Yes, ONE_KEY, RECORD_IT, Yes, Yes, ONLY_PAGES, ONLY_REDIS]);
+pub(super) const FURTHER_KEYS: Setting = row("`{key2}`", At::Phases, [Yes, ONE_KEY, RECORD_IT, Yes, Yes, ONLY_PAGES, Yes]);
+pub(super) const COMMANDS: Setting = row("`operations` other than `get` and `set`", At::Phases, [
+    Yes, Yes, WHOLE_KEYS, Yes, Yes, ONLY_PAGES, Yes,
+]);
+pub(super) const REDIS_COMMANDS: Setting = row("`operations` that only Redis has", At::Phases, [
+    Yes, Yes, WHOLE_KEYS, Yes, Yes, Above,
+    No("which has no counterpart of it; use get, set, mget, mset, incr, append, strlen, del, unlink, exists, touch, expire, pexpire, \
+        persist and ping, or a Redis server as the target"),
+]);
+pub(super) const FOLLOWERS: Setting = row("`on_miss` or `then`", At::Phases, [
+    Yes, Yes, Yes, Yes, Yes, No("which fills its cache itself; remove the setting"), Yes,
+]);
+pub(super) const NEW_KEYS: Setting = row("`key: new`", At::Phases, [
+    Yes, Yes, Yes, Yes,
+    Warns("inserts the same keys in each trial of a search, so later trials overwrite them; to measure inserts, write a fixed `rate`"),
+    Yes, Yes,
+]);

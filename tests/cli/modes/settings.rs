@@ -1,0 +1,59 @@
+//! Settings whose effect the log of one server does not show.
+
+use serde_json::Value;
+
+use crate::tool::Place;
+
+fn planned(workload: &str) -> Value {
+    let line = "plan workload.yaml --traffic 2x --out out --output-format json";
+    serde_json::from_str(&Place::with(workload).must_end(0, line).stdout).unwrap()
+}
+
+#[test]
+fn a_mode_names_the_setting_that_it_cannot_follow() {
+    let cases = "\
+check | application: {} | save: { ttl: 1s } | `ttl` in `save`
+check | application: {} | read: { pipeline: 2 } | `pipeline` in `read`
+check | application: {}; target: { embedded-cluster: { replicas: 1 } } | read: { read_from: any } | `read_from` in `read`
+check | application: {}; client: ioredis-6 | read | `client`
+check | target: embedded-cluster; events: [ { phase: read, at: 1s, kill: master 1 } ] | read: { rate: { highest: p99 < 1s } } | `events` in `read`
+simulate | target: embedded-cluster; client: ioredis-6 | read: { lost_replies: all } | `lost_replies` in `read`
+plan --traffic 2x | application: {} | read | an `application`
+plan --traffic 2x | compare: { ttl: [1s, 1h] } | save | `ttl`";
+    for case in cases.lines() {
+        let case: Vec<_> = case.split(" | ").collect();
+        let top = case[1].replace("; ", "\n");
+        let place = Place::with(&format!(
+            "keys: {{ count: 9 }}\n{top}\nphases: [ {} ]",
+            case[2]
+        ));
+        let ending = place.must_end(2, &format!("{} workload.yaml", case[0]));
+        ending.must_be(2, &[&format!("{} cannot", case[3])]);
+    }
+}
+
+#[test]
+fn a_simulation_has_the_memory_of_all_masters() {
+    let hits = |masters: u32| {
+        let place = Place::with(&format!(
+            "target: {{ embedded-cluster: {{ masters: {masters}, maxmemory: 2mb, maxmemory-policy: allkeys-lru }} }}\n\
+             keys: {{ count: 300 }}\nvalues: {{ fixed: 10kb }}\nrepeat: 2\nphases: [ save, read ]"
+        ));
+        place.must_end(0, "simulate workload.yaml --out out");
+        let recording = place.recording();
+        assert!(recording.warnings[0].starts_with("`repeat`"));
+        recording.variants[0].reads().hits
+    };
+    assert_eq!(hits(3), 300);
+    assert!(hits(1) <= 2048 / 10);
+}
+
+#[test]
+fn a_plan_has_the_policy_of_its_workload_and_each_key_with_a_random_name() {
+    let answer = planned(
+        "target: { embedded: { maxmemory-policy: allkeys-lfu } }\nkeys: { count: 1 }\n\
+         phases: [ mix: { operations: { 'SET a:{number:0..50} {value}': 1, 'GET a:{number:0..50}': 1 }, count: 2k } ]",
+    );
+    assert_eq!(answer["question"]["policy"], "allkeys-lfu");
+    assert_eq!(answer["basis"]["keys"], 50);
+}
