@@ -130,7 +130,7 @@ impl WorkloadArgs {
         Ok(plan)
     }
 
-    /// Reads the workload for one target of an A/B test. `set` holds overrides for that target only.
+    /// Reads the workload for one target of an A/B test. `set` holds the values of `option`, which are for that target only.
     ///
     /// # Errors
     ///
@@ -139,12 +139,18 @@ impl WorkloadArgs {
         &self,
         file: &Path,
         target: &str,
-        set: &[String],
+        (option, set): (&str, &[String]),
     ) -> anyhow::Result<Plan> {
         let mut overrides = self.overrides();
         overrides.target = Some(target.to_owned());
         overrides.set.extend_from_slice(set);
-        Ok(self.read(file, &overrides)?.0)
+        let mut read = self.read(file, &overrides);
+        if let Err(error) = &mut read
+            && let Some(problems) = error.downcast_mut::<workload::Problems>()
+        {
+            problems.rename_last_settings(set.len(), option);
+        }
+        Ok(read?.0)
     }
 
     /// Whether the user has given any override on the command line.

@@ -364,12 +364,15 @@ fn invalid_arguments_are_rejected_before_the_start() {
 fn directives_without_effect_are_rejected_in_compare_and_named_in_a_target() {
     let folder = Folder::new();
     let check = |more: &[&str]| folder.run(&[&["check", "w.yaml"], more].concat());
-    for (set, exit_code) in [
-        ("compare.io-threads=[1, 4]", 2),
-        ("target.embedded.activedefrag=yes", 0),
+    let text = "target: { embedded: { activedefrag: yes } }\nkeys: { count: 1 }\nphases: [ save ]";
+    let in_file = crate::tool::Place::with(text).must_end(0, "check workload.yaml");
+    in_file.must_be(0, &["has no effect on the embedded server"]);
+    for set in [
+        "compare.io-threads=[1, 4]",
+        "target.embedded.activedefrag=yes",
     ] {
         let embedded = check(&["--set", set]);
-        assert_eq!(code(&embedded), exit_code, "{set}");
+        assert_eq!(code(&embedded), 2, "{set}");
         assert!(
             told(&embedded).contains("has no effect on the embedded server"),
             "{set}: {}",

@@ -233,14 +233,19 @@ fn results_contain_no_password_and_no_formula() {
         [
             "check workload.yaml",
             "check workload.yaml --output-format json",
-            "run workload.yaml --out out --set target.embedded.masterauth=Hush4",
+            "run workload.yaml --out out --set target.embedded.primaryauth=Hush4",
             "gate workload.yaml --baseline out --out gate --junit gate/a.xml --markdown gate/a.md",
         ]
         .map(|line| printed(&place, line, 0)),
     );
+    texts.push(printed(
+        &place,
+        "check workload.yaml --set target.embedded.masterauth=Hush5",
+        2,
+    ));
     let files = glob::glob(&format!("{}/*/**/*.*", place.folder().display())).unwrap();
     texts.extend(files.map(|file| fs::read_to_string(file.unwrap()).unwrap()));
-    assert!(texts.len() > 12, "{}", texts.len());
+    assert!(texts.len() > 13, "{}", texts.len());
     assert_eq!(texts.iter().find(|text| text.contains("Hush")), None);
     let table = fs::read_to_string(place.out().join("survival.csv")).unwrap();
     assert!(table.contains("\nmasterauth #2,1,1,'=1+0,"), "{table}");

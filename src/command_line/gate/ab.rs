@@ -116,8 +116,10 @@ impl AbArguments {
         file: &Path,
         targets: (&str, &str),
     ) -> anyhow::Result<Pair> {
-        let mut baseline = changes.load_side(file, targets.0, &self.baseline_set)?;
-        let mut candidate = changes.load_side(file, targets.1, &self.candidate_set)?;
+        let mut baseline =
+            changes.load_side(file, targets.0, ("--baseline-set", &self.baseline_set))?;
+        let mut candidate =
+            changes.load_side(file, targets.1, ("--candidate-set", &self.candidate_set))?;
         password::fill(&mut baseline)?;
         password::fill(&mut candidate)?;
         let differing = comparable::plan_differences(&baseline, &candidate);
@@ -143,14 +145,6 @@ impl AbArguments {
                 candidate.only_variant(variant),
                 0,
             );
-        }
-        if let Some(search) = baseline.of_variant(variant).searches().next() {
-            let message = format!(
-                "`{}` searches for the highest rate, but an A/B test needs the same load for both servers; give the phase a fixed `rate`, or \
-                 record a baseline with `cachebench run` and gate with --baseline FOLDER --tolerance highest_rate=10%",
-                search.phase
-            );
-            return Err(BadInput(message).into());
         }
         let usual = self.time_limit.map_or_else(Timing::default, Timing::within);
         let timing = Timing {

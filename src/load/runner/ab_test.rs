@@ -26,6 +26,7 @@ use crate::load::targets;
 use crate::load::targets::calibrate_maxmemory::directives;
 use crate::load::targets::{Reservation, TargetError};
 use crate::model::host;
+use crate::model::plan::modes::Mode;
 use crate::model::plan::{Directive, Load, Phase, PhaseEnd, Plan, Rate, Speed};
 use crate::model::recording::records::{Outcome, Server};
 use crate::model::stats::percentile_s;
@@ -226,18 +227,6 @@ fn check(contest: &AbTest<'_>, interrupt: &StopFlag) -> Result<Load, RunError> {
     };
     for phase in &plan.phases[plan.together_with(contest.phase)] {
         let name = &phase.name;
-        if phase.options().reconnect_every.is_some() {
-            return refuse(format!(
-                "an A/B test keeps its connections open between time slices; remove `reconnect_every` from phase `{name}`, or run the \
-                 workload on each server and use `cachebench compare`"
-            ));
-        }
-        if phase.publishes() || plan.application.is_some() {
-            return refuse(format!(
-                "an A/B test cannot measure phase `{name}`, because it publishes messages (`fan_out`) or uses an `application`; choose \
-                 another phase with --phase NAME, or another workload"
-            ));
-        }
         if measured.recorded.is_none() && phase.load().is_some_and(|load| load.recorded.is_some()) {
             return refuse(format!(
                 "the `replay` in `parallel` would end before the A/B test does; measure the replay itself with --phase {name}"
@@ -245,9 +234,12 @@ fn check(contest: &AbTest<'_>, interrupt: &StopFlag) -> Result<Load, RunError> {
         }
     }
     for plan in plans {
+        let interleaved = plan.together_with(contest.phase);
+        Mode::AbTest
+            .check_phases(plan, interleaved)
+            .map_err(RunError::NotAllowed)?;
         targets::permit(plan).map_err(failed)?;
         refuse_shared_files(plan, contest.variant)?;
-        super::scale::refuse(plan, "an A/B test")?;
         let plan = super::detect_cluster::resolve(plan, interrupt)?;
         free_memory::check(&plan, interrupt).map_err(failed)?;
     }

@@ -16,17 +16,6 @@ const TTL: Duration = Duration::from_secs(24 * 60 * 60);
 /// A server that shows its limit gets at most so many times as much data. It may compress values, or keep some on a disk.
 const LIMITS_WRITTEN: u64 = 2;
 
-/// Returns an error if `plan` is to be scaled, which `who` cannot do.
-pub(super) fn refuse(plan: &Plan, who: &str) -> Result<(), RunError> {
-    match is_wanted(plan) {
-        false => Ok(()),
-        true => Err(RunError::NotAllowed(format!(
-            "{who} cannot scale the workload to the server; run it once with `cachebench run`, write the numbers of keys from that \
-             report into the workload, and remove `capacity`"
-        ))),
-    }
-}
-
 /// Returns `plan` for the size of its servers, and remarks that say what was changed.
 pub(super) fn to_server(
     mut plan: Plan,

@@ -178,6 +178,15 @@ impl Problems {
         }
     }
 
+    /// Lets messages say that the last `count` values of `--set` came from `option`.
+    pub(crate) fn rename_last_settings(&mut self, count: usize, option: &str) {
+        let settings = self.sources.iter_mut().rev();
+        let settings = settings.filter(|one| !one.is_file && one.name.starts_with("--set "));
+        for source in settings.take(count) {
+            source.name = source.name.replacen("--set", option, 1);
+        }
+    }
+
     /// The number of problems.
     pub fn count(&self) -> usize {
         self.list.len()

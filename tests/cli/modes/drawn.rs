@@ -282,6 +282,20 @@ fn parts_send_together_what_a_run_sends() {
     });
 }
 
+#[test]
+fn an_ab_test_begins_with_what_a_run_sends() {
+    for_each(7, 1, |case| {
+        let (ending, sent) = case.logged(&format!(
+            "gate workload.yaml --quiet --out out --baseline {} --candidate embedded --phase main --metric p50 --tolerance p50=10s \
+             --slice 1ms --pair 4ms --warm-up 3ms",
+            case.server.url()
+        ));
+        if case.is_taken(&ending) {
+            assert_same(&sent[..case.sent.len()], &case.sent);
+        }
+    });
+}
+
 /// Each trial draws its own keys, and their number depends on the server.
 #[test]
 fn a_search_sends_the_kinds_of_commands_of_a_run() {

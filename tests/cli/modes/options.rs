@@ -32,6 +32,18 @@ compare: { target: [embedded, embedded-cluster] } | --set target=embedded | own 
 }
 
 #[test]
+fn a_value_for_one_side_of_an_ab_test_is_refused_under_its_own_name() {
+    let place = Place::with(&format!(
+        "{WORKLOAD}compare: {{ maxmemory-samples: [10, 5] }}"
+    ));
+    for option in ["--baseline-set", "--candidate-set"] {
+        let set = format!("{option} target.embedded.maxmemory-samples");
+        let line = format!("gate workload.yaml --baseline embedded --candidate embedded {set}=1");
+        place.must_end(2, &line).must_be(2, &[&set, "no effect"]);
+    }
+}
+
+#[test]
 fn a_value_that_compare_leaves_is_taken() {
     let place = Place::with(&format!(
         "{WORKLOAD}compare: {{ rate: [1k/s], values: [50b], hz: [10, 20] }}"

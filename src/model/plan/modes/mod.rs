@@ -8,6 +8,8 @@ mod manual;
 mod table;
 mod uses;
 
+use std::ops::Range;
+
 use super::Plan;
 
 /// A way to use a workload other than a plain `run`. The order is that of the decisions in a row of the table.
@@ -72,7 +74,13 @@ pub(crate) struct Refusal {
 impl Mode {
     /// The error names the first setting of `plan` that this mode refuses.
     pub(crate) fn check(self, plan: &Plan) -> Result<(), String> {
-        let first = self.refusals(plan).into_iter().next();
+        self.check_phases(plan, 0..plan.phases.len())
+    }
+
+    /// Like [`Self::check`], if only these `phases` run in this mode, and the others as usual.
+    pub(crate) fn check_phases(self, plan: &Plan, phases: Range<usize>) -> Result<(), String> {
+        let mut all = self.refusals(plan).into_iter();
+        let first = all.find(|one| one.phase.is_none_or(|phase| phases.contains(&phase)));
         first.map_or(Ok(()), |refusal| Err(refusal.message))
     }
 

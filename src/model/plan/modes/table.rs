@@ -10,7 +10,7 @@ const fn row(name: &'static str, at: At, decisions: [Decision; 7]) -> Setting {
 
 const BY_FIRST: Decision = As("part 1 does it for all parts");
 const POOLED: Decision = As("all servers are one cache with the sum of their memory");
-const ONE_VARIANT: Decision = As("one variant is tested");
+const ONE_VARIANT: Decision = As("speed is measured in the variant of --cell");
 const MERGED: Decision = As("the requests are merged by time");
 const SLICES: Decision = As("in the whole run of each side; the time slices are a closed loop");
 const EVEN: Decision = As("Poisson arrivals are evenly spaced");
@@ -80,8 +80,7 @@ pub(super) const REPLICAS: Setting = row("a `target` with `replicas` or Sentinel
     Yes, NO_LAG, ONLY_TRAFFIC, Yes, Yes, ONE_CACHE, ONLY_SHARDS,
 ]);
 pub(super) const VIRTUAL_CLOCK: Setting = row("`clock: virtual`", At::Target, [
-    As("the time slices have the real clock"), Yes, Yes, OWN_CLOCK, Yes,
-    No("which needs the real clock, because its database does; remove clock: virtual"), OWN_CLOCK,
+    Yes, Yes, Yes, OWN_CLOCK, Yes, No("which needs the real clock, because its database does; remove clock: virtual"), OWN_CLOCK,
 ]);
 pub(super) const ACCESS: Setting = row("`allow`, `key_prefix`, `timeouts`", At::Target, [Yes, NO_SERVER, NO_SERVER, Yes, Yes, Yes, Yes]);
 pub(super) const EARLIER_KEYS: Setting = row("`clean_up` or `dbfilename`", At::Target, [
@@ -140,7 +139,7 @@ pub(super) const TRAFFIC_AND_LOG: Setting = row("`traffic` together with the `re
 ]);
 pub(super) const PAUSES: Setting = row("`settle`, `pause`", At::Target, [Yes, Yes, Yes, Yes, Yes, Yes, Yes]);
 pub(super) const EVENTS: Setting = row("`events`", At::Phases, [
-    Yes, Warns("were not simulated; use `cachebench run` for them"), ONLY_TRAFFIC, BY_FIRST,
+    SLICES, Warns("were not simulated; use `cachebench run` for them"), ONLY_TRAFFIC, BY_FIRST,
     No("because all its trials must find the same server; move them to an earlier phase"), As("it has events of its own"), Yes,
 ]);
 pub(super) const READ_BACK: Setting = row("`read_back`", At::ReadBack, [
@@ -169,8 +168,8 @@ pub(super) const UNPACED_PARALLEL: Setting = row("`parallel` without a `rate`", 
     Yes, ASSUMED_SHARE, ASSUMED_SHARE, Yes, Above, Above, Yes,
 ]);
 pub(super) const SEARCH: Setting = row("`rate: { highest }`", At::Phases, [
-    No("because it searches for the highest rate, and both servers need the same load; give the phase a fixed `rate`, or run it on \
-        each server and use `cachebench compare`"),
+    No("because it searches for the highest rate, and both servers need the same load; give the phase a fixed `rate`, or record a \
+        baseline with `cachebench run` and gate with --baseline FOLDER --tolerance highest_rate=10%"),
     FIRST_RATE, FIRST_RATE,
     No("because one process chooses the trials of a search; run it without --part and --meet, or write a ramp, as in rate: { from: \
         100k/s, to: 2M/s, over: 60s }"),
@@ -200,7 +199,9 @@ pub(super) const READ_FROM: Setting = row("`read_from`", At::Phases, [
 pub(super) const LOST_REPLIES: Setting = row("`lost_replies`", At::Phases, [
     Yes, SENT_AGAIN, SENT_AGAIN, Yes, Yes, OWN_CLIENTS, NO_LIBRARY,
 ]);
-pub(super) const REPLAY: Setting = row("`replay`", At::Phases, [Yes, Yes, Yes, Yes, OWN_TIMES, ONLY_PAGES, Yes]);
+pub(super) const REPLAY: Setting = row("`replay`", At::Phases, [
+    As("one in `parallel` with the measured phase must be the measured one itself"), Yes, Yes, Yes, OWN_TIMES, ONLY_PAGES, Yes,
+]);
 pub(super) const UNPACED_REPLAY: Setting = row("`for` with `speed: as_fast_as_possible`", At::Phases, [
     Yes, NO_END, NO_END, Yes, OWN_TIMES, ONLY_PAGES, Yes,
 ]);
