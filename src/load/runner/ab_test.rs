@@ -236,7 +236,7 @@ fn check(contest: &AbTest<'_>, interrupt: &StopFlag) -> Result<Load, RunError> {
     }
     let has_one_external = plans[0].target.is_external() != plans[1].target.is_external();
     if has_one_external && plans.iter().any(|plan| plan.clean_up != CleanUp::Always) {
-        return refuse("with this `clean_up`, only the external server of the A/B test would begin with keys; remove it".to_owned());
+        return refuse("this `clean_up` cannot be in the A/B test, because only its external server would begin with keys; remove it".to_owned());
     }
     for plan in plans {
         let interleaved = plan.together_with(contest.phase);

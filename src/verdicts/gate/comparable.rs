@@ -298,6 +298,10 @@ fn parts(of: &Plan, beside: &Plan) -> serde_json::Map<String, Value> {
         (loads.flat_map(|load| &mut load.operations))
             .for_each(|one| permission::add_prefix(&beside.key_prefix(), one));
     }
+    // A workload cannot name its channels, so they differ only in the prefix.
+    let loads = plan.phases.iter_mut().filter_map(Phase::load_mut);
+    (loads.filter_map(|load| load.fan_out.as_mut()))
+        .for_each(|one| one.channels.name.before.clear());
     let mut parts = plan.workload();
     if let (true, Some(Value::Object(keys))) = (
         is_endpoint(of) || is_endpoint(beside),

@@ -84,7 +84,8 @@ pub(super) const VIRTUAL_CLOCK: Setting = row("`clock: virtual`", At::Target, [
 ]);
 pub(super) const ACCESS: Setting = row("`allow`, `key_prefix`, `timeouts`", At::Target, [Yes, NO_SERVER, NO_SERVER, Yes, Yes, Yes, Yes]);
 pub(super) const EARLIER_KEYS: Setting = row("`clean_up` or `dbfilename`", At::Target, [
-    Yes, Warns("can give a server keys before the first phase, but a simulated cache starts empty; write them in a phase"), ONLY_TRAFFIC,
+    As("`clean_up` is refused if only one side is a running server"),
+    Warns("can give a server keys before the first phase, but a simulated cache starts empty; write them in a phase"), ONLY_TRAFFIC,
     BY_FIRST, Yes, Yes, Yes,
 ]);
 pub(super) const THREADS: Setting = row("`threads`", At::Target, [
