@@ -423,7 +423,7 @@ impl Shown {
             "cache_errors=1",
         ]
         .map(|text| gate::figures::allowance("--tolerance", text, &recording.plan).unwrap());
-        let gates = gate::exact::compare(recording, recording, &tolerances);
+        let gates = gate::exact::compare(recording, recording, &tolerances, None);
         assert!(gates.len() >= 5, "{gates:?}");
         for one in gates {
             let name = names.get(&one.figure).unwrap_or(&one.figure);
