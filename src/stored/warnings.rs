@@ -125,7 +125,9 @@ fn of_sentence(sentence: &str, labels: &[&str]) -> Warning {
     if let Some((place, text)) = labels.iter().find_map(|label| place_in(sentence, label)) {
         warning.lead = sentence[..sentence.len() - text.len()].to_owned();
         (warning.text, warning.places) = (text.to_owned(), vec![place]);
-        if known.is_none() {
+        if warning.kind == Kind::MissedEvent {
+            warning.subject = text.split('`').nth(1).unwrap_or_default().to_owned();
+        } else if known.is_none() {
             warning.subject = words_of(text).join(" ");
         }
     }

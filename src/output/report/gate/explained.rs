@@ -82,12 +82,6 @@ impl Explained {
     pub(crate) fn of(parts: &Parts<'_>, basis: &Basis<'_>) -> Self {
         let many = parts.recording.is_some_and(|one| one.variants.len() > 1);
         let mut context = Context::of(parts, basis);
-        context.has_evicted_others = parts
-            .recording
-            .into_iter()
-            .chain(basis.compared_runs().into_iter().flatten())
-            .any(|one| one.has_warning(warning::Kind::EvictedOthers))
-            || basis.ab_test.is_some_and(|one| !one.evictions.is_empty());
         let (inherited, unexpected) = unexpected(parts, basis);
         let unexpected = unexpected.iter().map(|one| failures::unexpected(one, many));
         let unexpected: Vec<Check> = unexpected.collect();
@@ -188,7 +182,13 @@ fn of_ab_test(
 
 impl Context {
     fn of(parts: &Parts<'_>, basis: &Basis<'_>) -> Self {
+        let mut runs = parts
+            .recording
+            .into_iter()
+            .chain(basis.compared_runs().into_iter().flatten());
         let mut context = Self {
+            has_evicted_others: runs.any(|one| one.has_warning(warning::Kind::EvictedOthers))
+                || basis.ab_test.is_some_and(|one| !one.evictions.is_empty()),
             candidate_provenance: basis.candidate.clone(),
             baseline_provenance: basis.baseline.clone(),
             ab_test: basis

@@ -1,6 +1,6 @@
 //! The first line of a verdict, which names the worst change.
 
-use super::{Check, GateFigures, Passage};
+use super::{Check, Context, GateFigures, Passage};
 
 /// What users notice, such as hits, weighs this much more than its causes and its price, which move with it and further.
 const NOTICED: f64 = 4.0;
@@ -52,24 +52,35 @@ fn apart([one, other]: [f64; 2]) -> f64 {
     (one - other).abs() / one.abs().max(other.abs()).max(f64::MIN_POSITIVE)
 }
 
-/// The check without its advice.
+/// The detail of a check without its advice.
+fn observed(check: &Check) -> &str {
+    let sentence = check.detail.split(". ").next().unwrap_or_default();
+    sentence
+        .split("; ")
+        .next()
+        .unwrap_or_default()
+        .trim_end_matches('.')
+}
+
 fn found(check: &Check) -> String {
-    let detail = check.detail.split("; ").next().unwrap_or_default();
-    format!("{}: {}", check.name, detail.trim_end_matches('.'))
+    format!("{}: {}", check.name, observed(check))
 }
 
 /// Says why the gate did not pass. A check without a change counts failures or voids the run, which is worse than any change.
-pub(super) fn reason(figures: &GateFigures, changes: &[Change]) -> Option<String> {
+pub(super) fn reason(figures: &GateFigures, context: &Context) -> Option<String> {
     let deciding = figures
         .checks
         .iter()
         .filter(|one| one.outcome == figures.verdict && one.outcome != Passage::Passed);
-    let weighed = deciding.map(
-        |check| match changes.iter().find(|one| one.name == check.name) {
-            Some(change) => (change.weight, change.sentence.clone()),
-            None => (f64::INFINITY, found(check)),
-        },
-    );
+    let weighed =
+        deciding.map(
+            |check| match context.changes.iter().find(|one| one.name == check.name) {
+                Some(change) => (change.weight, change.sentence.clone()),
+                // The checks of two traces are whole sentences, with the worst one first.
+                None if context.traces.is_some() => (0.0, observed(check).to_owned()),
+                None => (f64::INFINITY, found(check)),
+            },
+        );
     let (_, sentence) = weighed.reduce(|worst, one| if one.0 > worst.0 { one } else { worst })?;
     Some(sentence + ".")
 }

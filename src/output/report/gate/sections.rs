@@ -60,8 +60,8 @@ impl GateFigures {
         };
         sections.push(Section::default().with_all(report));
         sections.push(Section::new("Notes").with(Block::list(Tone::Plain, notes)));
-        let reason = first_line::reason(self, &context.changes)
-            .filter(|_| self.outcome == Outcome::Complete);
+        let reason =
+            first_line::reason(self, context).filter(|_| self.outcome == Outcome::Complete);
         let (answer, count) = match reason {
             Some(reason) => (reason, format!(". {}", self.sentence()).into()),
             None => (self.sentence(), detail(".")),

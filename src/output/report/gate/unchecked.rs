@@ -38,7 +38,7 @@ fn voided(warning: &Warning, recording: &Recording) -> Option<String> {
     use warning::Kind as Of;
     let plan = &recording.plan;
     let name = match warning.kind {
-        Of::MissedEvent => return Some(event(warning.text.split('`').nth(1).unwrap_or_default())),
+        Of::MissedEvent => return Some(event(&warning.subject)),
         Of::WritesNotChecked => {
             let replays = plan.loads().any(|load| load.recorded.is_some());
             (replays || plan.operations().any(|one| one.is_write())).then_some("read_back.lost")?
