@@ -6,14 +6,15 @@
 #   chromium                                     a package of the system, for tests that open a report in a browser
 #   haproxy                                      a package of the system, for the benchmark of the proxy
 #   memcached, nutcracker                        packages of the system, for the tests of memcached and of twemproxy before it
+#   sidekiq                                      a package of the system, for the tests of gates for applications
 #   dockerd                                      a package of the system, if no Docker engine runs and the user is root
 #   target/peers/bin/valkey-server, -benchmark   Valkey 9.1 from conda-forge
 #   target/peers/bin/redis8-server               Redis 8.8 from conda-forge
 #   target/peers/bin/python-redis                a Python interpreter with redis-py
 #   target/peers/bin/python-tools                a Python interpreter with redis-py, pytest, ruff and mypy
 #   target/peers/bin/node-ioredis                Node.js with ioredis, if Node.js and npm are installed
-#   target/peers/bin/python-applications         a Python interpreter with Django and RQ
-#   target/peers/bin/node-bullmq                 Node.js with BullMQ, if Node.js and npm are installed
+#   target/peers/bin/python-applications         a Python interpreter with Django, RQ and Celery
+#   target/peers/bin/node-applications           Node.js with BullMQ and node-redis, if Node.js and npm are installed
 #
 # Apart from packages of the system, everything is installed in target/peers. The script can be run again at any time. If a program
 # cannot be installed, a line `SKIPPED: ...` gives the reason, and the script still succeeds.
@@ -82,6 +83,7 @@ system_packages() {
     has haproxy || [ -x /usr/sbin/haproxy ] || missing+=(haproxy)
     has memcached || missing+=(memcached)
     has nutcracker || [ -x /usr/sbin/nutcracker ] || missing+=(nutcracker)
+    has sidekiq || missing+=(ruby-sidekiq)
     has chromium || has google-chrome || missing+=(chromium)
     python3 -c 'import venv, ensurepip' 2>/dev/null || missing+=(python3-venv)
     [ ${#missing[@]} -gt 0 ] || return 0
@@ -210,36 +212,36 @@ ioredis() {
 
 # Tests record the traffic of these applications.
 python_applications() {
-    local folder=$peers/applications packages=(Django==5.2.20 redis==8.2.1 rq==3.1.0)
+    local folder=$peers/applications packages=(celery==5.7.0 Django==5.2.20 kombu==5.7.0 packaging==26.3 redis==8.2.1 rq==3.1.0)
     if [ "$(cat "$folder/packages" 2>/dev/null)" != "${packages[*]}" ]; then
         if ! python3 -m venv --clear "$folder" >>"$log" 2>&1 ||
             ! twice "$folder/bin/python" -m pip install --quiet --retries 1 --timeout 30 "${packages[@]}"; then
-            echo "SKIPPED: Django and RQ: pip could not install them, see ${log#"$PWD"/}"
+            echo "SKIPPED: Django, RQ and Celery: pip could not install them, see ${log#"$PWD"/}"
             return
         fi
         echo "${packages[*]}" >"$folder/packages"
-        echo "installed Django and RQ in ${peers#"$PWD"/}"
+        echo "installed Django, RQ and Celery in ${peers#"$PWD"/}"
     fi
     wrap python-applications "$folder/bin/python"
 }
 
-bullmq() {
-    local folder=$peers/bullmq packages=(bullmq@6.9.0 ioredis@6.2.0)
+node_applications() {
+    local folder=$peers/node-applications packages=(bullmq@6.9.0 ioredis@6.2.0 redis@6.4.0)
     if ! has node || ! has npm; then
-        echo "SKIPPED: BullMQ: install Node.js 20 or later with npm first (https://nodejs.org)"
+        echo "SKIPPED: BullMQ and node-redis: install Node.js 20 or later with npm first (https://nodejs.org)"
         return
     fi
     if [ "$(cat "$folder/packages" 2>/dev/null)" != "${packages[*]}" ]; then
         mkdir -p "$folder"
         echo '{}' >"$folder/package.json"
         if ! twice npm install --prefix "$folder" --no-audit --no-fund --fetch-retries 1 --fetch-timeout 60000 "${packages[@]}"; then
-            echo "SKIPPED: BullMQ: npm could not install it, see ${log#"$PWD"/}"
+            echo "SKIPPED: BullMQ and node-redis: npm could not install them, see ${log#"$PWD"/}"
             return
         fi
         echo "${packages[*]}" >"$folder/packages"
-        echo "installed BullMQ in ${peers#"$PWD"/}"
+        echo "installed BullMQ and node-redis in ${peers#"$PWD"/}"
     fi
-    wrap node-bullmq env "NODE_PATH=$folder/node_modules" node
+    wrap node-applications env "NODE_PATH=$folder/node_modules" node
 }
 
 # Writes the script target/peers/bin/NAME, which runs the given command. It uses `exec`, so that signals and CPU times are those of the
@@ -261,4 +263,4 @@ redis_py
 python_tools
 ioredis
 python_applications
-bullmq
+node_applications

@@ -137,6 +137,7 @@ impl Arguments {
             hashes_names: self.hash_names,
             hash_key: self.hash_key_env.as_ref().map(key).transpose()?,
             length: self.length,
+            probes_pipelines: !self.command.is_empty(),
         })
     }
 

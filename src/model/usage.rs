@@ -34,11 +34,11 @@ pub(crate) struct Usage {
     pub(crate) patterns: Vec<PatternUsage>,
     /// How often each command occurs that works on a whole database, with the pattern that it searches for.
     pub(crate) database_commands: BTreeMap<(&'static str, String), u64>,
-    /// How often a round trip follows another on the same connection.
+    /// How often a command or a transaction follows another on the same connection.
     pub(crate) sequences: HashMap<[Step; 2], u64>,
 }
 
-/// A round trip, described by its first command.
+/// A command, or the first one of a transaction.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Hash)]
 pub(crate) struct Step {
     /// Empty for the start of a connection.
@@ -73,15 +73,16 @@ pub(crate) struct Sent {
     /// Counts a command once for each of its keys.
     pub(crate) key_uses: u64,
     pub(crate) by_command: BTreeMap<&'static str, CommandUses>,
-    pub(crate) batches: BTreeMap<Batch, u64>,
-    /// The round trips of each key between two flushes.
-    pub(crate) round_trips_per_key: Histogram,
+    /// The commands of each key between two flushes.
+    pub(crate) commands_per_key: Histogram,
     /// A visit is a series of round trips of one connection that all use the same key.
     pub(crate) round_trips_per_visit: Histogram,
     pub(crate) commands_per_visit: Histogram,
+    /// A streak is a visit without any other command in it, so it does not depend on how pipelines were cut.
+    pub(crate) commands_per_streak: Histogram,
     /// Whether a worker uses the keys while it waits for a job.
     pub(crate) is_of_idle_worker: bool,
-    /// Reads that were repeated while a client waited.
+    /// Commands that were repeated while a client waited.
     pub(crate) polls: u64,
     pub(crate) is_used_by_scripts: bool,
     /// The number of error replies by their first word.
@@ -97,25 +98,31 @@ impl Sent {
     }
 }
 
-/// How many keys a command has named.
-#[derive(Debug, Clone, Copy, Default)]
+/// How a command was sent for the keys of a pattern.
+#[derive(Debug, Default)]
 pub(crate) struct CommandUses {
     pub(crate) commands: u64,
     pub(crate) is_write: bool,
+    /// How many commands have named each number of keys.
+    pub(crate) widths: BTreeMap<u64, u64>,
+    /// The keys that were named in transactions.
+    pub(crate) in_transactions: u64,
     /// The keys that had a round trip to themselves.
     pub(crate) alone: u64,
-    /// The keys that have shared their round trip.
-    pub(crate) batched: u64,
+    /// How many of the other round trips had each number of keys.
+    pub(crate) batches: BTreeMap<u64, u64>,
+    /// The commands outside of transactions that have continued a round trip.
+    pub(crate) joined: u64,
+    /// By their lengths.
+    pub(crate) series: BTreeMap<u64, Series>,
 }
 
-/// A round trip with several keys or commands.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) struct Batch {
-    /// The command that has named the keys of the pattern.
-    pub(crate) command: &'static str,
-    pub(crate) keys: u64,
-    /// Whether the round trip had other commands too.
-    pub(crate) is_pipeline: bool,
+/// Calls of one command for one pattern that follow each other on a connection, as those of a loop or a pipeline do.
+#[derive(Debug, Default)]
+pub(crate) struct Series {
+    pub(crate) count: u64,
+    /// The calls that have shared a round trip with the one before.
+    pub(crate) joined: u64,
 }
 
 /// What has happened to the keys of a pattern in the server. A key that is removed and written again counts twice.
@@ -125,6 +132,10 @@ pub(crate) struct Stored {
     pub(crate) misses: u64,
     /// Hits in which a field or member was missing.
     pub(crate) incomplete_hits: u64,
+    /// Misses of keys that another connection has created afterwards. With other timing, they would have been hits.
+    pub(crate) early_misses: u64,
+    /// Whether collections were emptied element by element, as those are that hold work in progress.
+    pub(crate) is_drained: bool,
     pub(crate) written_bytes: Histogram,
     pub(crate) read_bytes: Histogram,
     /// The most memory that the keys had at the same time.

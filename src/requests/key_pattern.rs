@@ -3,6 +3,7 @@
 //! Numbers, hashes, e-mail addresses and other identifiers become `*`. Words stay only if they describe at least [`KEYS_MIN`]
 //! different keys of the sample, since a rare word may be the name of a person. So may one of many words in the same place.
 
+mod compound;
 pub(crate) mod of_traces;
 mod random_text;
 pub(crate) mod starts;
@@ -133,7 +134,8 @@ fn masked(name: &[u8]) -> String {
         Some(head) if name.len() > NAME_BYTES_MAX => (head, true),
         _ => (name, false),
     };
-    for part in without_addresses(head, is_cut).chunk_by(|a, b| is_word(a) && is_word(b)) {
+    let head = compound::without_compound_ids(head);
+    for part in without_addresses(&head, is_cut).chunk_by(|a, b| is_word(a) && is_word(b)) {
         match part {
             [byte] if !is_word(byte) => separator.push(printable(*byte)),
             word => {

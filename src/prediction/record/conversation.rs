@@ -27,6 +27,11 @@ pub(super) struct Conversation {
     round_trip: u64,
     /// Whether a reply has arrived in this round trip.
     has_reply: bool,
+    /// Whether a command has asked for a probe, which the proxy has not begun yet.
+    pub(super) wants_probe: bool,
+    /// Whether the proxy keeps replies back, so that the client cannot have waited for them.
+    pub(super) is_probed: bool,
+    previous_kind: u64,
     has_begun: bool,
     ignores_commands: bool,
     ignores_replies: bool,
@@ -75,13 +80,19 @@ impl Conversation {
             journal.totals.tls_clients += 1;
             (self.ignores_commands, self.ignores_replies) = (true, true);
         }
-        if self.has_reply && self.unanswered.first().is_none() && !self.commands.is_within_command()
+        if self.has_reply
+            && !self.is_probed
+            && self.unanswered.first().is_none()
+            && !self.commands.is_within_command()
         {
             (self.round_trip, self.has_reply) = (self.round_trip + 1, false);
         }
         while !self.ignores_commands {
             match self.commands.next(&mut bytes) {
                 Ok(Some(words)) => self.unanswered.push(|encoded| {
+                    if let Some(probes) = &mut journal.probes {
+                        self.wants_probe |= probes.is_due(&words, &mut self.previous_kind);
+                    }
                     let command = journal.redactor.encode(&words, encoded);
                     Sent {
                         kind: command.map_or(Kind::Plain, |command| Kind::of(command, &words)),

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use super::probe::Probes;
 use super::redact::Redactor;
 use super::replies::Element;
 use crate::model::command_table::argument_roles::Returns;
@@ -37,6 +38,7 @@ pub(super) struct Journal {
     pub(super) totals: Totals,
     /// Commands after this time are not stored.
     pub(super) until_us: u64,
+    pub(super) probes: Option<Probes>,
     block: Block,
     complete: Vec<Block>,
     sizes: Vec<Option<u32>>,
@@ -48,6 +50,7 @@ impl Journal {
             redactor,
             totals: Totals::default(),
             until_us: u64::MAX,
+            probes: None,
             block: Block::default(),
             complete: Vec::new(),
             sizes: Vec::new(),

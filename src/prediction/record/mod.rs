@@ -10,6 +10,7 @@ mod keyed_hash;
 mod layouts;
 mod listen;
 mod output;
+mod probe;
 mod proxy;
 mod pushes;
 mod redact;
@@ -149,6 +150,8 @@ pub(crate) struct Settings {
     pub(crate) hash_key: Option<Vec<u8>>,
     /// After this time, commands are only passed on.
     pub(crate) length: Option<Duration>,
+    /// Whether some replies are delayed to see which commands form a pipeline. An application in service must not wait for that.
+    pub(crate) probes_pipelines: bool,
 }
 
 /// The result of a recording.
@@ -243,6 +246,7 @@ impl Recorder {
             hash_check: settings.hashes_names.then(|| hash.check()),
         };
         let mut journal = Journal::new(Redactor::new(Arc::clone(&hash), settings.hashes_names));
+        journal.probes = settings.probes_pipelines.then(probe::Probes::new);
         journal.until_us = settings
             .length
             .map_or(u64::MAX, |length| length.as_micros() as u64);

@@ -2,6 +2,7 @@
 
 use std::cell::RefCell;
 use std::future::poll_fn;
+use std::pin::Pin;
 use std::rc::Rc;
 use std::sync::mpsc::Sender;
 use std::task::{Context, Poll};
@@ -9,12 +10,13 @@ use std::time::{Duration, Instant};
 
 use tokio::sync::oneshot;
 use tokio::task::JoinSet;
-use tokio::time::{MissedTickBehavior, interval, sleep};
+use tokio::time::{MissedTickBehavior, Sleep, interval, sleep};
 
 use super::conversation::Conversation;
 use super::journal::Journal;
 use super::listen::Listeners;
 use super::output::Writer;
+use super::probe::HOLD;
 use super::relay::{Relay, State};
 use super::scripts::Scripts;
 use super::{Notice, Summary};
@@ -210,6 +212,8 @@ struct Connection {
     conversation: Conversation,
     commands: Relay,
     replies: Relay,
+    /// The end of the probe that keeps the replies back.
+    probe: Option<Pin<Box<Sleep>>>,
     is_busy: bool,
 }
 
@@ -224,6 +228,7 @@ impl Connection {
             conversation: Conversation::default(),
             commands: Relay::default(),
             replies: Relay::default(),
+            probe: None,
             is_busy: true,
         }
     }
@@ -237,8 +242,14 @@ impl Connection {
             let sent = (self.commands).poll_step(cx, (client, server), &mut proxy.buffer, arrived);
             let has_sent = sent.is_ready();
             if let Poll::Ready(bytes @ [_, ..]) = sent {
+                self.conversation.is_probed = self.replies.holds;
                 (self.conversation).read_commands(bytes, now_us, &mut proxy.journal);
+                if std::mem::take(&mut self.conversation.wants_probe) {
+                    (self.probe, self.replies.holds) = (Some(Box::pin(sleep(HOLD))), true);
+                }
             }
+            let ended = self.probe.take_if(|end| end.as_mut().poll(cx).is_ready());
+            self.replies.holds &= ended.is_none();
             let arrived = || now_us = microseconds_since(started);
             match (self.replies).poll_step(cx, (server, client), &mut proxy.buffer, arrived) {
                 Poll::Ready(bytes) => {

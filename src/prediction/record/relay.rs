@@ -23,6 +23,8 @@ pub(super) enum State {
 #[derive(Debug, Default)]
 pub(super) struct Relay {
     pub(super) state: State,
+    /// Whether bytes are read, but not passed on yet. A full buffer and the end of the stream are passed on anyway.
+    pub(super) holds: bool,
     /// What the receiver has not accepted of the last read. Nothing is read until it has, so a slow receiver slows the sender down.
     unsent: Vec<u8>,
     sent: usize,
@@ -43,7 +45,8 @@ impl Relay {
         if matches!(self.state, State::Closed | State::Broken) {
             return Poll::Pending;
         }
-        if ready!(self.poll_flush(cx, to)).is_err() {
+        self.holds &= self.state == State::Open && self.unsent.len() < buffer.len();
+        if !self.holds && ready!(self.poll_flush(cx, to)).is_err() {
             self.state = State::Broken;
             return Poll::Ready(&[]);
         }
@@ -64,6 +67,10 @@ impl Relay {
         match result {
             Err(_) => (self.state, self.is_sender_gone) = (State::Closing, true),
             Ok(()) if bytes.is_empty() => self.state = State::Closing,
+            Ok(()) if self.holds => {
+                arrived();
+                self.unsent.extend_from_slice(bytes);
+            }
             Ok(()) => {
                 arrived();
                 // After an error, the next step tries again and fails.

@@ -3,18 +3,20 @@
 use std::collections::HashMap;
 
 use crate::model::command_table::{Command, Flag};
-use crate::model::usage::{Batch, Sent, Step};
+use crate::model::usage::{Sent, Step};
 use crate::requests::key_pattern::of_traces::Patterns;
 
 /// A client may write a longer pipeline in pieces, and get replies between them.
 const PIECE_BYTES_MIN: usize = 4096;
-/// A key is used again if at most so many round trips lie between the uses.
+/// A key is used again if at most so many steps lie between the uses.
 const REPEATED_WITHIN: u64 = 3;
 /// A worker that sends more commands between two pops on an empty queue is not idle.
 const IDLE_COMMANDS_MAX: usize = 32;
 /// A client that sends the same read so often, with pauses of [`PAUSE_NS_MIN`], is waiting.
 const PAUSES_MIN: u64 = 4;
 const PAUSE_NS_MIN: u64 = 5_000_000;
+/// The same for any commands, such as those of a heartbeat.
+const TICK_NS_MIN: u64 = 40_000_000;
 const SEQUENCES_MAX: usize = 100_000;
 /// A log has no ends of connections, so all are forgotten when there are so many.
 const CONNECTIONS_MAX: usize = 100_000;
@@ -25,7 +27,7 @@ pub(super) struct SentCommand<'a> {
     pub(super) at_ns: u64,
     pub(super) database: u32,
     pub(super) connection: u64,
-    /// Without it, each command is a round trip, and so is each transaction.
+    /// Without it, each command is a round trip. A transaction is always one.
     pub(super) round_trip: Option<u64>,
     pub(super) is_in_script: bool,
     pub(super) command: &'static Command,
@@ -46,22 +48,37 @@ struct Connection {
     piece_bytes: usize,
     /// What the current round trip has used: patterns, commands and numbers of keys.
     uses: Vec<(usize, &'static Command, u64)>,
+    /// The number of commands with keys so far, and the same with each transaction counted once.
     commands: u64,
+    steps: u64,
+    series: Option<OpenSeries>,
     previous: Step,
-    /// Whether `previous` describes the current round trip.
+    /// Whether `previous` describes the current command or transaction.
     has_step: bool,
     writes: u64,
     /// The patterns that were used since a pop has found nothing.
     since_empty_pop: Option<Vec<usize>>,
 }
 
+struct OpenSeries {
+    pattern: usize,
+    command: &'static str,
+    length: u64,
+    joined: u64,
+}
+
 /// The uses of a key since the last flush.
 #[derive(Default)]
 struct KeyUses {
     pattern: usize,
-    round_trips: u64,
+    commands: u64,
     /// The connection that has used the key last, and its serial number at that time.
     last: (u64, u64),
+    last_command: u64,
+    last_step: u64,
+    last_ns: u64,
+    streak: u64,
+    visit_ticks: u64,
     visit_round_trips: u64,
     visit_commands: u64,
     reader: Option<Reader>,
@@ -90,6 +107,8 @@ pub(super) struct SentCounter<'a> {
     keys: HashMap<u32, HashMap<usize, KeyUses>>,
     /// The commands of each name in the whole trace.
     commands_of_names: Vec<u64>,
+    /// The patterns of the current command, with their numbers of keys.
+    widths: Vec<(usize, u64)>,
 }
 
 impl<'a> SentCounter<'a> {
@@ -103,6 +122,7 @@ impl<'a> SentCounter<'a> {
             connections: HashMap::new(),
             keys: HashMap::new(),
             commands_of_names: vec![0; patterns.keys() + 1],
+            widths: Vec::new(),
         }
     }
 
@@ -111,11 +131,14 @@ impl<'a> SentCounter<'a> {
             self.end_connections();
         }
         let mut connection = self.connections.remove(&one.connection).unwrap_or_default();
+        let mut is_joined = false;
         if !one.is_in_script {
-            if !self.continues_round_trip(&mut connection, one) {
+            is_joined = self.continues_round_trip(&mut connection, one);
+            if !is_joined {
                 self.end_round_trip(&mut connection);
                 self.round_trips += 1;
             }
+            connection.has_step &= connection.is_in_transaction;
             match one.command.name {
                 "multi" => connection.is_in_transaction = true,
                 "exec" | "discard" | "reset" => connection.is_in_transaction = false,
@@ -123,22 +146,63 @@ impl<'a> SentCounter<'a> {
                 _ => connection.commands += 1,
             }
         }
-        // Patterns that the command has used already. Nearly always there is one.
-        let (mut previous, mut others) = (None, Vec::new());
+        let mut widths = std::mem::take(&mut self.widths);
         for name in one.keys.iter().filter_map(|place| one.words.get(*place)) {
             let (number, pattern) = self.patterns.of(name);
-            let is_first = previous != Some(pattern) && !others.contains(&pattern);
-            if is_first {
-                others.extend(previous.replace(pattern));
-                self.count_command(&mut connection, one, pattern);
+            match widths.iter_mut().find(|(used, _)| *used == pattern) {
+                Some((_, keys)) => *keys += 1,
+                None => {
+                    widths.push((pattern, 1));
+                    self.count_command(&mut connection, one, pattern);
+                }
             }
             self.count_name(name, number, pattern);
             if !one.is_in_script {
                 self.count_key(&mut connection, one, number, pattern);
             }
         }
+        for width in widths.drain(..).filter(|_| !one.is_in_script) {
+            self.count_form(&mut connection, one.command.name, width, is_joined);
+        }
+        self.widths = widths;
         connection.writes += u64::from(one.command.has(Flag::Write));
         self.connections.insert(one.connection, connection);
+    }
+
+    fn count_form(
+        &mut self,
+        connection: &mut Connection,
+        command: &'static str,
+        (pattern, keys): (usize, u64),
+        is_joined: bool,
+    ) {
+        let uses = self.sent[pattern].by_command.entry(command).or_default();
+        *uses.widths.entry(keys).or_default() += 1;
+        match connection.is_in_transaction {
+            true => uses.in_transactions += keys,
+            false => uses.joined += u64::from(is_joined),
+        }
+        match &mut connection.series {
+            Some(open) if (open.pattern, open.command) == (pattern, command) => {
+                open.length += 1;
+                open.joined += u64::from(is_joined);
+            }
+            other => self.end_series(other.replace(OpenSeries {
+                pattern,
+                command,
+                length: 1,
+                joined: 0,
+            })),
+        }
+    }
+
+    fn end_series(&mut self, open: Option<OpenSeries>) {
+        if let Some(open) = open.filter(|open| open.length > 1) {
+            let uses = self.sent[open.pattern].by_command.entry(open.command);
+            let series = uses.or_default().series.entry(open.length).or_default();
+            series.count += 1;
+            series.joined += open.joined;
+        }
     }
 
     fn continues_round_trip(&self, connection: &mut Connection, one: &SentCommand<'_>) -> bool {
@@ -157,7 +221,7 @@ impl<'a> SentCounter<'a> {
             let mut uses = connection.uses.iter();
             uses.any(|(used, command, _)| *used == pattern && command.name == one.command.name)
         };
-        was_long && (connection.is_in_transaction || name.is_some_and(is_alike))
+        connection.is_in_transaction || was_long && name.is_some_and(is_alike)
     }
 
     fn count_keyless(&mut self, connection: &mut Connection, one: &SentCommand<'_>) {
@@ -172,7 +236,6 @@ impl<'a> SentCounter<'a> {
             self.count_command(connection, one, pattern);
             self.note_step(connection, command, pattern, false);
             add_use(connection, pattern, command);
-            connection.commands += 1;
         }
     }
 
@@ -230,19 +293,28 @@ impl<'a> SentCounter<'a> {
             pattern,
             ..KeyUses::default()
         });
-        let is_same_connection = key.round_trips > 0 && key.last.0 == one.connection;
+        let is_same_connection = key.commands > 0 && key.last.0 == one.connection;
         let distance = is_same_connection.then(|| connection.serial.wrapping_sub(key.last.1));
         if distance.is_none_or(|distance| distance > 1) {
             key.end_visit(sent);
         }
-        let is_new_round_trip = u64::from(distance != Some(0));
-        key.round_trips += is_new_round_trip;
-        key.visit_round_trips += is_new_round_trip;
+        if !is_same_connection || connection.commands.wrapping_sub(key.last_command) > 1 {
+            key.end_streak(sent);
+        }
+        connection.steps += u64::from(!connection.has_step);
+        let steps = connection.steps.wrapping_sub(key.last_step);
+        let has_paused = one.at_ns.saturating_sub(key.last_ns) >= TICK_NS_MIN;
+        key.visit_ticks += u64::from(has_paused && distance == Some(1));
+        (key.last_command, key.last_step) = (connection.commands, connection.steps);
+        key.last_ns = one.at_ns;
+        key.commands += 1;
+        key.streak += 1;
+        key.visit_round_trips += u64::from(distance != Some(0));
         key.visit_commands += 1;
         key.last = (one.connection, connection.serial);
         sent.key_uses += 1;
         sent.polls += key.polls(one, connection.writes, distance == Some(1));
-        let is_repeated = distance.is_some_and(|distance| distance <= REPEATED_WITHIN + 1);
+        let is_repeated = is_same_connection && steps <= REPEATED_WITHIN + 1;
         self.note_step(connection, one.command, pattern, is_repeated);
     }
 
@@ -274,20 +346,12 @@ impl<'a> SentCounter<'a> {
             let sent = &mut self.sent[pattern];
             sent.round_trips += u64::from(uses[..index].iter().all(|(used, ..)| *used != pattern));
             let counts = sent.by_command.entry(command.name).or_default();
-            if !is_batch {
-                counts.alone += keys;
-                continue;
+            match is_batch {
+                true => *counts.batches.entry(keys).or_default() += 1,
+                false => counts.alone += keys,
             }
-            counts.batched += keys;
-            let batch = Batch {
-                command: command.name,
-                keys,
-                is_pipeline: connection.commands > 1,
-            };
-            *sent.batches.entry(batch).or_default() += 1;
         }
         connection.uses.clear();
-        (connection.commands, connection.has_step) = (0, false);
     }
 
     /// Notes that `connection` has tried to take an element from a queue.
@@ -315,7 +379,8 @@ impl<'a> SentCounter<'a> {
             for mut key in keys.into_values() {
                 let sent = &mut self.sent[key.pattern];
                 key.end_visit(sent);
-                sent.round_trips_per_key.add(key.round_trips);
+                key.end_streak(sent);
+                sent.commands_per_key.add(key.commands);
             }
         }
     }
@@ -323,6 +388,7 @@ impl<'a> SentCounter<'a> {
     fn end_connections(&mut self) {
         for mut connection in std::mem::take(&mut self.connections).into_values() {
             self.end_round_trip(&mut connection);
+            self.end_series(connection.series);
         }
     }
 
@@ -346,10 +412,20 @@ fn add_use(connection: &mut Connection, pattern: usize, command: &'static Comman
 }
 
 impl KeyUses {
+    fn end_streak(&mut self, sent: &mut Sent) {
+        if self.streak > 0 {
+            sent.commands_per_streak
+                .add(std::mem::take(&mut self.streak));
+        }
+    }
+
     fn end_visit(&mut self, sent: &mut Sent) {
         if self.visit_commands > 0 {
             sent.round_trips_per_visit.add(self.visit_round_trips);
             sent.commands_per_visit.add(self.visit_commands);
+        }
+        if std::mem::take(&mut self.visit_ticks) >= PAUSES_MIN {
+            sent.polls += self.visit_commands;
         }
         (self.visit_round_trips, self.visit_commands) = (0, 0);
     }

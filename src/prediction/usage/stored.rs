@@ -26,10 +26,12 @@ struct Life {
     is_read: bool,
 }
 
-#[derive(Debug)]
+#[derive(Debug, Default)]
 struct Key {
     pattern: usize,
     life: Option<Life>,
+    /// The misses since the key was last created, and a bit for each of their connections.
+    missed: (u64, u64),
 }
 
 pub(super) struct StoredCounter<'a> {
@@ -59,7 +61,7 @@ impl<'a> StoredCounter<'a> {
             let (_, pattern) = self.patterns.of(executed.keys.name(number));
             self.keys.push(Key {
                 pattern,
-                life: None,
+                ..Key::default()
             });
         }
         let mut lookups = 0;
@@ -80,6 +82,9 @@ impl<'a> StoredCounter<'a> {
                     if let Some(life) = &mut self.keys[key].life {
                         life.is_read |= name.contains("pop") || name.starts_with("rename");
                     }
+                    let takes_elements =
+                        ["pop", "rem", "hdel"].iter().any(|one| name.contains(one));
+                    self.stored[self.keys[key].pattern].is_drained |= takes_elements;
                     self.end(key, !name.starts_with("flush"));
                 }
                 EventKind::Expired => self.end(key, false),
@@ -99,6 +104,7 @@ impl<'a> StoredCounter<'a> {
         let stored = &mut self.stored[key.pattern];
         if !recorded_hit(command, place).unwrap_or(is_in_keyspace) {
             stored.misses += 1;
+            key.missed = (key.missed.0 + 1, key.missed.1 | connection_bit(command));
             return;
         }
         stored.hits += 1;
@@ -136,6 +142,10 @@ impl<'a> StoredCounter<'a> {
     fn change(&mut self, replayed: &Replayed<'_>, keys: &Keys, number: u32, state: KeyState) {
         let key = &mut self.keys[number as usize];
         let (stored, bytes) = (&mut self.stored[key.pattern], &mut self.bytes[key.pattern]);
+        let ((misses, readers), own) = (std::mem::take(&mut key.missed), connection_bit(replayed));
+        if readers != own {
+            stored.early_misses += misses - u64::from(readers & own != 0);
+        }
         let (command, life) = (replayed.command, key.life.get_or_insert_default());
         *bytes = *bytes + state.bytes - life.bytes;
         stored.memory_bytes = stored.memory_bytes.max(*bytes);
@@ -197,6 +207,10 @@ impl<'a> StoredCounter<'a> {
     pub(super) fn finish(&mut self) {
         (0..self.keys.len()).for_each(|number| self.end(number, false));
     }
+}
+
+fn connection_bit(replayed: &Replayed<'_>) -> u64 {
+    1 << (replayed.exchange.connection % 64)
 }
 
 fn note_size(stored: &mut Stored, name: &[u8], bytes: u64) {

@@ -5,8 +5,11 @@
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 
+use super::compound::{without_compound_ids, without_texts};
 use super::random_text::without_random_text;
-use super::{COMMON_WORD_IN, NAME_BYTES_MAX, PATTERNS_MAX, WORDS_MAX, first_word, masked};
+use super::{
+    COMMON_WORD_IN, NAME_BYTES_MAX, PATTERNS_MAX, WORDS_MAX, first_word, masked, without_addresses,
+};
 
 /// So many keys that differ only in a word, and are used alike, are one kind of key, such as pages with their slugs.
 const SLUGS_MIN: usize = 4;
@@ -61,6 +64,7 @@ struct Shape {
     /// A bit for each command with which a key was first used.
     commands: u64,
     /// A bit for each length of a name. Names whose identifiers are numbers have none, because no word is mistaken for them.
+    /// Those with a text have all, because a text can be any word.
     lengths: u64,
 }
 
@@ -95,8 +99,8 @@ impl KeyNames {
             return;
         }
         let (version, rest) = split_django_version(seen_as);
-        let rest = rest.get(..=NAME_BYTES_MAX).unwrap_or(rest);
-        let pattern = of_name(rest);
+        let short = without_texts(rest);
+        let pattern = of_name(&short);
         let letters = |text: &[u8]| text.iter().filter(|one| one.is_ascii_alphabetic()).count();
         let has_only_numbers = pattern.ends_with('*')
             && letters(pattern.as_bytes()) == letters(rest)
@@ -109,7 +113,10 @@ impl KeyNames {
             parts: std::iter::once(start).chain(parts(&pattern)).collect(),
             keys: [usize::from(!is_second), trace],
             commands: 1 << (xxhash_rust::xxh3::xxh3_64(command.as_bytes()) % 64),
-            lengths: u64::from(!has_only_numbers) << (name.len() % 64),
+            lengths: match short == rest {
+                true => u64::from(!has_only_numbers) << (name.len() % 64),
+                false => u64::MAX,
+            },
         });
         let key = Key {
             number: self.keys.len(),
@@ -123,7 +130,8 @@ impl KeyNames {
         let (mut keys, mut shapes) = (self.keys, self.shapes.all);
         let mut merged_into: Vec<usize> = (0..shapes.len()).collect();
         for place in 1..=PARTS_MAX {
-            if !mask_data(&mut shapes, place) {
+            let has_strays = (place == 1 || place == PARTS_MAX) && adopt_strays(&mut shapes);
+            if !mask_data(&mut shapes, place) && !has_strays {
                 continue;
             }
             let mut merged = Shapes::default();
@@ -193,7 +201,10 @@ pub(super) fn of_name(name: &[u8]) -> String {
         true => masked(&without_random_text(
             masked(name).replace('*', "0").as_bytes(),
         )),
-        false => masked(&without_random_text(name)),
+        false => {
+            let name = without_addresses(&without_compound_ids(name), false);
+            masked(&without_random_text(&name))
+        }
     }
 }
 
@@ -205,7 +216,7 @@ pub(crate) fn of_glob(glob: &[u8]) -> String {
         .take(NAME_BYTES_MAX)
         .map(digit_for_star)
         .collect();
-    masked(&without_random_text(&glob))
+    of_name(&without_texts(&glob))
 }
 
 pub(super) fn split_django_version(name: &[u8]) -> (Option<&[u8]>, &[u8]) {
@@ -263,6 +274,46 @@ impl Shape {
     fn most_keys(&self) -> usize {
         self.keys[0].max(self.keys[1])
     }
+}
+
+/// An identifier of an unknown form can contain a word by chance. Its key then has a shape of its own in one trace, and is given the
+/// shape of the others: one that describes it, is used alike, and has names of its length or such strays in both traces.
+fn adopt_strays(shapes: &mut [Shape]) -> bool {
+    let has_ids = |one: &&Shape| one.keys[0].min(one.keys[1]) > 1 && one.lengths != 0;
+    let homes = shapes.iter().filter(has_ids).take(DETAILED_MAX);
+    let mut homes: Vec<_> = homes.map(|one| (one.parts.concat(), one.clone())).collect();
+    homes.retain(|(pattern, _)| pattern.contains(char::is_alphabetic));
+    homes.sort_by_key(|(pattern, _)| std::cmp::Reverse(pattern.len()));
+    let (mut strays, mut in_traces) = (Vec::new(), vec![[false; 2]; homes.len()]);
+    for shape in shapes
+        .iter_mut()
+        .filter(|one| one.keys[0] + one.keys[1] == 1)
+    {
+        let name = shape.parts.concat();
+        let found = homes.iter().position(|(pattern, home)| {
+            home.commands & shape.commands != 0 && describes(pattern, &name)
+        });
+        if let Some(home) = found {
+            in_traces[home][shape.keys[1]] = true;
+            strays.push((shape, home));
+        }
+    }
+    strays.retain(|(shape, home)| {
+        in_traces[*home] == [true; 2] || homes[*home].1.lengths & shape.lengths != 0
+    });
+    for (shape, home) in &mut strays {
+        shape.parts.clone_from(&homes[*home].1.parts);
+    }
+    !strays.is_empty()
+}
+
+fn describes(pattern: &str, name: &str) -> bool {
+    let mut pieces = pattern.split('*');
+    let ends = pieces.next().zip(pieces.next_back());
+    let middle = ends.and_then(|(start, end)| name.strip_prefix(start)?.strip_suffix(end));
+    let rest =
+        middle.and_then(|all| pieces.try_fold(all, |rest, one| Some(rest.split_once(one)?.1)));
+    rest.is_some()
 }
 
 /// Replaces the words at `place` that are data by `*`. Returns whether there were any.

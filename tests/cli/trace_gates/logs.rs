@@ -8,7 +8,7 @@ use super::verdict;
 use crate::tool::Place;
 
 /// Repeats `commands`, which are separated by `;`, with each number in place of `#`. A command of a second connection begins with `>`,
-/// and `~N` is a value of N bytes.
+/// and `~N` is a value of N bytes. `␣` is a space in a word.
 fn each(numbers: std::ops::Range<u32>, commands: &str) -> String {
     numbers
         .map(|number| commands.replace('#', &number.to_string()) + ";")
@@ -26,7 +26,7 @@ fn log(commands: &str) -> String {
             .map_or((5000, command), |rest| (5001, rest));
         let word = |word: &str| match word.strip_prefix('~') {
             Some(bytes) => format!(" \"{}\"", "x".repeat(bytes.parse().unwrap())),
-            None => format!(" \"{word}\""),
+            None => format!(" {:?}", word.replace('␣', " ")),
         };
         let words: String = command.split(' ').map(word).collect();
         format!(
@@ -167,6 +167,59 @@ fn harmless_changes_pass() {
     gate(&singly, &batched, 0, &[]);
     let sentence = "`item:*`: 3 GETs in a row where there was one MGET";
     gate(&batched, &singly, 3, &[sentence]);
+}
+
+#[test]
+fn identifiers_are_recognized_whole() {
+    for (name, pattern) in [
+        ("task-550e8400-beab-41d4-afed-446655440000.s", "task-*.s"),
+        ("rate:2001:db8:beef::a:login", "rate:*:login"),
+        ("rate:2a02:a:b:c:d:e:f:cafe", "rate:*"),
+        ("feed:fe80::ab", "feed:*"),
+        ("user:2345::feed", "user:*::feed"),
+        ("device:aa:0b:cc:d1:ee:ff:seen", "device:*:seen"),
+        ("mail:jane.doe@example.com:sent", "mail:*:sent"),
+        (r#"list:{"tag":"a}","in":["b"]}:ids"#, "list:*:ids"),
+        ("search:red␣wool␣coat:ids", "search:*:ids"),
+        ("search_red%20coat", "search_*"),
+        ("page:https://example.com/about", "page:*"),
+        ("page:/find?word=red&sort=price", "page:/find?*"),
+    ] {
+        let sentence = format!("`{pattern}` no longer has a TTL");
+        let write = format!("SET {name} a");
+        gate(&format!("{write} EX 60"), &write, 3, &[&sentence]);
+    }
+}
+
+#[test]
+fn a_word_in_an_identifier_of_an_unknown_form_makes_no_pattern() {
+    let jobs = |run: u32, word: &str, test: u32| {
+        let job = format!("job-result-{run}x#-1k#z-7q");
+        let all = each(1..9, &format!("SET {job} ~#00 EX 60; GET {job}"));
+        all.replace(&format!("1k{test}z"), word)
+    };
+    gate(&jobs(1, "moon", 1), &jobs(2, "tree", 8), 0, &[]);
+}
+
+#[test]
+fn a_race_with_a_writer_passes_and_more_fills_through_a_pool_fail() {
+    let late = each(0..9, ">SET size:# 5 EX 60; GET size:#; GET size:#");
+    let early = each(0..9, "GET size:#; >SET size:# 5 EX 60; GET size:#");
+    gate(&late, &early, 0, &[]);
+    let kept = early.clone() + &each(0..9, "GET size:#");
+    let refilled = early + &each(10..19, "GET size:#; >SET size:# 5 EX 60");
+    let sentence = "`size:*`: the hit ratio has fallen from 66.7% to 33.3%";
+    gate(&kept, &refilled, 3, &[sentence]);
+}
+
+#[test]
+fn the_worst_change_comes_first() {
+    let now = suite().replace("~100", "~130").replace(" 60;", " 6;");
+    let sentences = [
+        "`cart:*` has a shorter TTL: 6 s instead of 1 min",
+        "`user:*`: larger values, 130 B instead of 100 B",
+    ];
+    gate(&suite(), &now, 3, &sentences);
 }
 
 #[test]

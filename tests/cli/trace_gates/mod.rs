@@ -1,5 +1,6 @@
 //! Tests the gate of two traces, and the table by key pattern.
 
+mod applications;
 mod logs;
 mod pipelines;
 mod shop;

@@ -2,6 +2,7 @@
 
 use super::finding::{Change, Metric, Verdict};
 use super::pairs::Pair;
+use super::requests::rise;
 use crate::model::stats::format;
 use crate::model::usage::histogram::{Histogram, Pairs};
 use crate::model::usage::{NO_KEY, Stored, Usage};
@@ -189,11 +190,13 @@ fn noise(before: &Histogram, pairs: &Pairs) -> f64 {
 fn never_read(pair: &Pair<'_>) -> Option<Change> {
     let [before, now] = pair.both(|one| &one.stored);
     let more = now.unread_keys.saturating_sub(before.unread_keys);
-    let fewer_reused = before.reused_keys.saturating_sub(now.reused_keys);
+    let fewer_reused = before
+        .reused_keys
+        .saturating_sub(now.reused_keys + lost_races(pair));
     let is_unused = now.reused_keys == 0 && now.hits == 0;
     let is_regression = match pair.before.is_used() {
         false => is_unused && (more > FEW || now.written_bytes.count() > 5 * FEW),
-        true if is_unused => fewer_reused > 0,
+        true if is_unused => fewer_reused > 0 && !may_be_of_processes(pair),
         true => {
             let least = 1.5 * chance([before.unread_keys, now.unread_keys]);
             more.min(fewer_reused) > FEW.max(before.reused_keys / 10).max(least as u64)
@@ -209,11 +212,24 @@ fn never_read(pair: &Pair<'_>) -> Option<Change> {
     let sentence = format!("`{}`: {keys} written and never read", pair.name());
     let figures = match pair.before.is_used() {
         true => format!("{} in the baseline", format::count(before.unread_keys)),
-        false => "the pattern is new".to_owned(),
+        false => "0 in the baseline: the pattern is new".to_owned(),
     };
     let values = [before, now].map(|one| one.unread_keys as f64);
     let change = Change::new(pair.name(), Metric::UnreadKeys, values, sentence);
     Some(change.figures(figures))
+}
+
+/// A key or two that have other names in each run may be the state of processes, which timers write and read.
+fn may_be_of_processes(pair: &Pair<'_>) -> bool {
+    pair.before.sent.keys.max(pair.now.sent.keys) <= FEW
+        && (pair.now.has_random_keys || pair.is_renamed())
+}
+
+/// How many more reads have come just before the write of another client. A pool of connections fills a cache in the same way, but
+/// then each further miss has a further write.
+fn lost_races(pair: &Pair<'_>) -> u64 {
+    let more_keys = rise(pair.both(|one| one.stored.bytes_per_key.count()));
+    rise(pair.both(|one| one.stored.early_misses)).saturating_sub(more_keys)
 }
 
 /// The standard deviation of the difference between two counts of random events. Tests draw random keys, and threads race for them.
@@ -228,7 +244,8 @@ fn misses(pair: &Pair<'_>) -> Option<Change> {
     let hits = pair.both(|one| one.stored.hits.saturating_sub(one.stored.incomplete_hits));
     let ratios = [0, 1].map(|side| hits[side] as f64 / (hits[side] + misses[side]).max(1) as f64);
     let loss = ratios[0] - ratios[1];
-    if misses[1] <= misses[0] || loss <= 0.0 {
+    let unexplained = rise(misses).saturating_sub(lost_races(pair));
+    if unexplained == 0 || loss <= 0.0 {
         return None;
     }
     let [old, new] = ratios.map(format::percent);
@@ -237,6 +254,7 @@ fn misses(pair: &Pair<'_>) -> Option<Change> {
         pair.name()
     );
     let mut change = Change::of_count(pair.name(), Metric::Misses, (misses, "miss"), sentence);
+    change.worse_by = unexplained as f64;
     change.also = Some((Metric::HitRatio, ratios[0], loss));
     let lost_hits = hits[0].saturating_sub(hits[1]) as f64;
     let least = if hits[1] == 0 { 0.0 } else { FEW as f64 };
@@ -279,6 +297,10 @@ fn sizes(traces: [&Usage; 2], pair: &Pair<'_>) -> Option<Change> {
         || traces.iter().all(|one| one.flushes > 1);
     let [old_writes, new_writes] = pair.both(|one| one.stored.written_bytes.count());
     let has_more_writes = new_writes > old_writes && !is_of_one_test;
+    let [before, now] = pair.both(|one| &one.stored);
+    let is_backlog = before.is_drained && now.is_drained && !pair.now.has_random_keys;
+    // Timing decides which of the strings of other clients are there in time, and their sizes are judged as they are written.
+    let read = read.filter(|_| now.has_collections || before.early_misses + now.early_misses == 0);
     let of_contents = [read, memory]
         .into_iter()
         .flatten()
@@ -294,8 +316,13 @@ fn sizes(traces: [&Usage; 2], pair: &Pair<'_>) -> Option<Change> {
         });
     let all = written
         .into_iter()
-        .chain(of_contents.filter(|_| !pair.is_polled()));
-    all.min_by_key(|one| (one.worse_by <= one.accepted_by_default, one.finding.verdict))
+        .chain(of_contents.filter(|_| !pair.is_polled() && !is_backlog));
+    let may_be_chance =
+        may_be_of_processes(pair) && before.hits + now.hits == 0 && now.has_collections;
+    all.min_by_key(Change::rank).map(|change| Change {
+        may_be_chance,
+        ..change
+    })
 }
 
 fn growth(

@@ -88,6 +88,13 @@ pub(crate) struct Finding {
     pub(crate) verdict: Verdict,
 }
 
+impl Finding {
+    /// By what factor the metric has changed. A count that was 0 is taken to have been 1.
+    pub(super) fn factor(&self) -> f64 {
+        self.baseline.max(self.candidate) / self.baseline.min(self.candidate).max(1.0)
+    }
+}
+
 /// A finding before tolerances are applied.
 #[derive(Debug)]
 pub(super) struct Change {
@@ -100,6 +107,8 @@ pub(super) struct Change {
     pub(super) also: Option<(Metric, f64, f64)>,
     /// Whether the tolerances for all patterns apply.
     pub(super) is_of_pattern: bool,
+    /// Whether the same code can show this change, so that not even a tolerance makes it fail.
+    pub(super) may_be_chance: bool,
 }
 
 impl Change {
@@ -120,6 +129,7 @@ impl Change {
             accepted_by_default: 0.0,
             also: None,
             is_of_pattern: true,
+            may_be_chance: false,
         }
     }
 
@@ -136,6 +146,12 @@ impl Change {
             format::count(before)
         );
         Self::new(subject, metric, [before as f64, now as f64], sentence).figures(figures)
+    }
+
+    /// Of several descriptions of one change, that with the lowest rank is reported.
+    pub(super) fn rank(&self) -> (bool, bool, Verdict) {
+        let is_slight = self.worse_by <= self.accepted_by_default;
+        (is_slight, self.may_be_chance, self.finding.verdict)
     }
 
     pub(super) fn figures(mut self, figures: String) -> Self {

@@ -59,6 +59,7 @@ impl Leeway {
             (Verdict::Harmless, _) => Verdict::Harmless,
             (_, Some(true)) => Verdict::Accepted,
             _ if is_accepted => Verdict::Accepted,
+            _ if change.may_be_chance => Verdict::Inconclusive,
             // The user has said how much is too much, whatever the cause.
             (_, Some(false)) => {
                 return Some(Finding {

@@ -4,6 +4,7 @@
 //! while a regression replaces something cheap by something dear. So each rule looks for what has disappeared, and for what took its
 //! place.
 
+mod batches;
 mod contents;
 mod finding;
 pub(crate) mod leeway;
@@ -14,7 +15,8 @@ mod whole;
 pub(crate) use finding::{Finding, Verdict};
 pub(crate) use pairs::Pair;
 
-use crate::model::usage::Usage;
+use crate::model::usage::{NO_KEY, Usage};
+use finding::Change;
 use leeway::Leeway;
 
 /// The result of comparing two traces.
@@ -24,6 +26,7 @@ pub(crate) struct Comparison<'a> {
     pub(crate) candidate: &'a Usage,
     /// The patterns, those with the most commands first.
     pub(crate) pairs: Vec<Pair<'a>>,
+    /// The worst comes first.
     pub(crate) findings: Vec<Finding>,
     /// The tolerances and acceptances that name nothing in the traces.
     pub(crate) unused: Vec<String>,
@@ -38,14 +41,21 @@ pub(crate) fn compare<'a>(
     let pairs = pairs::of(baseline, candidate);
     let traces = [baseline, candidate];
     let mut changes = whole::changes(traces, &pairs);
+    let cuts = batches::cuts_by_chance(&pairs);
     for pair in &pairs {
         let contents = contents::changes(traces, pair);
-        changes.extend(requests::changes(traces, pair, &contents));
-        changes.extend(contents);
+        let split = batches::split(traces, pair, cuts).filter(|_| pair.name() != NO_KEY);
+        let causes = split
+            .into_iter()
+            .chain(requests::changes(traces, pair, &contents));
+        for mut change in causes.min_by_key(Change::rank).into_iter().chain(contents) {
+            change.may_be_chance |= pair.is_guessed;
+            changes.push(change);
+        }
     }
     let findings = changes.iter().filter_map(|one| leeway.judge(one));
     let mut findings: Vec<Finding> = findings.collect();
-    findings.sort_by_key(|one| one.verdict);
+    findings.sort_by(|a, b| (a.verdict.cmp(&b.verdict)).then(b.factor().total_cmp(&a.factor())));
     let patterns = pairs.iter().flat_map(|pair| [pair.before, pair.now]);
     let patterns = patterns.map(|one| one.name.as_str());
     let subjects = patterns.chain(findings.iter().map(|one| one.subject.as_str()));

@@ -12,6 +12,8 @@ pub(crate) struct Pair<'a> {
     pub(crate) now: &'a PatternUsage,
     /// The index of `now` in its trace.
     pub(super) index: usize,
+    /// Whether two single keys were taken for a renamed one, although others would have fitted as well.
+    pub(super) is_guessed: bool,
 }
 
 impl<'a> Pair<'a> {
@@ -38,7 +40,12 @@ pub(super) fn of<'a>(baseline: &'a Usage, candidate: &'a Usage) -> Vec<Pair<'a>>
         .iter()
         .zip(&candidate.patterns)
         .enumerate();
-    let all = both.map(|(index, (before, now))| Pair { before, now, index });
+    let all = both.map(|(index, (before, now))| Pair {
+        before,
+        now,
+        index,
+        is_guessed: false,
+    });
     let mut pairs: Vec<Pair<'a>> = all
         .filter(|pair| pair.before.is_used() || pair.now.is_used())
         .collect();
@@ -57,9 +64,14 @@ pub(super) fn of<'a>(baseline: &'a Usage, candidate: &'a Usage) -> Vec<Pair<'a>>
     }
     renames.sort_unstable();
     let mut taken = BTreeSet::new();
-    for (_, old, new) in renames {
+    for &(score, old, new) in &renames {
         if !taken.contains(&old) && !taken.contains(&new) {
             taken.extend([old, new]);
+            let mut rivals = renames
+                .iter()
+                .filter(|one| (one.1 == old) != (one.2 == new));
+            pairs[new].is_guessed =
+                pairs[new].now.sent.keys == 1 && rivals.any(|one| one.0 == score);
             pairs[new].before = pairs[old].before;
             pairs[old].before = pairs[old].now;
         }

@@ -1,16 +1,16 @@
 //! The rules for round trips and commands.
 
 use std::cmp::Reverse;
-use std::collections::BTreeSet;
+use std::sync::LazyLock;
 
 use super::finding::{Change, Metric, Verdict, upper};
 use super::pairs::Pair;
 use crate::model::usage::histogram::Histogram;
-use crate::model::usage::{Batch, CommandUses, NO_KEY, Sent, Step, Usage};
+use crate::model::usage::{CommandUses, NO_KEY, Sent, Step, Usage};
 use crate::support::words::counted;
 
 /// A test that is extended by a call or two is no regression.
-const EXTRA_MAX: f64 = 2.0;
+pub(super) const EXTRA_MAX: f64 = 2.0;
 const GROWTH_MAX: f64 = 0.1;
 /// More round trips for the same keys, without a change in their order, are mentioned from here on.
 const UNEXPLAINED_GROWTH_MAX: f64 = 0.5;
@@ -25,9 +25,6 @@ pub(super) fn changes(traces: [&Usage; 2], pair: &Pair<'_>, known: &[Change]) ->
     if !pair.before.is_used() || !pair.now.is_used() {
         return None;
     }
-    if let Some(change) = split_batch(traces, pair) {
-        return Some(change);
-    }
     let (command, [before, now]) = most_risen(pair, |uses| uses.commands)?;
     let has_more_misses = known.iter().any(|one| one.finding.metric == Metric::Misses);
     if pair.is_polled() || has_more_misses && uses(&pair.now.sent, command).is_write {
@@ -35,8 +32,8 @@ pub(super) fn changes(traces: [&Usage; 2], pair: &Pair<'_>, known: &[Change]) ->
     }
     let cause = cause(command, [before, now]);
     let says = |what: &str| format!("`{}`: {what}: {cause}", pair.name());
-    // A new command is no matter of chance, however many others there are.
-    let share = if before == 0 { 0.0 } else { GROWTH_MAX };
+    // The other commands of the pattern, such as those of fixtures, excuse nothing.
+    let accepted = GROWTH_MAX * before as f64;
     let round_trips = pair.both(|one| one.sent.round_trips);
     let visits = longer(
         pair.both(|one| &one.sent.round_trips_per_visit),
@@ -47,10 +44,15 @@ pub(super) fn changes(traces: [&Usage; 2], pair: &Pair<'_>, known: &[Change]) ->
     } else {
         detours(traces, pair.index)
     };
-    let extra = visits.max(detours as f64).min(rise(round_trips) as f64);
     let commands = pair.both(|one| one.sent.commands);
-    let visits = longer(pair.both(|one| &one.sent.commands_per_visit), before == 0);
-    let extra_commands = visits.min(rise(commands) as f64);
+    let lengths = match before > 0 && may_be_cut(pair) {
+        true => pair.both(|one| &one.sent.commands_per_streak),
+        false => pair.both(|one| &one.sent.commands_per_visit),
+    };
+    let extra_commands = longer(lengths, before == 0).min(rise(commands) as f64);
+    // A round trip without a command of its own is a piece of a pipeline.
+    let extra = visits.min(extra_commands).max(detours as f64);
+    let extra = extra.min(rise(round_trips).min(rise(commands)) as f64);
     let (change, worse_by) = if extra > 0.0 && extra * 2.0 >= extra_commands {
         let mut change = of_round_trips(pair, says("an extra round trip"));
         change.also = Some((Metric::Commands, commands[0] as f64, extra));
@@ -67,7 +69,14 @@ pub(super) fn changes(traces: [&Usage; 2], pair: &Pair<'_>, known: &[Change]) ->
     // In a very small suite, a new command in every visit is all that a regression can show.
     let is_everywhere =
         before == 0 && worse_by >= pair.before.sent.commands_per_visit.count() as f64;
-    let change = change.beyond(share, if is_everywhere { 0.0 } else { EXTRA_MAX });
+    let change = change.beyond(
+        0.0,
+        if is_everywhere {
+            0.0
+        } else {
+            accepted.max(EXTRA_MAX)
+        },
+    );
     match worse_by > change.accepted_by_default {
         true => Some(Change { worse_by, ..change }),
         false => unexplained(pair, &cause)
@@ -85,27 +94,28 @@ fn cause(command: &str, [before, now]: [u64; 2]) -> String {
     format!("{} where there {before}", counted(now, &upper(command)))
 }
 
-fn of_round_trips(pair: &Pair<'_>, sentence: String) -> Change {
+pub(super) fn of_round_trips(pair: &Pair<'_>, sentence: String) -> Change {
     let counts = (pair.both(|one| one.sent.round_trips), "round trip");
     Change::of_count(pair.name(), Metric::RoundTrips, counts, sentence)
 }
 
-fn rise([before, now]: [u64; 2]) -> u64 {
+pub(super) fn rise([before, now]: [u64; 2]) -> u64 {
     now.saturating_sub(before)
 }
 
-fn fall([before, now]: [u64; 2]) -> u64 {
+pub(super) fn fall([before, now]: [u64; 2]) -> u64 {
     before.saturating_sub(now)
 }
 
-fn uses(sent: &Sent, command: &str) -> CommandUses {
-    sent.by_command.get(command).copied().unwrap_or_default()
+pub(super) fn uses<'a>(sent: &'a Sent, command: &str) -> &'a CommandUses {
+    static UNUSED: LazyLock<CommandUses> = LazyLock::new(CommandUses::default);
+    sent.by_command.get(command).unwrap_or(&UNUSED)
 }
 
 /// The command whose `count` has risen most, with its counts.
-fn most_risen(
+pub(super) fn most_risen(
     pair: &Pair<'_>,
-    count: impl Fn(CommandUses) -> u64,
+    count: impl Fn(&CommandUses) -> u64,
 ) -> Option<(&'static str, [u64; 2])> {
     let commands = pair.now.sent.by_command.keys();
     let counts = commands.map(|name| (*name, pair.both(|one| count(uses(&one.sent, name)))));
@@ -122,7 +132,7 @@ fn longer([before, now]: [&Histogram; 2], has_new_command: bool) -> f64 {
     if is_general { pairs.growth() } else { 0.0 }
 }
 
-/// How often a round trip of `pattern` now stands between two that followed each other in the baseline.
+/// How often a command of `pattern` now stands between two that followed each other in the baseline.
 fn detours(traces: [&Usage; 2], pattern: usize) -> u64 {
     let counts =
         |steps: [Step; 2]| traces.map(|one| one.sequences.get(&steps).copied().unwrap_or(0));
@@ -162,105 +172,17 @@ fn keyless(traces: [&Usage; 2], pair: &Pair<'_>) -> Option<Change> {
     })
 }
 
-/// Keys that shared a round trip now have their own, or share it with fewer.
-fn split_batch(traces: [&Usage; 2], pair: &Pair<'_>) -> Option<Change> {
-    let lost =
-        |batch: &Batch| fall(pair.both(|one| one.sent.batches.get(batch).copied().unwrap_or(0)));
-    let batches = pair.before.sent.batches.keys();
-    let batch = *batches.max_by_key(|batch| lost(batch) * batch.keys)?;
-    let is_write = uses(&pair.before.sent, batch.command).is_write;
-    let of_kind = |count: fn(&CommandUses) -> u64| {
-        pair.both(|one| {
-            let alike = one
-                .sent
-                .by_command
-                .values()
-                .filter(|one| one.is_write == is_write);
-            alike.map(count).sum::<u64>()
-        })
-    };
-    let (batched, alone) = (of_kind(|one| one.batched), of_kind(|one| one.alone));
-    // What a client sends at the same time is partly a matter of timing, unlike the keys of an MGET.
-    let resized = resized_pipelines(pair, batch);
-    let lost_min = match (pair.is_polled() || resized >= 2, batch.is_pipeline) {
-        (true, _) => batched[0] * 3 / 4,
-        (_, true) => batched[0] / 10,
-        (_, false) => 0,
-    };
-    // A command is also alone if the others of its pipeline were removed.
-    let removed = fall(pair.both(|one| one.sent.key_uses));
-    let singled = fall(batched).saturating_sub(removed).min(rise(alone));
-    let is_singled = singled > lost_min && singled * 2 >= batch.keys;
-    let round_trips = pair.both(|one| one.sent.round_trips);
-    let (name, lost) = (pair.name(), lost(&batch));
-    let whole = match batch.is_pipeline {
-        true => "pipeline".to_owned(),
-        false => upper(batch.command),
-    };
-    if !is_singled || lost == 0 {
-        let extra = rise(round_trips).saturating_sub(rise(pair.both(|one| one.sent.key_uses)));
-        let keys = counted(batch.keys, "key");
-        let sentence =
-            format!("`{name}`: several smaller batches where there was one {whole} of {keys}");
-        let change = of_round_trips(pair, sentence).beyond(UNEXPLAINED_GROWTH_MAX, EXTRA_MAX);
-        let is_by_chance = pair.is_polled() || resized >= 3;
-        let is_split = lost > 0 && !is_by_chance && extra as f64 > change.accepted_by_default;
-        return is_split.then_some(change);
-    }
-    let (command, _) = most_risen(pair, |one| {
-        if one.is_write == is_write {
-            one.alone
-        } else {
-            0
-        }
-    })?;
-    let sentence = single_calls(name, &upper(command), batch.keys, &whole);
-    let mut change = of_round_trips(pair, sentence);
-    if rise(round_trips) == 0 {
-        // The pipeline had keys of other patterns, and has become one round trip for each.
-        if removed > 0 || rise(traces.map(|one| one.round_trips)) * 2 < singled {
-            return None;
-        }
-        let all = counted(singled, "time");
-        change = Change {
-            worse_by: singled as f64,
-            ..change.figures(all)
-        };
-    }
-    Some(change.beyond(0.0, if batch.keys == 1 { EXTRA_MAX } else { 0.0 }))
-}
-
-/// The number of lengths of which the two traces have different numbers of pipelines like `batch`. A client that writes concurrent
-/// calls one by one, as ioredis does, gets the first replies before it has written the last call. So its pipelines break at random
-/// places, while a change of the code removes pipelines of one length, or replaces them by those of another.
-fn resized_pipelines(pair: &Pair<'_>, batch: Batch) -> usize {
-    let all = pair
-        .before
-        .sent
-        .batches
-        .keys()
-        .chain(pair.now.sent.batches.keys());
-    let alike =
-        all.filter(|one| batch.is_pipeline && one.is_pipeline && one.command == batch.command);
-    let differs =
-        |one: &&Batch| pair.before.sent.batches.get(one) != pair.now.sent.batches.get(one);
-    let lengths: BTreeSet<u64> = alike.filter(differs).map(|one| one.keys).collect();
-    lengths.len()
-}
-
-fn single_calls(pattern: &str, command: &str, keys: u64, whole: &str) -> String {
-    match keys {
-        1 => format!("`{pattern}`: an extra round trip: {command} is no longer part of a pipeline"),
-        _ => format!(
-            "`{pattern}`: {} in a row where there was one {whole}",
-            counted(keys, command)
-        ),
-    }
+/// Whether a command was sent both in pipelines and alone, which timing may have decided.
+fn may_be_cut(pair: &Pair<'_>) -> bool {
+    pair.before.sent.by_command.keys().any(|command| {
+        let both = pair.both(|one| uses(&one.sent, command));
+        both.iter().any(|one| one.alone > 0) && both.iter().any(|one| !one.batches.is_empty())
+    })
 }
 
 /// The same keys have many more round trips, in the same order as before.
 fn unexplained(pair: &Pair<'_>, cause: &str) -> Option<Change> {
-    let [before, now] = pair.both(|one| &one.sent.round_trips_per_key);
+    let [before, now] = pair.both(|one| &one.sent.commands_per_key);
     let extra = rise(pair.both(|one| one.sent.round_trips)) as f64;
     let worse_by = before.paired_with(now).growth().min(extra);
     let sentence = format!(

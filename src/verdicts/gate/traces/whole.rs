@@ -82,7 +82,7 @@ fn missing_tests(traces: [&Usage; 2], pairs: &[Pair<'_>]) -> Option<Change> {
             .sum::<u64>()
     });
     let keys = [0, 1].map(|side| {
-        let of = |pair: &Pair<'_>| pair.both(|one| one.sent.round_trips_per_key.count())[side];
+        let of = |pair: &Pair<'_>| pair.both(|one| one.sent.commands_per_key.count())[side];
         pairs.iter().map(of).sum::<u64>()
     });
     let sentence = "the trace is less than half as long as the baseline, so tests may be missing";

@@ -43,5 +43,5 @@ fn the_jobs_of_rq_are_counted_as_by_the_server() {
 
 #[test]
 fn the_jobs_of_bullmq_are_counted_as_by_the_server() {
-    check("node-bullmq", "bullmq_jobs.cjs", "BZPOPMIN", "");
+    check("node-applications", "bullmq_jobs.cjs", "BZPOPMIN", "");
 }
