@@ -45,8 +45,9 @@ fn of_form(text: &[u8], form: &[u8]) -> Option<usize> {
         b'x' => byte.is_ascii_hexdigit(),
         _ => b"-_:".contains(byte),
     };
-    let mut pairs = text.get(..form.len())?.iter().zip(form);
-    pairs.all(fits).then_some(form.len())
+    let text = text.get(..form.len())?;
+    let is_id = text.iter().zip(form).all(fits) && text.iter().any(u8::is_ascii_digit);
+    is_id.then_some(form.len())
 }
 
 /// Keys have colons of their own, and `feed::12` or `2345::add` would be valid addresses. So only those count that networks have.
