@@ -36,7 +36,9 @@ const KNOWN: [(Kind, &str); 3] = [
 ];
 
 /// Further kinds that void a run. Their first words still tell them apart.
-const VOIDING: [(Kind, &str); 12] = [
+const VOIDING: [(Kind, &str); 14] = [
+    (Kind::MissedEvent, Plan::NO_EVENTS[0]),
+    (Kind::MissedEvent, Plan::NO_EVENTS[1]),
     (Kind::MissedEvent, "did not happen, because it was due"),
     (Kind::WritesNotChecked, Plan::NO_READ_BACK),
     (Kind::CommandsLeftOut, "of the log was left out"),

@@ -114,7 +114,7 @@ fn a_gate_compares_the_load_of_each_variant() {
         "gate workload.yaml --baseline base --objective errors==0 --out other --quiet",
     );
     assert!(
-        refused.stderr.contains("\"clients\":3"),
+        refused.stderr.contains("save: 3 clients now"),
         "{}",
         refused.stderr
     );

@@ -394,6 +394,12 @@ fn what_a_run_could_not_check_is_inconclusive() {
             "event: kill server 1",
         ),
         (
+            "target: { embedded: { servers: 2 } }\nevents: [{ phase: read, at: 1s, kill: server 1 }]",
+            "save, read",
+            "errors==0 --target embedded",
+            "events",
+        ),
+        (
             "values: { fixed: 100b, verify: true }",
             "save: { keys: a }, read: { keys: a, operations: 'GETEX {key} PERSIST' }",
             "errors==0",
@@ -481,6 +487,22 @@ fn lost_writes_of_every_type_are_counted_also_if_the_key_was_created_again() {
     names.sort_unstable();
     expected.sort();
     assert_eq!(names, expected);
+}
+
+#[test]
+fn a_ttl_that_the_same_sequence_extends_excuses_no_loss() {
+    let place = Place::with(
+        "keys: { count: 1 }\nread_back: true\nphases:
+  - save: { operations: { renewed: { send: ['SET {key} {value} EX 5', 'EXPIRE {key} 3600'] } } }
+  - pause: 6s
+  - read: { operations: 'TOUCH {key}' }",
+    );
+    let proxy = Proxy::start();
+    let options = format!(
+        "workload.yaml {} --objective errors==0 --out lost",
+        proxy.with(forgets)
+    );
+    assert_eq!(failed(&place, &options), "read_back.lost");
 }
 
 #[test]

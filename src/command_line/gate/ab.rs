@@ -131,6 +131,15 @@ impl AbArguments {
             );
             return Err(BadInput(message).into());
         }
+        if baseline.repeat != candidate.repeat
+            || baseline
+                .expect
+                .iter()
+                .any(|one| !candidate.expect.contains(one))
+        {
+            let message = "`repeat` is for both sides of an A/B test, and `expect` is checked only on the candidate; change them with --set";
+            return Err(BadInput(message.to_owned()).into());
+        }
         if comparable::is_same_endpoint(&baseline, &candidate) {
             let message = "--baseline and --candidate name the same database of the same server, so the test of one would delete \
                            the keys of the other; start a second server and give its URL, as in --candidate \

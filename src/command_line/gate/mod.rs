@@ -222,8 +222,9 @@ fn judge_traces(
     figures: &mut Option<GateFigures>,
 ) -> anyhow::Result<Exit> {
     if arguments.changes.is_any() || !arguments.objective.is_empty() {
-        let message = "two traces are compared as they were recorded, so --objective, --target, --clients, --seed, --set and --allow have \
-                       no effect; leave them out, or check objectives in a second gate without --baseline";
+        let message = "two traces are compared as they were recorded, so --objective and the options of a run, such as --target, --set, \
+                       --capacity and --on-miss, have no effect; leave them out, or check objectives in a second gate without \
+                       --baseline";
         return Err(BadInput(message.to_owned()).into());
     }
     let leeway = Leeway::parse(&arguments.tolerance, &arguments.accept)?;

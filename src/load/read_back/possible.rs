@@ -40,7 +40,7 @@ pub(super) fn expiry(
 ) -> Option<Span> {
     let renews = |one: &&&Change| one.is_certain && !matches!(one.act, Act::Set(_));
     let mut renewals: Vec<Span> = of_key.iter().filter(renews).map(|one| one.span).collect();
-    renewals.sort_unstable_by_key(|one| one.sent);
+    renewals.sort_unstable_by_key(|one| one.order());
     let error = circumstances.ttl_error.as_nanos() as u64;
     let windows = of_key.iter().filter_map(|one| {
         let Act::ExpireMs(ms) = one.act else {
@@ -52,7 +52,11 @@ pub(super) fn expiry(
         }
         let from = span.sent.saturating_add(ttl.saturating_sub(error));
         let next = renewals.partition_point(|other| other.sent < span.heard.max(span.sent + 1));
-        let is_renewed = renewals.get(next).is_some_and(|other| other.heard < from);
+        let in_sequence = renewals.partition_point(|other| other.order() <= span.order());
+        let mut later = [in_sequence, next]
+            .into_iter()
+            .filter_map(|index| renewals.get(index));
+        let is_renewed = later.any(|other| span.is_before(*other) && other.heard < from);
         let until = span.heard.saturating_add(ttl).saturating_add(error);
         (from <= read_ns && !is_renewed).then_some((from, until))
     });

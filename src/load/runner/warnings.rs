@@ -15,6 +15,9 @@ use crate::model::stats::format;
 use crate::support::words::counted;
 
 pub(super) fn of_plan(text: String) -> Warning {
+    if Plan::NO_EVENTS.iter().any(|start| text.starts_with(start)) {
+        return Warning::new(Kind::MissedEvent, text);
+    }
     match text.starts_with(Plan::NO_READ_BACK) {
         true => Warning::new(Kind::WritesNotChecked, text),
         false => text.into(),

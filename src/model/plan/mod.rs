@@ -86,6 +86,9 @@ pub(crate) use value_options::{NewEachWrite, Split, ValueFile, ValueOptions};
 impl Plan {
     /// Begins the warning of a plan with events whose writes cannot be read back. Stored plans have only its sentence.
     pub(crate) const NO_READ_BACK: &str = "the run does not look for lost writes";
+    /// The same for events that the target of the command line cannot have.
+    pub(crate) const NO_EVENTS: [&str; 2] =
+        ["the run ignores the `events`", "the run ignores the events"];
 
     /// The indices of the phase `phase` and of those that run in parallel with it.
     pub(crate) fn together_with(&self, phase: usize) -> std::ops::Range<usize> {

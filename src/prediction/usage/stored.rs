@@ -172,8 +172,12 @@ impl<'a> StoredCounter<'a> {
         let is_kept = before_ms
             .zip(deadline_ms)
             .is_some_and(|(a, b)| a.abs_diff(b) <= SAME_DEADLINE_MS);
-        let is_set =
-            command.in_ms.is_some() || command.date.is_some() || command.has(Flag::WholeValue);
+        let is_set = command.in_ms.is_some()
+            || command.date.is_some()
+            || command.has(Flag::WholeValue)
+            || command
+                .ttl_option
+                .is_some_and(|at| replayed.words.len() > at);
         let keeps = replayed
             .words
             .last()

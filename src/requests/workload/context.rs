@@ -55,9 +55,17 @@ impl Context<'_> {
         self.warnings.borrow_mut().push(message.into());
     }
 
-    /// The position of the target's setting `name`, if it comes from the command line.
+    /// The position of the target's setting `name`, if a `--set` has given nothing else. One with a whole target has an effect, and
+    /// counts as the file does.
     pub(super) fn given_for_target(&self, name: &str) -> Option<Span> {
-        Some(self.given.iter().find(|one| one.is_of_target(name))?.span)
+        let value = self.given.iter().find(|one| one.is_of_target(name))?;
+        let mut of_option = self
+            .given
+            .iter()
+            .filter(|one| one.span.source == value.span.source);
+        of_option
+            .all(|one| one.path == value.path)
+            .then_some(value.span)
     }
 
     /// Says that the directive `name` has no effect. A file may have it for another server, but an option was given for this one.

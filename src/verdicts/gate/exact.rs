@@ -385,11 +385,18 @@ fn is_price_of_a_gain(
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::model::recording::fixture::{lru_flood, zipf_read};
+    use crate::model::recording::fixture::{self, zipf_read};
     use crate::model::recording::packed_columns::{pack_bits, unpack_bits};
     use crate::requests::workload::objectives::ToleranceKind;
 
     const PHASES: &str = "keys: { count: 9 }\nphases: [save: {}, read: {}, flood: {}]\n";
+
+    /// One repetition has no scatter, so the smallest change counts.
+    fn lru_flood() -> Recording {
+        let mut recording = fixture::lru_flood();
+        (recording.variants.iter_mut()).for_each(|one| one.repetitions.truncate(1));
+        recording
+    }
 
     fn failed(gates: &[ExactGate]) -> Vec<(&str, &str)> {
         let failed = gates.iter().filter(|gate| !gate.held);
@@ -408,7 +415,7 @@ mod tests {
     #[test]
     fn a_single_missing_survivor_fails_without_a_tolerance() {
         let (baseline, mut candidate) = (lru_flood(), lru_flood());
-        let survival = candidate.variants[0].repetitions[1]
+        let survival = candidate.variants[0].repetitions[0]
             .survival
             .as_mut()
             .unwrap();

@@ -328,3 +328,46 @@ fn the_reports_of_a_run_and_a_simulation_have_the_table() {
     assert_eq!(table("report run --out again"), expected);
     assert!(place.text("again/report.html").contains("user:*"));
 }
+
+#[test]
+fn keys_that_chance_moves_between_patterns_are_no_change() {
+    let suite = |run: u32, bytes: u32| -> String {
+        let test = |test: u32| {
+            let sign = if test < 2 + 4 * run { "-" } else { "" };
+            let key = format!("near:{sign}{run}{test}.5,10.7:shops");
+            format!(
+                "SET {key} ~{} EX {}; GET {key};",
+                bytes * (test + 1),
+                9000 >> test
+            )
+        };
+        (0..8).map(test).collect()
+    };
+    gate(&suite(1, 100), &suite(0, 100), 0, &[]);
+    gate(&suite(0, 100), &suite(1, 100), 0, &[]);
+    assert_eq!(
+        verdict(
+            &place(&suite(0, 100), &suite(1, 900)),
+            "new.log --baseline main.log"
+        )
+        .0,
+        3
+    );
+}
+
+#[test]
+fn a_shorter_ttl_in_a_read_is_noticed() {
+    let suite = |ttl: u32| -> String {
+        (0..20)
+            .map(|key| format!("SET item:{key} ~9 EX 600; GETEX item:{key} EX {ttl};"))
+            .collect()
+    };
+    assert_eq!(
+        verdict(
+            &place(&suite(600), &suite(6)),
+            "new.log --baseline main.log"
+        )
+        .0,
+        3
+    );
+}

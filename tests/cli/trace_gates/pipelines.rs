@@ -122,3 +122,16 @@ fn fixtures_and_a_shared_connection_hide_no_loop() {
         &[sentence],
     );
 }
+
+#[test]
+fn a_known_error_may_not_replace_successes() {
+    let suite = |wrong: usize, right: usize| {
+        "INCRBY n:# x,;".repeat(wrong) + &"INCRBY n:# 1,;".repeat(right)
+    };
+    gate(
+        &suite(1, 39),
+        &suite(40, 0),
+        3,
+        &["`n:*`: commands fail with ERR"],
+    );
+}

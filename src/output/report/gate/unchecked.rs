@@ -38,6 +38,7 @@ fn voided(warning: &Warning, recording: &Recording) -> Option<String> {
     use warning::Kind as Of;
     let plan = &recording.plan;
     let name = match warning.kind {
+        Of::MissedEvent if warning.subject.is_empty() => "events",
         Of::MissedEvent => return Some(event(&warning.subject)),
         Of::WritesNotChecked => {
             let replays = plan.loads().any(|load| load.recorded.is_some());

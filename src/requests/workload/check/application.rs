@@ -307,6 +307,6 @@ fn check_target(plan: &mut Plan, workload: &Workload, cx: &Context<'_>) {
             .events
             .retain(|event| !event.action.stops_cache());
     }
-    let note = "the run ignores the events that stop the cache or start it again, because that is only possible with the embedded server";
-    plan.warnings.push(note.to_owned());
+    let [_, ignored] = Plan::NO_EVENTS;
+    plan.warnings.push(format!("{ignored} that stop the cache or start it again, because that is only possible with the embedded server"));
 }

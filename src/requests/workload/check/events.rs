@@ -152,9 +152,8 @@ pub(super) fn events(
     let nodes = match Nodes::of((target, servers), variants) {
         Some(nodes) => nodes,
         _ if cx.target.is_some() => {
-            let warning = "the run ignores the `events` of the workload, because they need a cluster; to run them, write --target \
-                embedded-cluster";
-            cx.warn(warning);
+            let [ignored, _] = crate::model::plan::Plan::NO_EVENTS;
+            cx.warn(format!("{ignored} of the workload, because they need a cluster; to run them, write --target embedded-cluster"));
             return Vec::new();
         }
         _ => {

@@ -2,7 +2,7 @@
 
 use super::finding::{Change, Metric, Verdict};
 use super::pairs::Pair;
-use super::requests::rise;
+use super::requests::{fall, rise};
 use crate::model::stats::format;
 use crate::model::usage::histogram::{Histogram, Pairs};
 use crate::model::usage::{NO_KEY, Stored, Usage};
@@ -48,15 +48,34 @@ pub(super) fn changes(traces: [&Usage; 2], pair: &Pair<'_>) -> Vec<Change> {
 }
 
 fn errors(pair: &Pair<'_>) -> Option<Change> {
-    let mut errors = pair.now.sent.errors.iter();
-    let (code, count) = errors.find(|(code, _)| {
-        !USUAL_ERRORS.contains(&code.as_str()) && !pair.before.sent.errors.contains_key(*code)
+    let succeeded = pair.both(|one| {
+        one.sent
+            .commands
+            .saturating_sub(one.sent.errors.values().sum())
+    });
+    let codes = pair
+        .now
+        .sent
+        .errors
+        .keys()
+        .filter(|code| !USUAL_ERRORS.contains(&code.as_str()));
+    let mut errors = codes.map(|code| {
+        (
+            code,
+            pair.both(|one| one.sent.errors.get(code).copied().unwrap_or(0)),
+        )
+    });
+    // More tests of a known error take no successes away.
+    let (code, counts) = errors.find(|(_, counts)| {
+        counts[0] == 0
+            || !pair.is_polled()
+                && rise(*counts).min(fall(succeeded)) as f64 > 3.0 * chance(*counts)
     })?;
     let sentence = format!("`{}`: commands fail with {code}", pair.name());
     Some(Change::of_count(
         pair.name(),
         Metric::Errors,
-        ([0, *count], "error"),
+        (counts, "error"),
         sentence,
     ))
 }

@@ -5,6 +5,7 @@
 //! place.
 
 mod batches;
+mod chance;
 mod contents;
 mod finding;
 pub(crate) mod leeway;
@@ -50,7 +51,9 @@ pub(crate) fn compare<'a>(
             .chain(requests::changes(traces, pair, &contents));
         for mut change in causes.min_by_key(Change::rank).into_iter().chain(contents) {
             change.may_be_chance |= pair.is_guessed;
-            changes.push(change);
+            if !chance::has_only_moved(&pairs, pair, change.finding.metric) {
+                changes.push(change);
+            }
         }
     }
     let findings = changes.iter().filter_map(|one| leeway.judge(one));

@@ -7,7 +7,7 @@ import time
 from redis import Redis
 from rq import Queue, SimpleWorker
 
-JOBS = 24
+JOBS = 36
 
 
 def send():
