@@ -28,7 +28,7 @@ use crate::load::targets::{Reservation, TargetError};
 use crate::model::host;
 use crate::model::plan::clean_up::CleanUp;
 use crate::model::plan::modes::Mode;
-use crate::model::plan::{Directive, Load, Phase, PhaseEnd, Plan, Rate, Speed};
+use crate::model::plan::{Capacity, Directive, Load, Phase, PhaseEnd, Plan, Rate, Speed};
 use crate::model::recording::records::{Outcome, Server};
 use crate::model::stats::percentile_s;
 use crate::requests::check_traces::look;
@@ -448,6 +448,13 @@ impl<'a> AbRun<'a> {
         if self.servers.is_none() {
             if self.sides.iter().any(|side| side.plan.target.is_external()) {
                 self.gauges = Gauges::of_external(&mut sides, self.interrupt);
+                self.rules.memory_noise_bytes = MEMORY_NOISE_BYTES;
+            }
+            // Two calibrations of equal servers differ by their buffers.
+            let is_calibrated = |plan: &Plan| {
+                matches!(plan.capacity, Capacity::Keys(_)) && !plan.target.is_embedded()
+            };
+            if self.sides.iter().any(|side| is_calibrated(side.plan)) {
                 self.rules.memory_noise_bytes = MEMORY_NOISE_BYTES;
             }
             let mut identities = sides.0.iter_mut().filter_map(|one| one.identity.take());

@@ -73,7 +73,7 @@ impl GateFigures {
             subject: subject + &self.candidate + against + count,
             answer: match context.has_evicted_others {
                 true => format!("{EVICTED_OTHERS} {answer}").into(),
-                false => answer.into(),
+                false => document::prose(&answer),
             },
             sections,
             ..Document::default()

@@ -46,7 +46,7 @@ fn whole_gate(cost: f64) -> GateFigures {
         .samples
         .last_mut()
         .unwrap()
-        .evicted_keys += 3000;
+        .evicted_keys += 900;
     let exact = exact::decide(&baseline, &recording, &[]);
     GateFigures::new(&Parts {
         recording: Some(&recording),

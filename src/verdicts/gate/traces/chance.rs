@@ -20,8 +20,10 @@ pub(super) fn has_only_moved(pairs: &[Pair<'_>], pair: &Pair<'_>, metric: Metric
     let have_moved = pool().any(Pair::is_renamed)
         || pool().any(|one| more_keys(one).is_gt()) && pool().any(|one| more_keys(one).is_lt());
     let change = |one: &Pair<'_>| total(one.now, metric) as f64 - total(one.before, metric) as f64;
+    // The only key of a pattern can be another one in each run.
+    let is_replaced = pool().any(|one| one.now.sent.keys == 1 && change(one) != 0.0);
     changes_names(pair)
-        && have_moved
+        && (have_moved || is_replaced)
         && pool().count() > 1
         && pool().map(change).sum::<f64>().abs() <= REMAINDER_MAX * change(pair).abs()
 }
