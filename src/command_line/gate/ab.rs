@@ -147,7 +147,7 @@ impl AbArguments {
             return Err(BadInput(message.to_owned()).into());
         }
         let (mut variant, phase) = (self.variant_of(&baseline)?, self.phase_of(&baseline)?);
-        // Expectations are checked for all variants.
+        // With `expect`, all variants must run in spite of --cell, or their expectations would go unchecked.
         if self.variant.is_some() && candidate.expect.is_empty() {
             (baseline, candidate, variant) = (
                 baseline.only_variant(variant),

@@ -22,7 +22,7 @@ pub(crate) struct Circumstances {
     pub(crate) virtual_age: Option<Duration>,
 }
 
-/// A key has the last of these that any of its cells has.
+/// What reading back has found, from best to worst. A key gets the worst result of its value, its elements and its length.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Fate {
     Expired,

@@ -69,7 +69,7 @@ fn lay_out(canvas: &mut Canvas, result: &AbResult) -> f64 {
     last.below_axis()
 }
 
-/// The metrics that fail the gate come first. The longest stall and the hit ratio of one pair say nothing about their verdicts.
+/// The metrics that fail the gate come first. Stalls and the hit ratio are left out, because they are not judged pair by pair.
 fn shown(result: &AbResult) -> impl Iterator<Item = &Finding> {
     let judgement = &result.judgement;
     let mut findings: Vec<&Finding> = judgement

@@ -277,7 +277,8 @@ impl Shape {
 }
 
 /// An identifier of an unknown form can contain a word by chance. Its key then has a shape of its own in one trace, and is given the
-/// shape of the others: one that describes it, is used alike, and has names of its length or such strays in both traces.
+/// shape of the others: one that matches its name and its first command. That shape must also have names of the same length,
+/// or match such single keys in both traces.
 fn adopt_strays(shapes: &mut [Shape]) -> bool {
     let has_ids = |one: &&Shape| one.keys[0].min(one.keys[1]) > 1 && one.lengths != 0;
     let homes = shapes.iter().filter(has_ids).take(DETAILED_MAX);

@@ -48,7 +48,7 @@ fn hits_and_survivors_are_those_of_the_workload_whichever_phase_is_timed() {
 #[test]
 fn failures_before_the_timed_phase_fail() {
     let proxy = Proxy::start();
-    // The prefix of the external side is no difference in the load.
+    // Only the external server gets a key prefix, which must not make the two workloads count as different.
     let place = Place::with(&format!(
         "{TWO_SPACES}  - mix: {{ operations: 'GET other:{{key}}', count: 9 }}\nread_back: true"
     ));

@@ -36,7 +36,7 @@ struct Setting {
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Decision {
     Yes,
-    /// The mode follows the setting in this way.
+    /// The mode follows the setting, but not as `run` does. The text tells the manual how.
     As(&'static str),
     /// The setting cannot change the result of the mode, for this reason.
     Same(&'static str),

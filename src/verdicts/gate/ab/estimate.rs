@@ -91,7 +91,7 @@ fn of_percentile(pairs: &[[&Sample; 2]], share: f64, level: f64) -> Option<Estim
 /// The percentile between its lower and its upper bound, whose ranks are at least the share `by` away.
 fn percentile_s(all: &[&Latencies], share: f64, by: f64, level: f64) -> Option<[f64; 3]> {
     // Pairs with a handful of requests in the tail can agree by chance, but a rank is never surer than among independent requests.
-    // Each server carries half of the error of the difference.
+    // The bounds of both servers add up, so each gets half of the difference's standard error.
     let count = all.iter().map(|one| one.count()).sum::<u64>() as f64;
     let spread = student_t::quantile(f64::midpoint(1.0, level), all.len() as f64 - 1.0)?;
     let by = by.max(spread * (share * (1.0 - share) / (2.0 * count)).sqrt());

@@ -10,7 +10,7 @@ use crate::model::usage::PatternUsage;
 /// The share of a pattern's change that may remain in the sum.
 const REMAINDER_MAX: f64 = 0.1;
 
-/// Whether other patterns with changing names make up for what `pair` has gained or lost in `metric`.
+/// Whether the change of `pair` in `metric` cancels out over all patterns whose keys differ between the traces.
 pub(super) fn has_only_moved(pairs: &[Pair<'_>], pair: &Pair<'_>, metric: Metric) -> bool {
     let more_keys = |one: &Pair<'_>| one.now.sent.keys.cmp(&one.before.sent.keys);
     let changes_names = |one: &Pair<'_>| {
