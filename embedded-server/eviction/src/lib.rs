@@ -11,6 +11,8 @@ mod clock;
 mod eviction_pool;
 mod evictor;
 mod exact_lru;
+#[doc(hidden)]
+pub mod expire_cycle;
 mod fifo;
 mod frequency_sketch;
 mod gdsf;

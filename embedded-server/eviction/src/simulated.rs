@@ -42,6 +42,9 @@ pub trait SimulatedEviction: Send {
     /// Tells the policy when a key in the cache expires, in milliseconds since the start of the simulation; 0 stands for never.
     fn set_expire_ms(&mut self, _key: u32, _expire_ms: u64) {}
 
+    /// Tells the policy the database of a key before its first insertion, unless that is database 0.
+    fn set_database(&mut self, _key: u32, _database: u8) {}
+
     /// Returns the number of keys that expire, or 0 if the policy does not need to know when keys expire.
     fn volatile_keys(&self) -> u64 {
         0

@@ -254,6 +254,12 @@ impl Socketless {
         self.client.blocked = false;
     }
 
+    /// Sets whether scripts behave as in a server that is above `maxmemory` and cannot evict a key.
+    #[doc(hidden)]
+    pub fn set_full(&mut self, is_full: bool) {
+        self.server.is_full_for_scripts = is_full;
+    }
+
     /// Whether a script did not end in time. The server then executes no more commands.
     #[must_use]
     pub fn is_stuck(&self) -> bool {

@@ -43,6 +43,13 @@ impl Deadlines {
         }
     }
 
+    /// Returns a time up to which no key expires.
+    pub(crate) fn none_until_ms(&self) -> u64 {
+        self.queue
+            .peek()
+            .map_or(u64::MAX, |Reverse((at_ms, _))| *at_ms)
+    }
+
     /// Returns the next key that has expired at `now_ms`, with its expiration time. As in Redis, a key still exists during that
     /// millisecond.
     #[inline]

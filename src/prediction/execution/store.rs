@@ -219,6 +219,11 @@ impl Store {
         self.server.used_bytes()
     }
 
+    /// See [`Socketless::set_full`].
+    pub(crate) fn set_full(&mut self, is_full: bool) {
+        self.server.set_full(is_full);
+    }
+
     /// Whether a script did not end, so that no more commands are executed.
     pub(crate) fn is_stuck(&self) -> bool {
         self.server.is_stuck()

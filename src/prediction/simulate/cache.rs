@@ -6,24 +6,34 @@ use eviction::{
 
 use super::executor::{Change, Holder};
 use super::late_writes::LateWrites;
+use super::lifetimes::{Cycle, Lifetimes};
 use super::request::{AHEAD, KEEP, Kind, NEVER, Request};
 use super::server_policy::ServerPolicy;
 use super::steps::Writes;
 use super::tables::Tables;
-use super::{CacheSize, Counts};
+use super::{CacheSize, Counts, Policy};
 use crate::model::plan::Space;
 use crate::model::recording::records::Reads;
+use crate::model::server_memory::TableOf;
+use crate::prediction::execution::Keys;
 use crate::verdicts::survival::last_access::AccessTimes;
 
 /// A simulated cache with its eviction policy.
 pub(super) struct SimulatedCache {
     policy: Box<dyn Run>,
     cache: Cache,
+    /// The number of keys whose databases are known.
+    placed_keys: u32,
 }
 
 /// What a simulated cache knows besides the order of its keys.
 struct Cache {
     size: CacheSize,
+    /// Whether the cache executes a write that takes it above its size and evicts afterwards, as a server does.
+    evicts_afterwards: bool,
+    lifetimes: Lifetimes,
+    /// Whether any key has had a TTL. Until then, no time is spent on `lifetimes`.
+    has_ttls: bool,
     /// The memory of each key in bytes; empty if the size of the cache is a number of keys.
     bytes: Vec<u32>,
     /// The hash tables, if the size of the cache is the memory of a real server.
@@ -38,7 +48,7 @@ struct Cache {
     /// The reads of each key space in the phases that have ended.
     reads_by_space: Vec<Vec<Reads>>,
     now_ms: u64,
-    /// The keys that were evicted and still have their values; `None` if the cache executes no commands.
+    /// The keys that were evicted or found expired, and may still have their values; `None` if the cache executes no commands.
     evicted: Option<Vec<u32>>,
     /// Whether the last attempt to make room has failed.
     may_be_over: bool,
@@ -55,8 +65,11 @@ trait Run: Send {
 
     fn apply(&mut self, cache: &mut Cache, request: &Request, change: Change);
 
-    /// Evicts keys until the cache is within its size. Returns whether that is possible.
-    fn shrink(&mut self, cache: &mut Cache) -> bool;
+    fn lacks_memory(&mut self, cache: &mut Cache, argument_bytes: u32) -> bool;
+
+    fn pass_time(&mut self, cache: &mut Cache, now_ms: u64);
+
+    fn place(&mut self, key: u32, database: u8);
 }
 
 impl<P: SimulatedEviction> Run for P {
@@ -67,7 +80,7 @@ impl<P: SimulatedEviction> Run for P {
                 self.prefetch(later.key);
             }
             match room {
-                Some(room) if request.kind == Kind::ReadAndFill => {
+                Some(room) if request.kind == Kind::ReadAndFill && !cache.has_ttls => {
                     cache.read_and_fill(self, request, room);
                 }
                 _ => cache.process(self, request),
@@ -83,8 +96,16 @@ impl<P: SimulatedEviction> Run for P {
         cache.apply(self, request, change);
     }
 
-    fn shrink(&mut self, cache: &mut Cache) -> bool {
-        cache.make_room(self, 0)
+    fn lacks_memory(&mut self, cache: &mut Cache, argument_bytes: u32) -> bool {
+        cache.lacks_memory(self, argument_bytes)
+    }
+
+    fn pass_time(&mut self, cache: &mut Cache, now_ms: u64) {
+        cache.pass_time(self, now_ms);
+    }
+
+    fn place(&mut self, key: u32, database: u8) {
+        self.set_database(key, database);
     }
 }
 
@@ -112,8 +133,13 @@ impl SimulatedCache {
     ) -> Self {
         Self {
             policy: policy.create(parameters, Boxed(seed)),
+            placed_keys: 0,
             cache: Cache {
                 size,
+                evicts_afterwards: Policy::Eviction(policy).is_of_redis()
+                    && size.server().is_some(),
+                lifetimes: Lifetimes::new(None),
+                has_ttls: false,
                 bytes: Vec::new(),
                 tables: Tables::of(size),
                 counts: Counts::default(),
@@ -154,6 +180,22 @@ impl SimulatedCache {
         self
     }
 
+    /// Makes the cache keep expired keys until a request or this cycle finds them.
+    pub(super) fn with_expire_cycle(mut self, cycle: Option<Cycle>) -> Self {
+        self.cache.lifetimes = Lifetimes::new(cycle);
+        self
+    }
+
+    /// Learns the databases of new keys, before their first requests.
+    pub(super) fn place(&mut self, keys: &Keys) {
+        for key in std::mem::replace(&mut self.placed_keys, keys.len())..keys.len() {
+            if let Ok(database @ 1..) = u8::try_from(keys.database(key)) {
+                self.policy.place(key, database);
+                self.cache.lifetimes.set_database(key, database);
+            }
+        }
+    }
+
     /// Takes this much memory from the keys, if the size of the cache is in bytes.
     pub(super) fn reserve(&mut self, bytes: u64) {
         self.cache.reserved_bytes = bytes;
@@ -189,7 +231,7 @@ impl SimulatedCache {
     pub(super) fn survival(&self) -> Option<(&AccessTimes, Vec<Option<bool>>)> {
         let accesses = self.cache.accesses.as_ref()?;
         let keys = 0..accesses.keys().len() as u32;
-        let present = keys.map(|key| Some(self.policy.has(key)));
+        let present = keys.map(|key| Some(self.has(key)));
         Some((accesses, present.collect()))
     }
 
@@ -201,7 +243,14 @@ impl SimulatedCache {
 impl Holder for SimulatedCache {
     #[inline]
     fn has(&self, key: u32) -> bool {
-        self.policy.has(key)
+        self.policy.has(key) && !self.cache.lifetimes.is_expired(key)
+    }
+
+    #[inline]
+    fn advance_to(&mut self, now_ms: u64) {
+        if now_ms > self.cache.now_ms {
+            self.policy.pass_time(&mut self.cache, now_ms);
+        }
     }
 
     #[inline]
@@ -210,11 +259,8 @@ impl Holder for SimulatedCache {
     }
 
     #[inline]
-    fn rejects_write(&mut self) -> bool {
-        let cache = &mut self.cache;
-        let is_over = std::mem::take(&mut cache.may_be_over) && !self.policy.shrink(cache);
-        cache.counts.rejected += u64::from(is_over);
-        is_over
+    fn lacks_memory(&mut self, argument_bytes: u32) -> bool {
+        self.policy.lacks_memory(&mut self.cache, argument_bytes)
     }
 
     #[inline]
@@ -226,14 +272,26 @@ impl Holder for SimulatedCache {
 impl Cache {
     /// Applies one part of what an executed command does.
     fn apply(&mut self, policy: &mut impl SimulatedEviction, request: &Request, change: Change) {
-        self.pass_time(policy, request);
+        self.pass_time(policy, request.at_ms);
+        // The store loses the value on time, but the key stays here until it is found.
+        if request.kind == Kind::Expire && self.lifetimes.is_expired(request.key) {
+            return;
+        }
+        self.remove_if_expired(policy, request.key);
         match change {
             Change::Count { is_hit, requested } => {
                 let is_hit = !self.is_late(request) && is_hit;
                 self.count_read(requested, is_hit);
             }
             Change::Access if policy.contains(request.key) => self.access(policy, request),
-            Change::Access => {}
+            Change::Access | Change::Name => {}
+            Change::Refuse(writes) => {
+                self.counts.writes += u64::from(writes == Writes::Counted);
+                self.refuse(policy, request.key);
+            }
+            Change::Remove if request.kind == Kind::Expire && policy.contains(request.key) => {
+                self.expire(policy, request.key)
+            }
             Change::MissingFields(missing) => self.counts.missing_fields += missing,
             Change::Remove => self.process(policy, request),
             Change::Write(writes) => {
@@ -252,10 +310,54 @@ impl Cache {
     }
 
     #[inline(always)]
-    fn pass_time(&mut self, policy: &mut impl SimulatedEviction, request: &Request) {
-        if request.at_ms != self.now_ms {
-            self.now_ms = request.at_ms;
-            policy.set_now_ms(request.at_ms);
+    fn pass_time(&mut self, policy: &mut impl SimulatedEviction, now_ms: u64) {
+        if now_ms != self.now_ms {
+            if self.has_ttls {
+                self.find_expired(policy, now_ms);
+            }
+            self.now_ms = now_ms;
+            policy.set_now_ms(now_ms);
+        }
+    }
+
+    #[inline(never)]
+    fn find_expired(&mut self, policy: &mut impl SimulatedEviction, until_ms: u64) {
+        for key in self.lifetimes.pass(self.now_ms, until_ms) {
+            self.add_to_table(key, TableOf::Expires, -1);
+            self.expire(policy, key);
+        }
+    }
+
+    #[inline(always)]
+    fn remove_if_expired(&mut self, policy: &mut impl SimulatedEviction, key: u32) {
+        if self.lifetimes.is_expired(key) {
+            self.expire(policy, key);
+        }
+    }
+
+    #[inline(never)]
+    fn expire(&mut self, policy: &mut impl SimulatedEviction, key: u32) {
+        self.counts.expired += 1;
+        self.remove(policy, key);
+        if let Some(keys) = &mut self.evicted {
+            keys.push(key);
+        }
+    }
+
+    /// Evicts what a server evicts before a command, and returns whether it then refuses those that need memory.
+    #[inline(always)]
+    fn lacks_memory(&mut self, policy: &mut impl SimulatedEviction, argument_bytes: u32) -> bool {
+        // A real server has allocated the arguments by then, so a full one can accept a small value and refuse a large one.
+        if self.evicts_afterwards && self.tables.is_some() {
+            return !self.make_room(policy, argument_bytes.into());
+        }
+        std::mem::take(&mut self.may_be_over) && !self.make_room(policy, self.size.of(0))
+    }
+
+    fn refuse(&mut self, policy: &impl SimulatedEviction, key: u32) {
+        self.counts.rejected += 1;
+        if let Some(accesses) = self.accesses.as_mut().filter(|_| !policy.contains(key)) {
+            accesses.record_rejected_write(u64::from(key), 0);
         }
     }
 
@@ -274,7 +376,7 @@ impl Cache {
     /// A faster form of [`process`](Self::process) for the most frequent request of traces, in a cache that only counts.
     #[inline(always)]
     fn read_and_fill(&mut self, policy: &mut impl SimulatedEviction, request: &Request, room: u64) {
-        self.pass_time(policy, request);
+        self.pass_time(policy, request.at_ms);
         self.counts.read_bytes += u64::from(request.value_bytes);
         if policy.contains(request.key) {
             self.counts.hits += 1;
@@ -289,17 +391,24 @@ impl Cache {
             self.counts.evicted += 1;
         } else {
             self.counts.rejected += 1;
+            self.may_be_over = true;
             return;
         }
         policy.insert(request.key);
-        set_ttl(policy, request);
+        self.set_ttl(policy, request);
     }
 
     #[inline(always)]
     fn process<P: SimulatedEviction>(&mut self, policy: &mut P, request: &Request) {
-        self.pass_time(policy, request);
-        let (key, is_present) = (request.key, policy.contains(request.key));
+        // It tells when the key expires in an unlimited cache.
+        if request.kind == Kind::Expire {
+            return;
+        }
+        let key = request.key;
+        self.pass_time(policy, request.at_ms);
+        self.remove_if_expired(policy, key);
         if request.kind.is_read() {
+            let is_present = policy.contains(key);
             let is_hit = !self.is_late(request) && is_present;
             self.count_read(key, is_hit);
             self.counts.read_bytes += u64::from(request.value_bytes);
@@ -310,33 +419,33 @@ impl Cache {
                 }
             } else if request.kind == Kind::ReadAndFill {
                 self.note_late_write(key);
-                self.insert(policy, request);
+                match self.lacks_memory(policy, request.bytes) {
+                    true => self.refuse(policy, key),
+                    false => self.insert(policy, request),
+                }
             }
             return;
         }
-        match (request.kind, is_present) {
+        self.counts.writes += u64::from(matches!(request.kind, Kind::Write | Kind::Add));
+        if request.kind.needs_memory() && self.lacks_memory(policy, request.bytes) {
+            return self.refuse(policy, key);
+        }
+        match (request.kind, policy.contains(key)) {
             (Kind::Write | Kind::Replace, true) => {
-                self.counts.writes += u64::from(request.kind == Kind::Write);
                 self.access(policy, request);
                 policy.on_modify(key);
                 self.resize(policy, request);
             }
-            (Kind::Add, true) => {
-                self.counts.writes += 1;
-                self.access(policy, request);
-            }
-            (Kind::Write | Kind::Add, false) => {
-                self.counts.writes += 1;
-                self.insert(policy, request);
-            }
+            (Kind::Add, true) => self.access(policy, request),
+            (Kind::Write | Kind::Add, false) => self.insert(policy, request),
             (Kind::SetTtl, true) => {
                 self.access(policy, request);
+                policy.on_modify(key);
                 // In a real server, a TTL makes the key larger.
                 match self.tables.is_some() && request.bytes > 0 {
                     true => self.resize(policy, request),
-                    false => set_ttl(policy, request),
+                    false => self.set_ttl(policy, request),
                 }
-                policy.on_modify(key);
             }
             (Kind::Delete, true) => {
                 self.remove(policy, key);
@@ -344,12 +453,8 @@ impl Cache {
                     accesses.record_deletion(u64::from(key), 0);
                 }
             }
-            (Kind::Expire, true) => {
-                self.counts.expired += 1;
-                self.remove(policy, key);
-            }
-            (Kind::SetTtl | Kind::Replace | Kind::Delete | Kind::Expire, false)
-            | (Kind::Read | Kind::Peek | Kind::ReadAndFill, _) => {}
+            (Kind::SetTtl | Kind::Replace | Kind::Delete, false)
+            | (Kind::Read | Kind::Peek | Kind::ReadAndFill | Kind::Expire, _) => {}
         }
     }
 
@@ -393,27 +498,25 @@ impl Cache {
     fn insert(&mut self, policy: &mut impl SimulatedEviction, request: &Request) {
         let needed = self.size.of(request.bytes);
         policy.on_miss(request.key, needed);
-        // A server executes the write that takes it above `maxmemory`, and refuses those that follow.
-        let has_room = self.make_room(policy, needed)
-            || self.evicted.is_some()
-                && matches!(self.size, CacheSize::Bytes { .. })
-                && !self.size.is_below(needed);
-        if let Some(accesses) = &mut self.accesses {
-            match has_room {
-                true => accesses.record_access(u64::from(request.key), 0, true),
-                false => accesses.record_rejected_write(u64::from(request.key), 0),
-            }
-        }
+        let has_room = match self.evicts_afterwards {
+            true => !self.size.is_below(needed),
+            false => self.make_room(policy, needed),
+        };
         if !has_room {
-            self.counts.rejected += 1;
-            return;
+            return self.refuse(policy, request.key);
+        }
+        if let Some(accesses) = &mut self.accesses {
+            accesses.record_access(u64::from(request.key), 0, true);
         }
         policy.insert(request.key);
         self.counts.keys += 1;
         if matches!(self.size, CacheSize::Bytes { .. }) {
             self.add_bytes(request);
         }
-        set_ttl(policy, request);
+        self.set_ttl(policy, request);
+        if self.evicts_afterwards {
+            self.make_room(policy, 0);
+        }
     }
 
     fn add_bytes(&mut self, request: &Request) {
@@ -425,21 +528,24 @@ impl Cache {
             *bytes = request.bytes;
         }
         self.counts.used_bytes += u64::from(request.bytes);
+        self.add_to_table(request.key, TableOf::Keys, 1);
+    }
+
+    #[inline]
+    fn add_to_table(&mut self, key: u32, table: TableOf, keys: i64) {
         if let Some(tables) = &mut self.tables {
-            tables.insert(request, self.counts.used_bytes);
+            let used_bytes = self.counts.used_bytes + self.reserved_bytes;
+            tables.add(self.lifetimes.database(key), table, keys, used_bytes);
         }
     }
 
     /// Updates the TTL and the memory of an overwritten key, and evicts keys if its new value needs more room.
     fn resize(&mut self, policy: &mut impl SimulatedEviction, request: &Request) {
-        set_ttl(policy, request);
+        self.set_ttl(policy, request);
         if let Some(bytes) = self.bytes.get_mut(request.key as usize) {
             let before = std::mem::replace(bytes, request.bytes);
             let used = &mut self.counts.used_bytes;
             *used = *used + u64::from(request.bytes) - u64::from(before);
-            if let Some(tables) = &mut self.tables {
-                tables.set_ttl(request, *used);
-            }
             self.make_room(policy, 0);
         }
     }
@@ -450,7 +556,7 @@ impl Cache {
         if self.size.is_below(needed) {
             return false;
         }
-        while self.is_full(policy, needed) {
+        while self.is_full(needed) {
             let Some(evicted) = policy.evict() else {
                 self.may_be_over = true;
                 return false;
@@ -465,17 +571,14 @@ impl Cache {
     }
 
     #[inline]
-    fn is_full(&self, policy: &impl SimulatedEviction, needed: u64) -> bool {
+    fn is_full(&self, needed: u64) -> bool {
         match self.size {
             CacheSize::Unlimited => false,
             CacheSize::Keys(keys) => self.counts.keys + needed > keys,
             CacheSize::Bytes { bytes, server } => {
                 let tables = match (&self.tables, server) {
                     (Some(tables), _) => tables.bytes(),
-                    (None, Some(server)) => {
-                        server.table_bytes(self.counts.keys)
-                            + server.table_bytes(policy.volatile_keys())
-                    }
+                    (None, Some(server)) => server.table_bytes(self.counts.keys),
                     (None, None) => 0,
                 };
                 self.counts.used_bytes + needed + tables + self.reserved_bytes > bytes
@@ -494,21 +597,30 @@ impl Cache {
         let bytes = self.bytes.get(key as usize).copied().unwrap_or(0);
         self.counts.used_bytes -= u64::from(bytes);
         self.counts.keys -= 1;
-        if let Some(tables) = &mut self.tables {
-            tables.remove(key);
+        self.add_to_table(key, TableOf::Keys, -1);
+        if self.has_ttls {
+            self.set_deadline(key, 0);
         }
     }
-}
 
-/// Tells the policy when the key of a request expires from now on.
-#[inline(always)]
-fn set_ttl(policy: &mut impl SimulatedEviction, request: &Request) {
-    let expire_ms = match request.ttl_ms {
-        KEEP => return,
-        NEVER => 0,
-        ttl_ms => request.at_ms.saturating_add(u64::from(ttl_ms)),
-    };
-    policy.set_expire_ms(request.key, expire_ms);
+    #[inline(always)]
+    fn set_ttl(&mut self, policy: &mut impl SimulatedEviction, request: &Request) {
+        let expire_ms = match request.ttl_ms {
+            KEEP => return,
+            NEVER if !self.has_ttls => return,
+            NEVER => 0,
+            ttl_ms => request.at_ms.saturating_add(u64::from(ttl_ms)),
+        };
+        self.has_ttls = true;
+        policy.set_expire_ms(request.key, expire_ms);
+        self.set_deadline(request.key, expire_ms);
+    }
+
+    #[inline(never)]
+    fn set_deadline(&mut self, key: u32, deadline_ms: u64) {
+        let added = self.lifetimes.set(key, deadline_ms);
+        self.add_to_table(key, TableOf::Expires, added);
+    }
 }
 
 #[cfg(test)]

@@ -6,6 +6,7 @@ use std::thread::{self, available_parallelism};
 use eviction::SimulatedPolicy;
 
 use super::cache::SimulatedCache;
+use super::executor::Holder;
 use super::key_sampling::KeySampling;
 use super::late_writes;
 use super::lru_curve::LruCurve;
@@ -13,6 +14,7 @@ use super::optimal::OptimalCaches;
 use super::plan_requests::{self, PlanRequests};
 use super::request::Request;
 use super::value_sizes::ValueSizes;
+use super::variants::expire_cycle;
 use super::{CacheSetting, CacheSize, Counts, Policy, Processed, SimulateError, Turn};
 use crate::model::plan::{Plan, Space};
 use crate::requests::trace::TraceError;
@@ -39,12 +41,13 @@ impl Simulated {
 }
 
 /// Creates the caches of a simulation. Caches that share computations are combined. The reads of each of the key `spaces` are
-/// counted separately. `executes` tells whether the caches execute commands.
+/// counted separately. `executes` tells whether the caches execute commands, and `has_ttls` whether keys are known to expire.
 pub(super) fn caches(
     plan: &Plan,
     settings: &[CacheSetting],
     spaces: &[Space],
-    executes: bool,
+    (executes, has_ttls): (bool, bool),
+    sampling: KeySampling,
 ) -> Vec<Simulated> {
     let (mut all, mut lru, mut optimal) = (Vec::new(), Vec::new(), Vec::new());
     for (index, setting) in settings.iter().enumerate() {
@@ -63,7 +66,10 @@ pub(super) fn caches(
     let has_late_writes = late_writes::can_occur(plan);
     let has_turns = plan.phases.iter().any(|phase| phase.beside);
     let mut caches = Vec::new();
-    if lru.len() >= CURVE_MIN && reads_fill && !(executes || has_late_writes || has_turns) {
+    if lru.len() >= CURVE_MIN
+        && reads_fill
+        && !(executes || has_ttls || has_late_writes || has_turns)
+    {
         let curve = LruCurve::weighing(lru.iter().map(|(_, keys)| *keys));
         caches.push(Simulated::Lru(lru, Box::new(curve)));
     } else {
@@ -85,7 +91,10 @@ pub(super) fn caches(
             .map(|one| one.parameters)
             .unwrap_or_default();
         let cache = SimulatedCache::new(policy, size, &parameters, plan.seed);
-        let cache = cache.with_spaces(spaces);
+        let own = plan.variants.get(index).zip(settings.get(index));
+        let cycle =
+            own.and_then(|(variant, one)| expire_cycle(plan, variant, *one, sampling.share));
+        let cache = cache.with_spaces(spaces).with_expire_cycle(cycle);
         let cache = if executes { cache.executing() } else { cache };
         let cache = if has_late_writes {
             cache.with_late_writes()
@@ -102,31 +111,58 @@ pub(super) fn caches(
     caches
 }
 
-/// Runs all phases of `plan` as requests for whole keys. There are `settings` settings of caches.
+/// Runs all phases of `plan` as requests for whole keys. There are `settings` settings of caches. Returns `None` at the first TTL if LRU caches are
+/// computed together, because each of them needs deadlines of its own.
 pub(super) fn run(
     plan: &Plan,
     (caches, settings): (&mut [Simulated], usize),
     sizes: ValueSizes,
     sampling: KeySampling,
-) -> Result<Processed, SimulateError> {
+) -> Result<Option<Processed>, SimulateError> {
     let mut requests = PlanRequests::new(plan, sizes);
     requests.sampling = sampling;
+    if !caches
+        .iter()
+        .any(|one| matches!(one, Simulated::Optimal(..)))
+    {
+        requests.expiry = None;
+    }
     let mut turns = Vec::new();
     while let Some(phase) = requests.next_turn().map_err(SimulateError::Trace)? {
         run_turn(&mut requests, caches)?;
+        if must_part(&requests, caches) {
+            return Ok(None);
+        }
         turns.push(Turn {
             phase,
             counts: end_turn(caches, settings, phase),
             sampling: requests.sampling,
         });
     }
-    Ok(Processed {
+    Ok(Some(Processed {
         turns,
+        end_ms: requests.end_ms(),
         keys: requests.keys(),
         sizes: requests.sizes,
         coverage: Vec::new(),
         warnings: Vec::new(),
-    })
+    }))
+}
+
+fn must_part(requests: &PlanRequests<'_>, caches: &[Simulated]) -> bool {
+    requests.has_ttl && caches.iter().any(|one| matches!(one, Simulated::Lru(..)))
+}
+
+/// Lets keys expire during the pauses after the last request.
+pub(super) fn wait_for_end(caches: &mut [Simulated], processed: &mut Processed) {
+    for cache in caches {
+        if let (Simulated::One(index, cache), Some(turn)) = (cache, processed.turns.last_mut())
+            && let Some(counts) = turn.counts.get_mut(*index)
+        {
+            cache.advance_to(processed.end_ms);
+            *counts = cache.counts();
+        }
+    }
 }
 
 /// Runs all requests of a turn. Each thread takes the next cache that has not processed the current requests yet.
@@ -136,7 +172,7 @@ fn run_turn(requests: &mut PlanRequests<'_>, caches: &mut [Simulated]) -> Result
         .clamp(1, caches.len().max(1));
     let (mut current, mut next) = (Vec::new(), Vec::new());
     requests.read(&mut current)?;
-    while !current.is_empty() {
+    while !current.is_empty() && !must_part(requests, caches) {
         let queue = Mutex::new(caches.iter_mut());
         let run = || {
             loop {

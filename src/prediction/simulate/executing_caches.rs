@@ -77,6 +77,7 @@ pub(super) fn run(
     Ok(Processed {
         turns,
         keys,
+        end_ms: reader.end_ms(),
         sizes: reader.defaults.sizes,
         coverage: reader.coverage,
         warnings: has_unknown_keys
@@ -156,6 +157,7 @@ fn work(
                 for (cache, executor) in caches.iter_mut().zip(&mut executors) {
                     match cache {
                         Simulated::One(_, cache) => {
+                            cache.place(&steps.keys);
                             cache.reserve(steps.sampling.share_of(histograms));
                             executor.run(cache.as_mut(), &steps);
                         }

@@ -7,15 +7,21 @@ use crate::model::server_memory::ServerMemory;
 use crate::prediction::execution::{EventKind, KeyState, Store};
 use crate::requests::trace::replayed::missing_fields;
 
+/// About what a server needs for an argument besides its bytes: an object, the header of a string, and a pointer.
+const ARGUMENT_BYTES: usize = 32;
+
 /// A cache that decides which keys stay.
 pub(super) trait Holder {
+    /// Whether a read would find the key.
     fn has(&self, key: u32) -> bool;
+
+    fn advance_to(&mut self, now_ms: u64);
 
     /// Does something with the key of `request`, at its time.
     fn apply(&mut self, request: &Request, change: Change);
 
-    /// Whether the cache is above its size and cannot evict a key. It then counts a rejected write.
-    fn rejects_write(&mut self) -> bool;
+    /// Evicts keys before a command whose arguments take this memory. Returns whether the cache is still above its size.
+    fn lacks_memory(&mut self, argument_bytes: u32) -> bool;
 
     /// Returns a key that was evicted, and was not returned yet.
     fn take_evicted(&mut self) -> Option<u32>;
@@ -27,6 +33,10 @@ pub(super) enum Change {
     Count { is_hit: bool, requested: u32 },
     /// A read has found the key, but not this many of the fields or members that it names.
     MissingFields(u64),
+    /// A command names the key, and so finds out if it has expired.
+    Name,
+    /// A write is refused for lack of memory.
+    Refuse(Writes),
     /// The key is accessed, if the cache has it.
     Access,
     /// The key has the memory and the TTL of the request from now on. This is no access to an existing key.
@@ -101,6 +111,7 @@ impl Executor {
 
     #[inline]
     fn advance_to(&mut self, holder: &mut impl Holder, at_ms: u64, steps: &Steps) {
+        holder.advance_to(at_ms);
         self.store.advance_to(at_ms, &steps.keys);
         if !self.store.events.is_empty() {
             let role = Role {
@@ -117,6 +128,12 @@ impl Executor {
     fn string(&mut self, holder: &mut impl Holder, request: &Request, length: u32, steps: &Steps) {
         let key = request.key;
         let is_sampled = steps.is_sampled(key);
+        if is_sampled
+            && request.kind.needs_memory()
+            && self.refuses(holder, request, Writes::Counted, steps)
+        {
+            return;
+        }
         let is_present = match is_sampled {
             true => holder.has(key),
             false => self.store.has(key),
@@ -125,7 +142,7 @@ impl Executor {
             let (is_hit, requested) = (is_present, key);
             holder.apply(request, Change::Count { is_hit, requested });
         }
-        if is_present && is_sampled && request.kind != Kind::Delete {
+        if is_sampled && !matches!(request.kind, Kind::Delete | Kind::Peek) {
             holder.apply(request, Change::Access);
         }
         let writes = match (request.kind, is_present) {
@@ -142,8 +159,9 @@ impl Executor {
             }
             _ => return,
         };
-        if is_sampled && holder.rejects_write() {
-            return self.outcomes.push(Outcome::Failed);
+        if is_sampled && writes == Writes::AfterMiss && self.refuses(holder, request, writes, steps)
+        {
+            return;
         }
         let ttl_ms = match request.ttl_ms {
             KEEP => self.store.ttl_ms(key),
@@ -158,17 +176,63 @@ impl Executor {
         self.remove_evicted(holder, steps);
     }
 
-    fn command(&mut self, holder: &mut impl Holder, step: &CommandStep, steps: &Steps) {
-        let named = steps.named.get(step.named.clone()).unwrap_or_default();
-        let is_refused = step.command.needs_memory()
-            && named.iter().any(|key| steps.is_sampled(*key))
-            && holder.rejects_write();
-        self.remove_evicted(holder, steps);
+    /// Makes room for the write of a string, and returns whether the cache refuses it.
+    #[inline]
+    fn refuses(
+        &mut self,
+        holder: &mut impl Holder,
+        request: &Request,
+        writes: Writes,
+        steps: &Steps,
+    ) -> bool {
+        let is_refused = holder.lacks_memory(request.bytes);
         if is_refused {
+            holder.apply(request, Change::Refuse(writes));
+            self.outcomes.push(Outcome::Failed);
+        }
+        self.remove_evicted(holder, steps);
+        is_refused
+    }
+
+    /// Makes room for a command and executes it. Returns false if the cache refuses it at once.
+    #[inline]
+    fn execute(&mut self, holder: &mut impl Holder, step: &CommandStep, steps: &Steps) -> bool {
+        let named = steps.named.get(step.named.clone()).unwrap_or_default();
+        let sampled = named.iter().filter(|key| steps.is_sampled(**key));
+        let sampled = sampled.map(|key| request((step.at_ms, step.batch), *key, Kind::Write));
+        let first = sampled.clone().next();
+        let arguments = steps.words.command(step.words.clone());
+        let bytes: usize = arguments.iter().map(|one| one.len() + ARGUMENT_BYTES).sum();
+        let is_full =
+            first.is_some() && holder.lacks_memory(u32::try_from(bytes).unwrap_or(u32::MAX));
+        let is_executed = !(is_full && step.command.needs_memory());
+        if is_executed {
+            sampled.for_each(|request| holder.apply(&request, Change::Name));
+        }
+        self.remove_evicted(holder, steps);
+        if is_executed {
+            // A script is refused only when it comes to a write.
+            self.store.set_full(is_full);
+            (self.store).execute(
+                (step.database, step.command, &arguments),
+                named,
+                &steps.keys,
+            );
+        }
+        if let Some(first) = first
+            && (!is_executed || self.store.reply().starts_with(b"-OOM"))
+        {
+            holder.apply(&first, Change::Refuse(step.role.writes));
+        }
+        is_executed
+    }
+
+    fn command(&mut self, holder: &mut impl Holder, step: &CommandStep, steps: &Steps) {
+        if !self.execute(holder, step, steps) {
             return self.outcomes.push(Outcome::Failed);
         }
-        let (keys, arguments) = (&steps.keys, steps.words.command(step.words.clone()));
-        (self.store).execute((step.database, step.command, &arguments), named, keys);
+        let named = steps.named.get(step.named.clone()).unwrap_or_default();
+        let keys = &steps.keys;
         let is_exact = steps.sampling.is_exact();
         let unknown = (self.store).note_uses(|database, name| keys.find(database, name), is_exact);
         self.store.note_changes(keys);
@@ -318,7 +382,7 @@ impl Holder for Unlimited {
             self.is_present.resize(number + 1, false);
         }
         let kind = match change {
-            Change::Access | Change::MissingFields(_) => return,
+            Change::Access | Change::Name | Change::Refuse(_) | Change::MissingFields(_) => return,
             Change::Count { .. } => return self.requests.push(*request),
             Change::Remove => request.kind,
             Change::Write(Writes::OnlyTtl) => Kind::SetTtl,
@@ -333,7 +397,9 @@ impl Holder for Unlimited {
         }
     }
 
-    fn rejects_write(&mut self) -> bool {
+    fn advance_to(&mut self, _: u64) {}
+
+    fn lacks_memory(&mut self, _: u32) -> bool {
         false
     }
 

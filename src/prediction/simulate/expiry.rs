@@ -1,8 +1,6 @@
-//! Inserts a request of the kind [`Kind::Expire`] where a key expires.
+//! Inserts a request of the kind [`Kind::Expire`] where a key expires in an unlimited cache.
 //!
-//! All simulated caches therefore see the same expirations, and need no clock of their own. This is exact for the TTLs of writes.
-//! The TTL of a write that follows a miss depends on when the cache has the miss. Here it counts from the first read for which no
-//! earlier copy of the key would have been valid, so a cache that fetches the key again later has slightly too many misses.
+//! A cache that evicts writes keys again at other times, so it has deadlines of its own: see `lifetimes.rs`.
 
 use super::request::{KEEP, Kind, NEVER, Request};
 use crate::prediction::execution::Deadlines;

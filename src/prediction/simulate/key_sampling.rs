@@ -19,7 +19,7 @@ const KEYS_MIN: u64 = 100;
 /// A random share of the keys, and the number of requests for all keys.
 #[derive(Debug, Clone, Copy, PartialEq)]
 pub(super) struct KeySampling {
-    share: f64,
+    pub(super) share: f64,
     pub(super) reads: u64,
     pub(super) writes: u64,
 }

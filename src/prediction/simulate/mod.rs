@@ -8,6 +8,7 @@
 
 mod accesses;
 mod appended;
+mod by_key;
 mod cache;
 mod caches;
 mod command_uses;
@@ -19,6 +20,7 @@ mod generated_steps;
 mod key_sampling;
 mod key_table;
 mod late_writes;
+mod lifetimes;
 mod lru_curve;
 mod operations;
 mod optimal;
@@ -69,6 +71,7 @@ const OWN_CLIENTS: u64 = 1;
 /// What is known after the caches have processed all phases.
 struct Processed {
     turns: Vec<Turn>,
+    end_ms: u64,
     /// The number of different keys in the sample.
     keys: u64,
     sizes: ValueSizes,
@@ -159,7 +162,8 @@ pub(crate) fn simulate(
     } else {
         &[]
     };
-    let (caches, mut processed) = process(plan, &miniatures, spaces, sampling)?;
+    let (mut caches, mut processed) = process(plan, &miniatures, spaces, sampling)?;
+    caches::wait_for_end(&mut caches, &mut processed);
     add_optimal(&caches, &mut processed.turns);
     let phases = by_phase(&processed.turns, plan.phases.len(), settings.len());
     if processed.sizes.are_missing() {
@@ -241,23 +245,27 @@ fn process(
 ) -> Result<(Vec<Simulated>, Processed), SimulateError> {
     let (first, needs_bytes) = bytes_of(settings);
     let executes = reading::executes(plan, needs_bytes);
-    let run = match executes {
-        true => executing_caches::run,
-        false => caches::run,
-    };
     let server_of = |setting: &CacheSetting| match setting.size {
         CacheSize::Bytes { server, .. } => server,
         CacheSize::Keys(_) | CacheSize::Unlimited => first,
     };
-    let pass = |server: Option<ServerMemory>| {
-        let mut caches = caches(plan, settings, spaces, executes);
+    let mut has_ttls = false;
+    let mut pass = |server: Option<ServerMemory>| loop {
+        let mut caches = caches(plan, settings, spaces, (executes, has_ttls), sampling);
         caches.retain(|cache| match cache {
             Simulated::One(index, _) => settings.get(*index).map(server_of) == Some(server),
             Simulated::Lru(..) | Simulated::Optimal(..) => server == first,
         });
         let sizes = ValueSizes::new(plan, server, needs_bytes);
-        let processed = run(plan, (&mut caches, settings.len()), sizes, sampling)?;
-        Ok::<_, SimulateError>((caches, processed))
+        let all = (&mut caches[..], settings.len());
+        let processed = match executes {
+            true => Some(executing_caches::run(plan, all, sizes, sampling)?),
+            false => caches::run(plan, all, sizes, sampling)?,
+        };
+        match processed {
+            Some(processed) => return Ok::<_, SimulateError>((caches, processed)),
+            None => has_ttls = true,
+        }
     };
     let (mut caches, mut processed) = pass(first)?;
     let mut done = vec![first];

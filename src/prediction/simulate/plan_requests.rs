@@ -32,9 +32,10 @@ pub(super) struct PlanRequests<'a> {
     /// Whether the plan both generates keys and replays traces, which can contain the same keys.
     is_mixed: bool,
     pub(super) sampling: KeySampling,
-    expiry: Expiry,
+    /// `None` if nobody needs the expirations of an unlimited cache.
+    pub(super) expiry: Option<Expiry>,
     /// Whether any request so far has given its key a TTL.
-    has_ttl: bool,
+    pub(super) has_ttl: bool,
     pub(super) sizes: ValueSizes,
     names: KeyNames,
     forms: KeyForms,
@@ -90,7 +91,7 @@ impl<'a> PlanRequests<'a> {
             numbers: TraceKeys::new(),
             is_mixed: replays.any(|replays| Some(replays) != first),
             sampling: KeySampling::new(1.0),
-            expiry: Expiry::default(),
+            expiry: Some(Expiry::default()),
             has_ttl: false,
             sizes,
             names: KeyNames::new(&plan.keys),
@@ -129,6 +130,10 @@ impl<'a> PlanRequests<'a> {
         let generates = self.plan.loads().any(|load| load.recorded.is_none());
         let generated = if generates { self.forms.keys } else { 0 };
         generated.max(u64::from(self.numbers.len()))
+    }
+
+    pub(super) fn end_ms(&self) -> u64 {
+        self.turns.end_ms()
     }
 
     /// Sets the function that returns the class of a key from its name.
@@ -204,8 +209,10 @@ impl<'a> PlanRequests<'a> {
             Some(Source::Generated(source)) => self.generate(source, chunk),
         }
         self.turns = turns;
-        if self.has_ttl {
-            self.expiry.insert_into(chunk);
+        if self.has_ttl
+            && let Some(expiry) = &mut self.expiry
+        {
+            expiry.insert_into(chunk);
         }
         Ok(())
     }

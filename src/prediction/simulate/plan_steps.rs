@@ -40,6 +40,10 @@ impl turns::Source for Source<'_> {
 }
 
 impl<'a> PlanSteps<'a> {
+    pub(super) fn end_ms(&self) -> u64 {
+        self.turns.end_ms()
+    }
+
     pub(super) fn new(plan: &'a Plan, sizes: ValueSizes) -> Self {
         Self {
             plan,

@@ -64,7 +64,7 @@ pub(crate) enum Kind {
     Replace,
     /// The request deletes the key.
     Delete,
-    /// The key expires now.
+    /// The key expires now in an unlimited cache.
     Expire,
     /// The request changes only when the key expires.
     SetTtl,
@@ -101,6 +101,11 @@ impl Kind {
 
     pub(crate) fn is_read(self) -> bool {
         matches!(self, Self::Read | Self::Peek | Self::ReadAndFill)
+    }
+
+    /// Whether a full server refuses the request, whether or not its key exists.
+    pub(super) fn needs_memory(self) -> bool {
+        matches!(self, Self::Write | Self::Add | Self::Replace)
     }
 
     /// Returns how the request uses its key, for computing the optimal hit ratio.

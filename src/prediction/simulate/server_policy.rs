@@ -4,7 +4,8 @@ use eviction::{
     Candidate, EvictionPolicy, KeyRef, KeyScope, KeySource, PolicyName, Rng, SimulatedEviction,
 };
 
-use super::key_table::KeyTable;
+use super::by_key::ByKey;
+use super::key_table::DatabaseTables;
 
 /// The metadata of a key that is not in the cache. No time of an access has this value.
 const ABSENT: u32 = u32::MAX;
@@ -13,18 +14,19 @@ const ABSENT: u32 = u32::MAX;
 pub(super) struct ServerPolicy {
     policy: Box<dyn EvictionPolicy>,
     rng: Rng,
-    /// Whether the policy chooses among keys that it samples from the cache, as all of Redis's policies but `noeviction` do.
-    samples: bool,
+
     keys: Keys,
 }
 
 struct Keys {
+    /// The keys among which the policy chooses; `None` for `noeviction`.
+    scope: Option<KeyScope>,
     /// The metadata of each key by its number, or [`ABSENT`].
     metadata: Vec<u32>,
-    all: KeyTable,
-    volatile: KeyTable,
+    /// The keys in the scope of the policy.
+    tables: DatabaseTables,
     /// When each key expires, in milliseconds since the start of the simulation; 0 for a key that does not expire.
-    expire_ms: Vec<u64>,
+    expire_ms: ByKey<u64>,
 }
 
 impl ServerPolicy {
@@ -32,12 +34,15 @@ impl ServerPolicy {
         Self {
             policy,
             rng: Rng::new(seed),
-            samples: name != PolicyName::NoEviction,
             keys: Keys {
+                scope: match name {
+                    PolicyName::NoEviction => None,
+                    _ if name.name().starts_with("volatile-") => Some(KeyScope::Volatile),
+                    _ => Some(KeyScope::AllKeys),
+                },
                 metadata: Vec::new(),
-                all: KeyTable::new(),
-                volatile: KeyTable::new(),
-                expire_ms: Vec::new(),
+                tables: DatabaseTables::new(),
+                expire_ms: ByKey::default(),
             },
         }
     }
@@ -54,10 +59,12 @@ impl SimulatedEviction for ServerPolicy {
         if number >= self.keys.metadata.len() {
             self.keys.metadata.resize(number + 1, ABSENT);
         }
-        let metadata = self.policy.on_insert(key_ref(key));
+        let metadata = self
+            .policy
+            .on_insert(key_ref(self.keys.tables.database(key), key));
         self.keys.set_metadata(key, metadata);
-        if self.samples {
-            self.keys.all.insert(key);
+        if self.keys.scope == Some(KeyScope::AllKeys) {
+            self.keys.tables.insert(key);
         }
     }
 
@@ -75,9 +82,9 @@ impl SimulatedEviction for ServerPolicy {
     fn remove(&mut self, key: u32) {
         self.policy.on_remove(self.keys.metadata(key));
         self.keys.set_metadata(key, ABSENT);
-        if self.samples {
-            self.keys.all.remove(key);
-            self.keys.set_expire_ms(key, 0);
+        match self.keys.scope {
+            Some(KeyScope::AllKeys) => self.keys.tables.remove(key),
+            _ => self.set_expire_ms(key, 0),
         }
     }
 
@@ -92,19 +99,24 @@ impl SimulatedEviction for ServerPolicy {
     }
 
     fn set_expire_ms(&mut self, key: u32, expire_ms: u64) {
-        if self.samples {
-            self.keys.set_expire_ms(key, expire_ms);
+        if self.keys.scope != Some(KeyScope::Volatile) {
+            return;
+        }
+        match (self.keys.expire_ms.set(key, expire_ms), expire_ms) {
+            (0, 1..) => self.keys.tables.insert(key),
+            (1.., 0) => self.keys.tables.remove(key),
+            _ => {}
         }
     }
 
-    fn volatile_keys(&self) -> u64 {
-        self.keys.volatile.len() as u64
+    fn set_database(&mut self, key: u32, database: u8) {
+        self.keys.tables.set_database(key, database);
     }
 }
 
-fn key_ref(key: u32) -> KeyRef {
+fn key_ref(database: u16, key: u32) -> KeyRef {
     KeyRef {
-        database: 0,
+        database,
         id: u64::from(key),
     }
 }
@@ -121,66 +133,46 @@ impl Keys {
             *place = metadata;
         }
     }
-
-    fn expire_ms(&self, key: u32) -> u64 {
-        self.expire_ms.get(key as usize).copied().unwrap_or(0)
-    }
-
-    fn set_expire_ms(&mut self, key: u32, expire_ms: u64) {
-        let before = self.expire_ms(key);
-        match (before, expire_ms) {
-            (0, 0) => return,
-            (0, _) => self.volatile.insert(key),
-            (_, 0) => self.volatile.remove(key),
-            _ => {}
-        }
-        if key as usize >= self.expire_ms.len() {
-            self.expire_ms.resize(key as usize + 1, 0);
-        }
-        if let Some(place) = self.expire_ms.get_mut(key as usize) {
-            *place = expire_ms;
-        }
-    }
-
-    fn table(&self, scope: KeyScope) -> &KeyTable {
-        match scope {
-            KeyScope::AllKeys => &self.all,
-            KeyScope::Volatile => &self.volatile,
-        }
-    }
 }
 
 impl KeySource for Keys {
     fn databases(&self) -> u16 {
-        1
+        self.tables.databases()
     }
 
-    fn len(&self, _: u16, scope: KeyScope) -> usize {
-        self.table(scope).len()
+    fn len(&self, database: u16, _: KeyScope) -> usize {
+        self.tables.of(database).len()
     }
 
     fn sample(
         &self,
-        _: u16,
-        scope: KeyScope,
+        database: u16,
+        _: KeyScope,
         count: usize,
         rng: &mut Rng,
         visit: &mut dyn FnMut(Candidate),
     ) {
-        for key in self.table(scope).sample(count, rng) {
+        for key in self.tables.of(database).sample(count, rng) {
             visit(Candidate {
-                key: key_ref(key),
+                key: key_ref(database, key),
                 metadata: self.metadata(key),
-                expire_ms: Some(self.expire_ms(key) as i64).filter(|expire_ms| *expire_ms > 0),
+                expire_ms: Some(self.expire_ms.get(key) as i64).filter(|expire_ms| *expire_ms > 0),
             });
         }
     }
 
-    fn random(&self, _: u16, scope: KeyScope, rng: &mut Rng) -> Option<KeyRef> {
-        self.table(scope).random(rng).map(key_ref)
+    fn random(&self, database: u16, _: KeyScope, rng: &mut Rng) -> Option<KeyRef> {
+        self.tables
+            .of(database)
+            .random(rng)
+            .map(|key| key_ref(database, key))
     }
 
     fn contains(&self, key: KeyRef) -> bool {
-        self.metadata(key.id as u32) != ABSENT
+        // A candidate of a `volatile-` policy is safe once it has lost its TTL.
+        match self.scope {
+            Some(KeyScope::Volatile) => self.expire_ms.get(key.id as u32) > 0,
+            _ => self.metadata(key.id as u32) != ABSENT,
+        }
     }
 }

@@ -2,7 +2,7 @@
 
 use std::fmt;
 
-use eviction::{PolicyParameters, SimulatedPolicy};
+use eviction::{PolicyName, PolicyParameters, SimulatedPolicy};
 
 use crate::model::server_memory::ServerMemory;
 use crate::support::words;
@@ -54,6 +54,10 @@ impl Policy {
             })
     }
 
+    pub(super) fn is_of_redis(self) -> bool {
+        PolicyName::ALL.iter().any(|one| one.name() == self.name())
+    }
+
     /// Returns the name that users write.
     #[must_use]
     pub fn name(self) -> &'static str {
@@ -81,6 +85,13 @@ pub enum CacheSize {
 }
 
 impl CacheSize {
+    pub(super) fn server(self) -> Option<ServerMemory> {
+        match self {
+            Self::Bytes { server, .. } => server,
+            Self::Keys(_) | Self::Unlimited => None,
+        }
+    }
+
     /// Whether the cache is smaller than a single key with this size.
     pub(super) fn is_below(self, needed: u64) -> bool {
         match self {

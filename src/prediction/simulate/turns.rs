@@ -110,6 +110,11 @@ impl<'a, S: Source> Turns<'a, S> {
 }
 
 impl<S> Turns<'_, S> {
+    /// Returns when the phases so far have ended, pauses included.
+    pub(super) fn end_ms(&self) -> u64 {
+        self.now_ms.max(self.paused_until_ms)
+    }
+
     /// Moves the phases out, so that their owner can be borrowed beside them.
     pub(super) fn take(&mut self) -> Self {
         Self {

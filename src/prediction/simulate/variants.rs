@@ -6,6 +6,7 @@ use eviction::{PolicyParameters, SimulatedPolicy};
 
 use super::accesses::count_sampled_keys;
 use super::key_sampling::KeySampling;
+use super::lifetimes::Cycle;
 use super::operations::KeyForms;
 use super::plan_steps::PlanSteps;
 use super::reading::has_log;
@@ -93,7 +94,7 @@ fn combine(
                 let setting = CacheSetting {
                     policy: policy.unwrap_or(own),
                     size: size.map_or(written.size, |size| {
-                        self::size(capacity(size), server_of(plan, variant, server_in(size)))
+                        self::size(capacity(size), server_of(plan, variant, size.server()))
                     }),
                     ..written
                 };
@@ -183,11 +184,22 @@ fn server_of(plan: &Plan, variant: &Variant, server: Option<ServerMemory>) -> Op
     like.and_then(ServerMemory::named).or(server)
 }
 
-fn server_in(size: CacheSize) -> Option<ServerMemory> {
-    match size {
-        CacheSize::Bytes { server, .. } => server,
-        CacheSize::Keys(_) | CacheSize::Unlimited => None,
-    }
+/// Returns the expire cycle of a variant's cache, if it stands for a server. `share` is the share of the keys that are simulated.
+pub(super) fn expire_cycle(
+    plan: &Plan,
+    variant: &Variant,
+    setting: CacheSetting,
+    share: f64,
+) -> Option<Cycle> {
+    let directive = |name: &str| directive(plan, variant, name);
+    let is_server =
+        setting.policy.is_of_redis() || server_of(plan, variant, setting.size.server()).is_some();
+    // Without a limit, the memory of expired keys is missed by no other key.
+    (is_server && setting.size != CacheSize::Unlimited).then(|| Cycle {
+        period_ms: 1000 / number(directive("hz"), 10_u64).clamp(1, 500),
+        effort: number(directive("active-expire-effort"), 1),
+        per_period: share * plan.masters_of(Some(variant)) as f64,
+    })
 }
 
 fn number<T: FromStr>(value: Option<&str>, default: T) -> T {
