@@ -118,6 +118,6 @@ pub(super) fn read_packed_expiring(input: &mut ByteReader<'_>, limits: &Limits) 
 }
 
 /// Adds a field to a hash. Returns `None` if the field already exists.
-fn add(hash: &mut Hash, field: &[u8], value: &[u8], limits: &Limits) -> Option<()> {
+pub(super) fn add(hash: &mut Hash, field: &[u8], value: &[u8], limits: &Limits) -> Option<()> {
     hash.set(field, value, Ttl::Clear, limits).then_some(())
 }

@@ -1,6 +1,6 @@
 //! The RDB format, in which Redis stores values in RDB files and DUMP payloads.
 //!
-//! The functions convert between bytes and values and have no side effects. They read all encodings of Redis up to 8.8, except for
+//! The functions convert between bytes and values and have no side effects. They read all encodings of Redis up to 8.10, except for
 //! arrays and modules, and of Valkey up to 9.1. They write encodings that Redis 7.0 can read, except for hashes whose fields expire,
 //! which Redis 7.0 does not support.
 //!
@@ -20,6 +20,7 @@ pub mod writer;
 
 mod encoding;
 mod hash;
+mod hash_template;
 mod list;
 mod listpack;
 mod set;
@@ -41,7 +42,9 @@ const VERSION: u16 = 10;
 /// The RDB version of Redis 7.4, which is needed for hashes whose fields expire.
 const VERSION_OF_EXPIRING_FIELDS: u16 = 12;
 /// The highest RDB version of Redis that this server reads.
-const VERSION_MAX: u16 = 14;
+const VERSION_MAX: u16 = 15;
+/// The RDB versions that can have templates of hashes.
+const VERSIONS_OF_TEMPLATES: std::ops::RangeInclusive<u16> = 15..=VERSION_MAX;
 /// The RDB version of Valkey 9. Valkey has its own format since then, and Redis may use similar version numbers for something
 /// else.
 const VERSION_OF_VALKEY: u16 = 80;

@@ -1,8 +1,9 @@
 //! Reads an RDB file while its bytes arrive. Only the current record, for example one key with its value, is kept in memory.
 
 use super::encoding::ByteReader;
+use super::hash_template::{self, Strings, Templates};
 use super::writer::{Entry, FileError, HEADER_BYTES, MAGIC, MAGIC_OF_VALKEY, Record, opcode};
-use super::{VERSION_OF_VALKEY, Value, crc64, is_read, skip, string, value};
+use super::{VERSION_OF_VALKEY, VERSIONS_OF_TEMPLATES, Value, crc64, is_read, skip, string, value};
 use crate::types::Limits;
 
 /// The first RDB version with a checksum.
@@ -37,6 +38,7 @@ pub struct Reader {
     kind: u8,
     /// The hash slot of the following keys, if the file tells it.
     slot: Option<u16>,
+    templates: Templates,
     is_closed: bool,
     is_over: bool,
 }
@@ -49,6 +51,7 @@ enum Part {
     Key(Record, u8),
     /// The hash slot of the following keys.
     Slot(u16),
+    Template((u64, Strings)),
     /// A record that this server ignores without losing data.
     Skipped,
     /// Data that this server does not support. Ignoring it would lose data, so loading fails.
@@ -71,6 +74,7 @@ impl Reader {
             checksum: 0,
             kind: 0,
             slot: None,
+            templates: Templates::new(),
             is_closed: false,
             is_over: false,
         }
@@ -138,7 +142,7 @@ impl Reader {
         let mut input = ByteReader::new(unread);
         let part = match self.version {
             None => version(&mut input).map(Part::Header),
-            Some(version) => part(&mut input, version, &self.limits),
+            Some(version) => part(&mut input, version, &self.templates, &self.limits),
         };
         match part {
             Some(part) => {
@@ -187,6 +191,7 @@ impl Reader {
                 return Ok(Some(record));
             }
             Part::Slot(slot) => self.slot = Some(slot),
+            Part::Template((number, names)) => drop(self.templates.insert(number, names)),
             Part::Skipped => {}
             Part::Unsupported(error) => return Err(error),
             Part::Header(version) if !is_read(version) => {
@@ -236,7 +241,12 @@ fn version(input: &mut ByteReader<'_>) -> Option<u16> {
     })
 }
 
-fn part(input: &mut ByteReader<'_>, version: u16, limits: &Limits) -> Option<Part> {
+fn part(
+    input: &mut ByteReader<'_>,
+    version: u16,
+    templates: &Templates,
+    limits: &Limits,
+) -> Option<Part> {
     let record = match input.byte()? {
         opcode::END if version < VERSION_OF_CHECKSUMS => return Some(Part::End(None)),
         opcode::END => return Some(Part::End(Some(input.u64()?))),
@@ -260,6 +270,11 @@ fn part(input: &mut ByteReader<'_>, version: u16, limits: &Limits) -> Option<Par
             );
             return Some(u16::try_from(slot).map_or(Part::Skipped, Part::Slot));
         }
+        opcode::HASH_TEMPLATE if VERSIONS_OF_TEMPLATES.contains(&version) => {
+            let template =
+                hash_template::read(input).filter(|(number, _)| !templates.contains_key(number));
+            return template.map(Part::Template);
+        }
         opcode::MODULE => return skip::module(input).map(|()| Part::Skipped),
         opcode::SLOT_IMPORT if version == VERSION_OF_VALKEY => {
             return Some(Part::Unsupported(FileError::UnsupportedData(
@@ -271,13 +286,19 @@ fn part(input: &mut ByteReader<'_>, version: u16, limits: &Limits) -> Option<Par
                 "functions in the format of a release candidate of Redis 7.0; load the file with Redis 7.0 and save again",
             )));
         }
-        first => return entry(input, first, version, limits),
+        first => return entry(input, first, version, templates, limits),
     };
     Some(Part::Record(record))
 }
 
 /// Reads a key with its value and metadata. `first` is the first byte of the record.
-fn entry(input: &mut ByteReader<'_>, mut first: u8, version: u16, limits: &Limits) -> Option<Part> {
+fn entry(
+    input: &mut ByteReader<'_>,
+    mut first: u8,
+    version: u16,
+    templates: &Templates,
+    limits: &Limits,
+) -> Option<Part> {
     let (mut expire_ms, mut idle_s, mut frequency) = (None, None, None);
     let mut has_vital_metadata = false;
     loop {
@@ -311,7 +332,7 @@ fn entry(input: &mut ByteReader<'_>, mut first: u8, version: u16, limits: &Limit
                 None => return Some(Part::Unsupported(error.clone())),
             }
         }
-        _ => value::read_or_empty(input, first, limits)?,
+        _ => value::read_or_empty(input, first, templates, limits)?,
     };
     if value.lacks_elements() {
         return Some(Part::Record(Record::Empty(key)));
@@ -462,7 +483,7 @@ mod tests {
         assert!(refused(24, b"VALKEY080").contains("'doc'"));
         assert!(refused(243, b"VALKEY080").contains("CLUSTER MIGRATESLOTS"));
         assert_eq!(read(b"VALKEY081").unwrap_err(), FileError::Version(81));
-        assert_eq!(read(b"REDIS0015").unwrap_err(), FileError::Version(15));
+        assert_eq!(read(b"REDIS0016").unwrap_err(), FileError::Version(16));
     }
 
     /// A vector set and an array from redis-server 8.8.0, each with the type byte and the key `x` in front.

@@ -1,10 +1,11 @@
 //! Selects the RDB encoding of a value, and decodes values of all types.
 
 use super::encoding::{ByteReader, ByteWriter};
+use super::hash_template::{self, Templates};
 use super::stream::Format;
 use super::{
-    VERSION, VERSION_OF_EXPIRING_FIELDS, VERSION_OF_VALKEY, hash, list, listpack, set, skip,
-    sorted_set, stream, string, ziplist, zipmap,
+    VERSION, VERSION_OF_EXPIRING_FIELDS, VERSION_OF_VALKEY, VERSIONS_OF_TEMPLATES, hash, list,
+    listpack, set, skip, sorted_set, stream, string, ziplist, zipmap,
 };
 use crate::types;
 use crate::types::{Limits, View};
@@ -37,6 +38,10 @@ mod kind {
     pub(super) const STREAM_4: u8 = 26;
     pub(super) const STREAM_5: u8 = 27;
     pub(super) const ARRAY: u8 = 28;
+    pub(super) const HASH_NAMED_LISTPACK: u8 = 29;
+    pub(super) const HASH_TEMPLATE_LISTPACK: u8 = 30;
+    pub(super) const HASH_NAMED: u8 = 31;
+    pub(super) const HASH_TEMPLATE: u8 = 32;
 }
 
 /// Returns whether this server can read a value with this type byte. Redis and Valkey use the same type bytes only
@@ -47,6 +52,7 @@ pub(super) fn is_known(kind: u8, version: u16) -> bool {
         0..=kind::STREAM_3 => true,
         kind::HASH_EXPIRING_OF_VALKEY => version == VERSION_OF_VALKEY,
         kind::HASH_EXPIRING..=kind::STREAM_5 => version != VERSION_OF_VALKEY,
+        kind::HASH_NAMED_LISTPACK..=kind::HASH_TEMPLATE => VERSIONS_OF_TEMPLATES.contains(&version),
         _ => false,
     }
 }
@@ -59,10 +65,12 @@ pub(super) fn is_compact(kind: u8) -> bool {
             | kind::HASH_ZIPLIST
             | kind::HASH_LISTPACK
             | kind::HASH_EXPIRING_LISTPACK
-            | kind::SET_INTEGERS
-            | kind::SET_LISTPACK
-            | kind::SORTED_SET_ZIPLIST
-            | kind::SORTED_SET_LISTPACK
+            | kind::HASH_NAMED_LISTPACK
+            ..=kind::HASH_TEMPLATE
+                | kind::SET_INTEGERS
+                | kind::SET_LISTPACK
+                | kind::SORTED_SET_ZIPLIST
+                | kind::SORTED_SET_LISTPACK
     )
 }
 
@@ -183,13 +191,14 @@ pub(super) fn write(output: &mut ByteWriter, value: View<'_>) {
 /// Reads a value with the type byte `kind`. Returns `None` if the value is invalid, has duplicate members, or is empty.
 /// Only streams may be empty.
 pub(super) fn read(input: &mut ByteReader<'_>, kind: u8, limits: &Limits) -> Option<Value> {
-    read_or_empty(input, kind, limits).filter(|value| !value.lacks_elements())
+    read_or_empty(input, kind, &Templates::new(), limits).filter(|value| !value.lacks_elements())
 }
 
 /// Like [`read`], but also returns empty values.
 pub(super) fn read_or_empty(
     input: &mut ByteReader<'_>,
     kind: u8,
+    templates: &Templates,
     limits: &Limits,
 ) -> Option<Value> {
     use types::Value::{Hash, List, Set, SortedSet, Stream};
@@ -209,6 +218,12 @@ pub(super) fn read_or_empty(
         kind::HASH_EXPIRING_OF_VALKEY => Hash(hash::read_expiring_of_valkey(input, limits)?),
         kind::HASH_EXPIRING => Hash(hash::read_expiring(input, limits)?),
         kind::HASH_EXPIRING_LISTPACK => Hash(hash::read_packed_expiring(input, limits)?),
+        kind::HASH_NAMED_LISTPACK => Hash(hash_template::read_packed(input, None, limits)?),
+        kind::HASH_TEMPLATE_LISTPACK => {
+            Hash(hash_template::read_packed(input, Some(templates), limits)?)
+        }
+        kind::HASH_NAMED => Hash(hash_template::read_plain(input, None, limits)?),
+        kind::HASH_TEMPLATE => Hash(hash_template::read_plain(input, Some(templates), limits)?),
         kind::SORTED_SET => SortedSet(sorted_set::read_plain(input, limits)?),
         kind::SORTED_SET_PRINTED => SortedSet(sorted_set::read_printed(input, limits)?),
         kind::SORTED_SET_ZIPLIST => {

@@ -18,6 +18,7 @@ pub(super) const HEADER_BYTES: u64 = 9;
 
 /// The opcodes of the RDB format. An opcode starts a record that is not a key, or metadata in front of a key.
 pub(super) mod opcode {
+    pub(in crate::rdb) const HASH_TEMPLATE: u8 = 242;
     /// Keys of an unfinished slot migration in files of Valkey. Files of Redis use this number for [`KEY_METADATA`].
     pub(in crate::rdb) const SLOT_IMPORT: u8 = 243;
     /// The metadata that modules have attached to the following key, in files of Redis 8.6 and later.

@@ -269,3 +269,29 @@ fn temporary_files_of_a_killed_server_are_removed_at_the_start() {
     assert!(!left.exists());
     assert!(log.lock().unwrap().contains("Removed temp-4294967294.rdb"));
 }
+
+#[test]
+fn hashes_with_the_templates_of_redis_8_10_are_loaded() {
+    // Listpacks with the names `a` and `b`, and with the number 7 of a template and the values `x` and 5.
+    let names = b"\x0d\x0d\0\0\0\x02\0\x81a\x02\x81b\x02\xff";
+    let values = b"\x0e\x0e\0\0\0\x03\0\x07\x01\x81x\x02\x05\x01\xff";
+    let parts: [&[u8]; 9] = [
+        b"REDIS0015\xf2\x07\x02\x01a\x01b\xfe\0",
+        b"\x1d\x01p\0",
+        names,
+        values,
+        b"\x1e\x01q",
+        values,
+        b"\x1f\x01r\x01\x02\x01a\x01b\x01x\xc0\x05",
+        b"\x20\x01s\x07\x01x\xc0\x05",
+        b"\xff\0\0\0\0\0\0\0\0",
+    ];
+    let folder = tempfile::tempdir().unwrap();
+    std::fs::write(folder.path().join("dump.rdb"), parts.concat()).unwrap();
+    let node = crate::client::node(&[("dir", folder.path().to_str().unwrap())]);
+    let mut client = Client::of(&node);
+    client.ask("DEBUG RELOAD NOSAVE", "+OK\r\n");
+    for key in ["p", "q", "r", "s"] {
+        client.ask(&format!("HMGET {key} a b"), "*2\r\n$1\r\nx\r\n$1\r\n5\r\n");
+    }
+}
