@@ -53,9 +53,14 @@ fn is_served_here(context: &Context<'_>, arguments: &Arguments<'_>, command: &Co
 }
 
 fn examine(context: &Context<'_>, arguments: &Arguments<'_>, command: &Command) -> Option<String> {
-    let wanted = match wanted(context.client, arguments, command)? {
+    let mut wanted = match wanted(context.client, arguments, command)? {
         Ok(wanted) => wanted,
         Err(text) => return Some(text.to_owned()),
+    };
+    // A script with flags is a write unless they say `no-writes`. One without flags is refused only when it writes.
+    wanted.is_write = match super::scripting::declared_rules(context.server, arguments, command) {
+        Some(rules) => !rules.read_only,
+        None => wanted.is_write,
     };
     decide(context, &wanted, command)
 }
@@ -79,11 +84,10 @@ fn wanted<'a>(
 ) -> Option<Result<Wanted<'a>, &'static str>> {
     let mut positions = Vec::new();
     let mut keys: Vec<&[u8]> = Vec::new();
-    let mut is_write = false;
+    let is_write = command.flags_for(client).has(Flags::WRITE);
     let mut collect = |command: &Command, arguments: &Arguments<'a>| {
         command.key_positions(arguments, &mut positions);
         keys.extend(positions.iter().filter_map(|at| arguments.get(*at)));
-        is_write |= command.flags.has(Flags::WRITE);
     };
     match &client.transaction {
         Some(transaction) if command.name == "exec" => {

@@ -201,3 +201,33 @@ fn spublish_reaches_only_the_nodes_of_the_shard() {
     assert_eq!(listening.lines(7)[6], "sharded");
     assert_eq!(ordinary.lines(7)[6], "everywhere");
 }
+
+#[test]
+fn a_replica_sends_scripts_that_may_write_to_its_master() {
+    let (cluster, _folder) = cluster(1, 1, 5000);
+    let addresses = cluster.addresses();
+    let (mut master, mut replica) = (Client::connect(addresses[0]), Client::connect(addresses[1]));
+    let library = r##""#!lua name=l\nredis.register_function('f', function() return 1 end)""##;
+    assert_eq!(master.ask(&format!("FUNCTION LOAD {library}")), "l");
+    assert_eq!(master.ask("SET foo 1"), "+OK");
+    assert_eq!(replica.ask("READONLY"), "+OK");
+    wait_until("the replica has the function", || {
+        replica.ask("GET foo") == "1"
+    });
+    let script = r##""#!lua\nreturn 1""##;
+    let digest = replica.ask(&format!("SCRIPT LOAD {script}"));
+    let moved = format!("-MOVED 12182 {}", addresses[0]);
+    for call in [
+        format!("EVAL {script}"),
+        format!("EVALSHA {digest}"),
+        "FCALL f".to_owned(),
+    ] {
+        assert_eq!(replica.ask(&format!("{call} 1 foo")), moved);
+        assert_eq!(replica.ask("MULTI"), "+OK");
+        assert_eq!(replica.ask(&format!("{call} 1 foo")), moved);
+        assert!(replica.ask("EXEC").starts_with("-EXECABORT"));
+    }
+    for head in ["", "#!lua flags=no-writes\\n"] {
+        assert_eq!(replica.ask(&format!("EVAL \"{head}return 1\" 1 foo")), ":1");
+    }
+}
