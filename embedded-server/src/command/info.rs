@@ -216,6 +216,7 @@ fn memory(lines: &mut Lines, server: &Server, _: &Client) {
     lines.put("maxmemory_policy", server.config.keyspace.policy);
     if let Some(model) = keyspace.memory_model() {
         lines.put("memory_like", model.name());
+        lines.put("evicted_large_collections", keyspace.large_evictions());
     }
     fragmentation(lines, resident, used);
     buffers(lines, server);

@@ -1,7 +1,11 @@
 //! Removal of expired keys, when a command accesses them or by the active expire cycle in the background.
 
-use super::hash_table::Spot;
+use smallvec::SmallVec;
+
+use super::dict::Dict;
+use super::hash_table::{Spot, Table};
 use super::{Db, Keyspace, RemovalReason, is_due};
+use crate::memory_model::Model;
 
 /// Number of keys with a TTL that the active expire cycle checks in a database before it decides whether to continue there. Each
 /// step of `active-expire-effort` above 1 adds a quarter.
@@ -9,6 +13,9 @@ const KEYS_PER_CHECK: usize = 20;
 
 /// The cost of removing an expired key, as the number of hash table buckets that can be visited in the same time.
 pub(super) const REMOVAL_COST: usize = 16;
+
+/// A cycle gets past at least this many keys of any kind before its budget is used up.
+const KEYS_PER_BUDGET: usize = 1000;
 
 impl Keyspace {
     /// Removes the expired key at a position of the hash table. Also counts the removal and records it for keyspace
@@ -51,6 +58,19 @@ impl Keyspace {
         }
     }
 
+    /// After how many background cycles at most each key with a TTL has been checked, and an unfinished eviction is over.
+    pub(crate) fn cycles_per_sweep(&self) -> u64 {
+        let has_work = |dict: &&Dict| dict.volatile_len() > 0 || self.exceeded_since_ms.is_some();
+        let cycles =
+            |dict: &Dict| dict.volatile_len() / KEYS_PER_CHECK + dict.len() / KEYS_PER_BUDGET;
+        self.dicts
+            .iter()
+            .filter(has_work)
+            .map(cycles)
+            .sum::<usize>() as u64
+            + 1
+    }
+
     /// The active expire cycle. It checks some keys in each database, and continues in the same database while more
     /// than 10 % of the checked keys had expired (fewer with a higher `active-expire-effort`), as Redis does. `budget`
     /// limits the number of visited buckets. Returns the unused part of `budget`.
@@ -66,7 +86,10 @@ impl Keyspace {
                 if budget == 0 {
                     return 0;
                 }
-                if looked == 0 || dead * 100 <= looked * tolerated_percent {
+                // After Redis 7.0, a cycle leaves a database at the end of its table.
+                let is_through = self.dicts[number].expiry_position == 0
+                    && self.memory_model() > Some(Model::Redis70);
+                if looked == 0 || is_through || dead * 100 / looked <= tolerated_percent {
                     break;
                 }
             }
@@ -78,20 +101,35 @@ impl Keyspace {
     /// last call stopped. Returns how many keys were checked and how many of them had expired.
     fn expire_some(&mut self, number: usize, wanted: usize, budget: &mut usize) -> (usize, usize) {
         let (mut looked, mut dead, mut ttl_sum_ms) = (0, Vec::new(), 0_u64);
+        let model = self.memory_model();
+        // Valkey checks whole buckets of several keys, like ours. Those of Redis have about one, so it checks an eighth fewer keys.
+        let splits_buckets = model.is_some_and(|model| model != Model::Valkey91);
         let (dict, now_ms) = (&mut self.dicts[number], self.now_ms);
-        let mut position = dict.expiry_position;
-        while looked < wanted && *budget > 0 && dict.volatile_len() > 0 {
+        let (mut position, wanted) = (dict.expiry_position, wanted.min(dict.volatile_len()));
+        while looked < wanted && *budget > 0 {
             *budget -= 1;
-            position = dict.scan_volatile(position, |entry| {
-                let Some(at) = entry.expire_ms() else { return };
-                looked += 1;
+            let mut found = SmallVec::<[(u64, i64); 16]>::new();
+            let from = position;
+            position = dict.scan_volatile(from, |entry| {
+                found.extend(entry.expire_ms().map(|at| (dict.hash(entry.key()), at)));
+            });
+            if splits_buckets {
+                found.retain(|(hash, _)| Table::position_of(*hash) >= from);
+                found.sort_unstable();
+                position = (found.get(wanted - looked))
+                    .map_or(position, |(hash, _)| Table::position_of(*hash));
+                found.truncate(wanted - looked);
+            }
+            looked += found.len();
+            for (hash, at) in found {
                 if is_due(at, now_ms) {
-                    dead.push(dict.hash(entry.key()));
+                    dead.push(hash);
                 } else {
                     ttl_sum_ms = ttl_sum_ms.saturating_add(at.abs_diff(now_ms));
                 }
-            });
-            if position == 0 {
+            }
+            // The rest of a sparse table can be empty, which says nothing about its keys.
+            if position == 0 && looked > 0 && model != Some(Model::Redis70) {
                 break;
             }
         }

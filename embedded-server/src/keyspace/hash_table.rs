@@ -717,6 +717,11 @@ impl Table {
         Self::position_at(segment, hash, next_h16)
     }
 
+    /// The position from which a scan visits the key with this hash.
+    pub(super) fn position_of(hash: u64) -> u64 {
+        hash >> 16
+    }
+
     /// Like [`Table::scan`], but visits only keys with a TTL. A segment without such keys is skipped in one call.
     pub(super) fn scan_marked(&self, position: u64, mut visit: impl FnMut(u64)) -> u64 {
         let hash = position << 16;

@@ -76,6 +76,12 @@ impl Keyspace {
         self.evict(step_evictions(self.settings.eviction_tenacity))
     }
 
+    /// Evicts keys until memory is below `maxmemory`, whatever `maxmemory-eviction-tenacity` says.
+    pub(crate) fn finish_eviction(&mut self) {
+        // The next command that needs memory gets the error.
+        let _ = self.evict(u64::MAX);
+    }
+
     /// Does background work: removes expired keys (the active expire cycle), and continues an eviction that
     /// [`Keyspace::enforce_maxmemory`] has not finished. The server calls it about ten times per second and when it is idle.
     ///
@@ -124,6 +130,7 @@ impl Keyspace {
         let keys = Keys {
             dicts: &self.dicts,
             found: Cell::new(None),
+            needs_ttl: self.settings.policy.name().starts_with("volatile-"),
         };
         let Some(victim) = self.evictor.evict(&keys) else {
             return false;
@@ -132,6 +139,9 @@ impl Keyspace {
         let Some(spot) = keys.find(victim) else {
             return false;
         };
+        if let Some(modelled) = &mut self.modelled {
+            modelled.note_eviction(number, victim.id);
+        }
         self.report(RemovalReason::Evicted, number, spot);
         self.remove_at(number, spot);
         self.counters.evicted += 1;
@@ -194,6 +204,8 @@ struct Keys<'a> {
     dicts: &'a [Dict],
     /// The key that was looked up last. A policy checks that its victim exists, so removing it needs no second search.
     found: Cell<Option<(KeyRef, Spot)>>,
+    /// A candidate of a `volatile-` policy is safe once it has lost its TTL.
+    needs_ttl: bool,
 }
 
 impl Keys<'_> {
@@ -258,6 +270,12 @@ impl KeySource for Keys<'_> {
     }
 
     fn contains(&self, handle: KeyRef) -> bool {
-        self.find(handle).is_some()
+        let has_ttl = |spot| {
+            self.dicts[usize::from(handle.database)]
+                .expire_ms(spot)
+                .is_some()
+        };
+        self.find(handle)
+            .is_some_and(|spot| !self.needs_ttl || has_ttl(spot))
     }
 }

@@ -24,6 +24,8 @@ pub(super) struct ModelledMemory {
     bytes: u64,
     /// The memory of the server without keys in bytes.
     empty_bytes: u64,
+    /// The number of evicted values that `lazyfree-lazy-eviction` would leave to another thread.
+    large_evictions: u64,
 }
 
 struct DictMemory {
@@ -153,6 +155,16 @@ impl ModelledMemory {
         })
     }
 
+    #[cold]
+    pub(super) fn note_eviction(&mut self, number: usize, hash: u64) {
+        let memory = self.dicts[number]
+            .shards
+            .get(shard(hash))
+            .and_then(|shard| shard.get(&hash));
+        self.large_evictions +=
+            u64::from(memory.is_some_and(|memory| memory.history.is_slow_to_free(memory.bytes)));
+    }
+
     /// Calls `change` with the memory of the dictionary `number`, and updates the sum.
     fn change(&mut self, number: usize, change: impl FnOnce(&mut DictMemory, &Rules)) {
         let dict = &mut self.dicts[number];
@@ -185,6 +197,7 @@ impl Keyspace {
             rules,
             bytes: 0,
             empty_bytes: 0,
+            large_evictions: 0,
         };
         for (number, dict) in self.dicts.iter().enumerate() {
             dict.for_each(|entry| {
@@ -201,6 +214,12 @@ impl Keyspace {
     #[inline]
     pub(crate) fn memory_model(&self) -> Option<Model> {
         self.modelled.as_ref().map(|modelled| modelled.rules.model)
+    }
+
+    pub(crate) fn large_evictions(&self) -> u64 {
+        self.modelled
+            .as_ref()
+            .map_or(0, |modelled| modelled.large_evictions)
     }
 
     /// Sets the modelled memory of the server without its keys, in bytes.

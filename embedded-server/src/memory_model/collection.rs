@@ -55,6 +55,11 @@ impl Table {
 }
 
 impl Collection {
+    /// The number of elements that have an allocation of their own.
+    pub(super) fn separate_elements(&self) -> u64 {
+        self.table.map_or(0, |_| self.len)
+    }
+
     /// Follows a change of `value`, and returns its memory in bytes.
     pub(super) fn update(&mut self, rules: &Rules, value: &Value) -> u64 {
         let (len, own_bytes) = (value.len() as u64, value.memory_bytes() as u64);

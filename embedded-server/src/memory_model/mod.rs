@@ -3,6 +3,7 @@
 //! The formulas follow the structures of each version and the size classes of jemalloc, on a 64-bit machine. The directive
 //! `memory-like`, the simulator and the estimates from RDB files all use them. `docs/memory.md` has their measured errors.
 
+pub(crate) mod buffers;
 mod collection;
 mod elements;
 mod key_tables;
@@ -21,13 +22,13 @@ use crate::types::{Limits, Value, View};
 pub enum Model {
     /// Redis 7.0 as packaged by Debian and Ubuntu, whose allocator has coarser sizes than that of official builds.
     Redis70,
-    /// Redis 7.2 to 8.0.
+    /// Redis 7.4.
     Redis74,
-    /// Redis 8.2 and 8.4, which store a key in the object of its value.
+    /// Redis 8.2, which stores a key in the object of its value.
     Redis82,
-    /// Redis 8.6 and later, which also store the field of a hash with its value.
+    /// Redis 8.8, which also stores the field of a hash with its value.
     Redis88,
-    /// Valkey 8.1 and later.
+    /// Valkey 9.1.
     Valkey91,
 }
 
@@ -185,6 +186,22 @@ pub(crate) enum History {
         capacity: u64,
     },
     Collection(Box<Collection>),
+}
+
+impl History {
+    /// Whether a value of `bytes` bytes has so many allocations that lazy freeing applies to it.
+    pub(crate) fn is_slow_to_free(&self, bytes: u64) -> bool {
+        // Lists and streams have nodes of 8 and 4 KiB by default.
+        let allocations = match self {
+            Self::Written { .. } | Self::Edited { .. } => 1,
+            Self::Collection(collection) => match collection.separate_elements() {
+                0 => bytes >> 13,
+                elements => elements,
+            },
+            Self::None => bytes >> 12,
+        };
+        allocations > 64
+    }
 }
 
 /// The memory in bytes that a key of an RDB file needed in the server that saved it. The file does not tell how a value has grown.

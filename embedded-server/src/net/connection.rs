@@ -189,34 +189,32 @@ impl Wire {
             if self.held_back && !client.blocked {
                 self.begin_turn(executor, client, 0);
                 self.execute(task, executor, client, 0)?;
-                if self.held_back && !client.blocked && client.close == Close::No {
-                    return yield_to_others(task);
-                }
-                continue;
-            }
-            if handled >= INPUT_BYTES {
-                // A client that sends commands without pause must not keep other clients waiting.
-                return yield_to_ready(task);
-            }
-            let received = match self.receive(task, executor) {
-                Poll::Pending => return Poll::Pending,
-                Poll::Ready(result) => result?,
-            };
-            if received == 0 {
-                return Poll::Ready(Ok(()));
-            }
-            handled += received;
-            self.begin_turn(executor, client, received);
-            if client.blocked {
-                self.buffer_input(executor, client, received);
             } else {
-                self.execute(task, executor, client, received)?;
-            }
-            if client.close == Close::No && !client.output().is_empty() {
-                return yield_to_ready(task);
+                executor.server.end_batch(client);
+                if handled >= INPUT_BYTES {
+                    // A client that sends commands without pause must not keep other clients waiting.
+                    return yield_to_ready(task);
+                }
+                let received = std::task::ready!(self.receive(task, executor))?;
+                if received == 0 {
+                    return Poll::Ready(Ok(()));
+                }
+                handled += received;
+                self.begin_turn(executor, client, received);
+                if client.blocked {
+                    self.buffer_input(executor, client, received);
+                } else {
+                    self.execute(task, executor, client, received)?;
+                }
+                if client.close == Close::No && !client.output().is_empty() {
+                    return yield_to_ready(task);
+                }
             }
             if self.held_back && !client.blocked && client.close == Close::No {
                 return yield_to_others(task);
+            }
+            if executor.server.holds_replies(client) {
+                return yield_to_ready(task);
             }
         }
     }

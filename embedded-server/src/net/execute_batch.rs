@@ -199,7 +199,8 @@ impl Turn<'_> {
             } else {
                 REPLY_BYTES_TO_SEND
             };
-            let faulty = self.server.faults.any();
+            let is_watched =
+                self.server.faults.any() || self.server.keyspace.memory_model().is_some();
             let commands = self.batch.commands(input).zip(self.commands.iter());
             for (index, (arguments, command)) in commands.enumerate() {
                 begun = index;
@@ -209,8 +210,8 @@ impl Turn<'_> {
                     carried_out = Some(index);
                     break;
                 }
-                if faulty {
-                    run_with_faults(server, client, reply, &arguments, *command);
+                if is_watched {
+                    run_watched(server, client, reply, &arguments, *command);
                 } else {
                     dispatch::run(server, client, reply, &arguments, *command);
                 }
@@ -285,6 +286,37 @@ impl Turn<'_> {
             self.server.stats.count_error(code);
         }
         self.client.end(Close::AfterReply);
+    }
+}
+
+/// Executes one command on a server that has injected faults or counts the buffers of a real one.
+#[inline(never)]
+fn run_watched(
+    server: &mut Server,
+    client: &mut Client,
+    reply: &mut Reply,
+    arguments: &Arguments<'_>,
+    command: Option<&'static Command>,
+) {
+    let counted = server
+        .model_of_buffers(client)
+        .zip(command.filter(|command| !server.steers_clock(command)));
+    let start = reply.len();
+    if let Some((model, _)) = counted {
+        server.count_command(model, client, arguments);
+    }
+    if server.faults.any() {
+        run_with_faults(server, client, reply, arguments, command);
+    } else {
+        dispatch::run(server, client, reply, arguments, command);
+    }
+    if let Some((model, command)) = counted {
+        server.count_reply(
+            model,
+            client,
+            command,
+            reply.bytes().get(start..).unwrap_or_default(),
+        );
     }
 }
 

@@ -31,14 +31,12 @@ use tokio::task;
 
 use crate::clock::Stopwatch;
 use crate::persistence::rdb_save::{Progress, RestoreError};
+use crate::server::CYCLES_MAX;
 use crate::server::Server;
 use execute_batch::{Executor, SharedExecutor};
 use listeners::Listeners;
 
 pub(crate) use bind::{Listener, bind, bind_bus};
-
-/// Maximum number of cycles that remove expired keys in one run of the server's cron.
-const CYCLES_MAX: usize = 8;
 
 /// A request from the thread that owns the [`Handle`](crate::Handle).
 pub(crate) enum Control {
@@ -223,7 +221,7 @@ async fn defragment(shared: SharedExecutor) {
 async fn cron(shared: SharedExecutor) {
     let mut watch = Stopwatch::start();
     loop {
-        let period = Duration::from_secs(1) / shared.borrow().server.config.hz.clamp(1, 500);
+        let period = Duration::from_micros(shared.borrow().server.cron_period_us());
         tokio::time::sleep(period).await;
         let elapsed = Duration::from_nanos(watch.elapsed_ns());
         watch = Stopwatch::start();

@@ -15,7 +15,7 @@ pub struct ClientMemory {
 }
 
 impl ClientMemory {
-    fn of(client_bytes: usize) -> Self {
+    pub(super) fn of(client_bytes: usize) -> Self {
         Self {
             bytes: client_bytes,
             counted_bytes: client_bytes.saturating_sub(FREE_BYTES),

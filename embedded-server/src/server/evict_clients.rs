@@ -43,12 +43,13 @@ impl Server {
     #[inline]
     pub(crate) fn put_back(&mut self, mut client: Box<Client>) {
         self.clients.measure_memory(&mut client);
+        self.replace_own_buffers(&client);
         self.clients.put(client);
         if self.clients.memory != self.applied_client_memory {
             self.evict_clients();
             self.applied_client_memory = self.clients.memory;
         }
-        let outside = self.clients.memory.counted_bytes + self.tracking.memory();
+        let outside = self.unmodelled_client_bytes() + self.tracking.memory();
         self.keyspace.set_outside_memory(outside as u64);
     }
 

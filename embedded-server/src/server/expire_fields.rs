@@ -39,6 +39,10 @@ impl Server {
         true
     }
 
+    pub(super) fn has_due_fields(&self) -> bool {
+        self.keyspace.has_active_expiry() && self.field_expiries.has_due(unsigned(self.now_ms))
+    }
+
     /// Whether any hash has a field with a time to live.
     pub(crate) fn has_expiring_fields(&self) -> bool {
         self.field_expiries.keys().any(|(db, key)| {

@@ -37,10 +37,13 @@ impl FieldExpiries {
         self.by_key.keys()
     }
 
+    pub(super) fn has_due(&self, now_ms: u64) -> bool {
+        self.by_time.first().is_some_and(|(at, _)| *at <= now_ms)
+    }
+
     /// Removes and returns the key of the hash whose field expires first, if that field has expired at `now_ms`.
     pub(super) fn take_due(&mut self, now_ms: u64) -> Option<Key> {
-        let (at, _) = self.by_time.first()?;
-        if *at > now_ms {
+        if !self.has_due(now_ms) {
             return None;
         }
         let (_, key) = self.by_time.pop_first()?;

@@ -1,21 +1,16 @@
 //! The directive `memory-like`: tells the keyspace by which rules it counts memory, and what the server needs besides its keys.
 
-use std::collections::BTreeMap;
-
+use super::modelled_clients::ModelledClients;
+use crate::command_info::Command;
 use crate::memory_model::Model;
 use crate::server::Server;
-use crate::server::client::ClientId;
-
-/// A real server gives a new client a reply buffer of 16 KiB, and shrinks it to 1 KiB in its second background cycle after that.
-const NEW_CLIENT_BYTES: u64 = 15 << 10;
 
 /// What the modelled memory of a server depends on, besides its keys and the number of its clients.
 #[derive(Debug, Default)]
 pub(super) struct Overhead {
     /// The number of commands with a latency histogram.
     histograms: u64,
-    /// The clients whose reply buffers have not shrunk yet, each with the time at which it has connected, in Unix milliseconds.
-    new_clients: BTreeMap<ClientId, i64>,
+    pub(super) clients: ModelledClients,
     /// Whether a client has connected that is not counted yet.
     has_uncounted_client: bool,
 }
@@ -32,17 +27,24 @@ impl Server {
     pub(crate) fn count_histograms(&mut self) {
         if self.keyspace.memory_model().is_some() {
             let commands = self.stats.by_command();
-            let with_histogram = commands.filter(|(_, stats)| stats.histogram.is_some());
+            let with_histogram = commands.filter(|(command, stats)| {
+                stats.histogram.is_some() && !self.steers_clock(command)
+            });
             self.overhead.histograms = with_histogram.count() as u64;
             self.count_overhead();
         }
     }
 
+    /// Whether a command serves to move a virtual clock, so that a real server would not get it.
+    pub(crate) fn steers_clock(&self, command: &Command) -> bool {
+        self.clock.is_virtual() && matches!(command.full_name, "debug" | "client|reply")
+    }
+
     /// Notes a client that has just connected. Returns whether the caller must call [`Server::count_overhead`] after the server has
     /// seen the ends of earlier connections. Evictions then do not depend on which of these events the server sees first.
     pub(crate) fn note_new_client(&mut self, slot: usize) -> bool {
-        if let (Some(_), Some(client)) = (self.keyspace.memory_model(), self.clients.get(slot)) {
-            self.overhead.new_clients.insert(client.id, self.now_ms);
+        if self.keyspace.memory_model().is_some() {
+            self.overhead.clients.connect(slot, self.now_ms);
             self.overhead.has_uncounted_client = true;
         }
         self.overhead.has_uncounted_client
@@ -50,16 +52,14 @@ impl Server {
 
     /// Does the part of a background cycle that changes the modelled memory of clients and of the replication backlog.
     pub(super) fn age_overhead(&mut self) {
-        let oldest_ms = self.now_ms - 1000 / i64::from(self.config.hz.max(1));
-        self.overhead
-            .new_clients
-            .retain(|_, connected_ms| *connected_ms >= oldest_ms);
+        let period_ms = self.cron_period_us().cast_signed() / 1000;
+        self.overhead.clients.shrink(self.now_ms, period_ms);
         self.lower_overhead();
     }
 
     /// Takes back the modelled memory of a client that has disconnected.
-    pub(super) fn count_lost_client(&mut self, id: ClientId) {
-        self.overhead.new_clients.remove(&id);
+    pub(super) fn count_lost_client(&mut self, slot: usize) {
+        self.overhead.clients.disconnect(slot);
         self.lower_overhead();
     }
 
@@ -90,10 +90,10 @@ impl Server {
     fn modelled_startup_and_client_bytes(&self, model: Model) -> (u64, u64) {
         let (alone, clients) = (model.empty_bytes(0, 0), self.clients.len() as u64);
         let cluster = self.cluster.as_ref().map_or(0, |_| model.cluster_bytes());
-        let new = self.overhead.new_clients.len() as u64;
+
         (
             alone + cluster,
-            model.empty_bytes(clients, 0) - alone + new * NEW_CLIENT_BYTES,
+            model.empty_bytes(clients, 0) - alone + self.overhead.clients.bytes(),
         )
     }
 
@@ -105,6 +105,6 @@ impl Server {
             return (0, memory.bytes as u64);
         };
         let (startup, clients) = self.modelled_startup_and_client_bytes(model);
-        (startup, clients + memory.counted_bytes as u64)
+        (startup, clients + self.unmodelled_client_bytes() as u64)
     }
 }

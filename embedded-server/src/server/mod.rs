@@ -29,6 +29,7 @@ pub mod latency_monitor;
 pub(crate) mod listen;
 mod memory_like;
 pub(crate) mod migrate_connection;
+mod modelled_clients;
 pub(crate) mod nodes_conf_file;
 #[doc(hidden)]
 pub mod output_buffer;
@@ -48,6 +49,7 @@ pub mod replication_state;
 pub mod script_observer;
 #[doc(hidden)]
 pub mod shutdown_state;
+mod skipped_time;
 #[doc(hidden)]
 pub mod slot_migration_state;
 #[doc(hidden)]
@@ -106,9 +108,8 @@ use crate::system::open_files::clients_within_file_limit;
 /// How many buckets of the hash tables one call of the keyspace's background cycle may visit. This takes a few
 /// milliseconds at most.
 const CRON_BUDGET: usize = 20_000;
-/// How many background cycles are run at most after a virtual clock has been moved forward. After a longer jump, some
-/// expired keys are left to later cycles.
-const CRON_CALLS_MAX: u64 = 1000;
+/// Maximum number of cycles that remove expired keys in one run of the server's cron.
+pub(crate) const CYCLES_MAX: usize = 8;
 
 /// The options with which a server is started.
 #[derive(Debug, Clone, Default)]
@@ -510,44 +511,6 @@ impl Server {
         more
     }
 
-    /// Moves a virtual clock forward, and does the background work for the skipped time, such as removing expired keys.
-    pub fn advance(&mut self, by: Duration) {
-        // The last command may have exceeded `maxmemory`, and the next one evicts keys. The choice depends on the time. So the
-        // keys are evicted before it changes, whether or not another client happens to send a command now.
-        self.lacks_memory();
-        self.clock.advance(by);
-        self.read_clock();
-        self.running = None;
-        let ticks = by.as_millis() * u128::from(self.config.hz.max(1)) / 1000;
-        self.catch_up(u64::try_from(ticks).unwrap_or(CRON_CALLS_MAX).max(1));
-    }
-
-    /// Moves a virtual clock forward to `unix_us`, in microseconds since the Unix epoch, and does the background work
-    /// for the skipped time. A client may ask for this between its commands, so that each command runs at its own time.
-    /// The call has no effect on a real clock, or if the clock is already later than `unix_us`.
-    pub fn advance_to(&mut self, unix_us: u64) {
-        let before_us = self.clock.now_us();
-        if unix_us <= before_us || !self.clock.is_virtual() {
-            return;
-        }
-        self.clock
-            .advance(Duration::from_micros(unix_us - before_us));
-        self.read_clock();
-        let period_us = 1_000_000 / u64::from(self.config.hz.max(1));
-        self.catch_up(unix_us / period_us - before_us / period_us);
-    }
-
-    /// Runs the background cycle of the keyspace up to `calls` times, since a virtual clock has been moved forward.
-    fn catch_up(&mut self, calls: u64) {
-        for _ in 0..calls.min(CRON_CALLS_MAX) {
-            if !self.keyspace_cron() {
-                break;
-            }
-        }
-        self.unblock_due();
-        self.end_due_pause();
-    }
-
     fn close_idle_clients(&mut self) {
         let (now_ms, timeout_s) = (self.now_ms, self.config.timeout_seconds);
         let mut over = Vec::new();
@@ -645,7 +608,7 @@ impl Server {
         self.running.take_if(|running| running.id == client.id);
         self.clients.subtract_memory(client);
         self.clients.release(client.slot);
-        self.count_lost_client(client.id);
+        self.count_lost_client(client.slot);
     }
 }
 

@@ -8,7 +8,7 @@ use super::replay::TraceReplay;
 use super::schedule::Schedule;
 use super::server_address::Access;
 use super::share::SubscriberShare;
-use super::virtual_clock::{TimeTeller, VirtualTime};
+use super::virtual_clock::{TimeTeller, VirtualTime, declared_pipeline};
 use crate::model::plan::{ClientLibrary, Timeouts};
 use crate::requests::phase::own_data::OwnData;
 use crate::requests::phase::phase_traffic::PhaseTraffic;
@@ -85,11 +85,16 @@ impl Job<'_> {
 
     /// Returns the address of the server and the settings for connections to it.
     pub(super) fn way(&self) -> Access {
-        Access {
+        let mut access = Access {
             read_from: self.traffic.load.read_from,
             library: self.library.clone(),
             ..self.access.clone()
-        }
+        };
+        access.login_commands.extend(
+            self.virtual_time
+                .map(|_| declared_pipeline(self.traffic.load)),
+        );
+        access
     }
 
     /// Returns the object that sends the time to a server with a virtual clock.

@@ -4,6 +4,8 @@
 //! see the same time at the same request in every run, no matter how requests are grouped. So the time is sent between
 //! the requests, with a command that has no reply.
 
+use super::server_address::LoginCommand;
+use crate::model::plan::Load;
 use crate::requests::phase::encode::{append_command, append_number};
 
 /// The command `CLIENT REPLY SKIP`, which suppresses the reply to the next command. That is `DEBUG ADVANCE-TO`, which
@@ -24,6 +26,16 @@ pub struct VirtualTime {
     pub began_us: u64,
     /// Requests per second of virtual time, if requests have no scheduled times.
     pub nominal_rate: f64,
+}
+
+/// Tells the server for how many requests of a connection a real one would hold the replies, since what arrives together differs from
+/// run to run. Requests with times of their own come one by one, and their pipeline only makes the run faster.
+pub(super) fn declared_pipeline(load: &Load) -> LoginCommand {
+    let requests = match load.is_open_loop() || load.recorded.is_some() {
+        true => 0,
+        false => load.pipeline.max(1),
+    };
+    LoginCommand::optional(&["DEBUG", "PIPELINE", &requests.to_string()])
 }
 
 /// Advances the server's virtual clock with the requests of one worker.

@@ -53,6 +53,8 @@ const HELP: &[&str] = &[
     "    Write a message to the server's log.",
     "OBJECT <key>",
     "    Show details of a value.",
+    "PIPELINE <requests>",
+    "    With memory-like and a virtual clock: count the replies to so many requests of this connection as unsent.",
     "POPULATE <count> [<prefix> [<bytes>]]",
     "    Create the keys <prefix>:0, <prefix>:1 and so on, unless they exist.",
     "PROTOCOL <type>",
@@ -111,6 +113,10 @@ fn act(context: &mut Context<'_>, arguments: &Arguments<'_>, name: &[u8]) -> Out
             }
             let unix_us = u64::try_from(integer_in(&arguments[2])?).unwrap_or(0);
             context.server.advance_to(unix_us);
+        }
+        (b"pipeline", 3) => {
+            let requests = u64::try_from(integer_in(&arguments[2])?).unwrap_or(0);
+            context.server.declare_pipeline(context.client, requests);
         }
         (b"sleep", 3) => sleep(context, &arguments[2])?,
         (b"set-active-expire", 3) => context
