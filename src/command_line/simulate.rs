@@ -13,7 +13,9 @@ use super::workload_source::is_workload;
 use super::{Exit, run};
 use crate::model::plan::{Directive, MEMORY_LIKE, Plan, Target};
 use crate::model::recording::records::Recording;
+use crate::model::recording::warning::Warning;
 use crate::model::server_memory::ServerMemory;
+use crate::model::server_memory::unmeasured;
 use crate::output::report;
 use crate::output::report::Figures;
 use crate::output::report::simulation::Simulation;
@@ -99,7 +101,21 @@ pub(super) fn run(arguments: &Arguments) -> anyhow::Result<Exit> {
             return Err(BadInput(message.to_owned()).into());
         }
         let work = || simulate::simulate(&plan, &settings, arguments.sample, run::own_command());
-        anyhow::Ok(LongStep::run("simulating", false, work).map_err(BadInput::from)?)
+        let mut recording = LongStep::run("simulating", false, work).map_err(BadInput::from)?;
+        let mut directives = plan
+            .variants
+            .iter()
+            .flat_map(|one| &one.directives)
+            .chain(&plan.directives);
+        if arguments.server.is_none()
+            && settings.iter().any(has_bytes)
+            && !directives.any(|one| one.name == MEMORY_LIKE)
+        {
+            recording
+                .warnings
+                .extend(server_of(&plan.target).1.as_deref().map(Warning::remark));
+        }
+        anyhow::Ok(recording)
     })?;
     save_and_print(&recording, arguments)
 }
@@ -180,7 +196,7 @@ impl Arguments {
             replace_memory_like(plan, name, server)?;
         }
         // A size in a workload is the `maxmemory` of its target, so the memory per key of the target's server counts.
-        let server = server.or_else(|| is_workload.then(|| server_of(&plan.target)));
+        let server = server.or_else(|| is_workload.then(|| server_of(&plan.target).0));
         let policies = self.policy.iter().map(|name| {
             Policy::named(name).map_err(|error| BadInput(format!("--policy: {error}")))
         });
@@ -223,11 +239,11 @@ fn replace_memory_like(plan: &mut Plan, name: &str, server: ServerMemory) -> Res
 }
 
 /// Returns the server whose memory per key is most similar to that of a workload's target. A server program is started with
-/// `--version` to find out its version.
-fn server_of(target: &Target) -> ServerMemory {
+/// `--version` to find out its version. The text says if that version was not measured.
+fn server_of(target: &Target) -> (ServerMemory, Option<String>) {
     match target {
-        Target::Embedded { .. } | Target::EmbeddedCluster { .. } => ServerMemory::Embedded,
-        Target::Endpoint(_) => ServerMemory::Redis82,
+        Target::Embedded { .. } | Target::EmbeddedCluster { .. } => (ServerMemory::Embedded, None),
+        Target::Endpoint(_) => (ServerMemory::Redis82, None),
         Target::Spawn { program } | Target::SpawnCluster { program, .. } => {
             let version = Command::new(program).arg("--version").output();
             let version = version.map_or(String::new(), |said| {
@@ -241,7 +257,10 @@ fn server_of(target: &Target) -> ServerMemory {
             } else {
                 "redis"
             };
-            ServerMemory::closest(name, number.unwrap_or_default())
+            (
+                ServerMemory::closest(name, number.unwrap_or_default()),
+                number.and_then(|number| unmeasured(&format!("{name} {number}"))),
+            )
         }
     }
 }

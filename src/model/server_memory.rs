@@ -64,6 +64,17 @@ impl From<ServerMemory> for ServerVersion {
     }
 }
 
+/// Says so if no model was measured with `server`, such as `redis 8.10.1`, and which one stands in.
+pub(crate) fn unmeasured(server: &str) -> Option<String> {
+    let (name, version) = server
+        .split_once(' ')
+        .filter(|(name, _)| *name != "cachebench")?;
+    let model = Model::closest(name, version).name();
+    (!format!("{name}-{version}.").starts_with(&format!("{model}."))).then(|| {
+        format!("The memory of keys was not measured with {server}. The model of {model} stands in for it, with an unknown error.")
+    })
+}
+
 /// Returns the memory in bytes of the latency histograms that a real server keeps for this number of commands.
 pub(crate) fn histogram_bytes(commands: u64) -> u64 {
     Model::Redis70.empty_bytes(0, commands) - Model::Redis70.empty_bytes(0, 0)

@@ -217,6 +217,7 @@ impl Run<'_> {
             may_evict: true,
             taken: Vec::new(),
             has_uncounted: false,
+            evicted_by_reads: 0,
             had_keys: false,
             workers: parts.map_or_else(|| threads(self.plan), |parts| parts.workers()),
             own_workers: parts.map(|parts| parts.own_workers()),
@@ -262,7 +263,7 @@ impl Run<'_> {
         self.look_at_rate(state);
         self.look_at_memory(state);
         self.look_at_policy(state);
-        self.look_at_saves(state, &before);
+        self.look_at_background(state, &before);
         result.and(gathered)?;
         self.look_at_missed_events(state);
         self.probe(state)?;

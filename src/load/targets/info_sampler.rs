@@ -164,10 +164,16 @@ impl Watcher {
             return;
         }
         let sum = |name| now.iter().map(|info| info.count(name)).sum::<u64>();
-        let rss_bytes = self
-            .process
-            .and_then(resident_bytes)
-            .unwrap_or_else(|| sum("used_memory_rss"));
+        // Our own process also has the load generator, and `memory-like` says nothing about the process of a real server.
+        let is_unknown = self.process == Some(std::process::id())
+            || now.iter().any(|info| info.has_field("memory_like"));
+        let rss_bytes = match is_unknown {
+            true => 0,
+            false => self
+                .process
+                .and_then(resident_bytes)
+                .unwrap_or_else(|| sum("used_memory_rss")),
+        };
         let nodes = &self.nodes;
         let total = |counter: fn(&Counters) -> Counter| {
             let totals = nodes.iter().map(|node| counter(&node.counters).total);

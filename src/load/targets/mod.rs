@@ -592,7 +592,8 @@ impl RunningTarget {
         let process = match &self.kind {
             Kind::Spawned(server) => Some(server.process_id()),
             Kind::Cluster(nodes) => nodes.common_process(),
-            Kind::Embedded(_) | Kind::External(..) => None,
+            Kind::Embedded(_) => Some(std::process::id()),
+            Kind::External(..) => None,
         };
         Watch::start(&self.access, process, origin, length_min)
     }

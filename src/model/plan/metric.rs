@@ -275,6 +275,10 @@ catalogue! {
         "server.evicted_keys" as "evicted keys" => EvictedKeys, Count, Lower, Mean, Keys, Server;
         /// The highest `used_memory` of the server that was sampled.
         "server.used_memory" as "peak memory" => UsedMemory, Bytes, Lower, Max, Keys, Server;
+        /// The highest resident memory of the server that was sampled. It is unknown for an embedded server and in a simulation.
+        "server.resident_memory" as "peak resident memory" => ResidentMemory, Bytes, Lower, Max, Keys, Server;
+        /// The resident memory of the server at the end, divided by its `used_memory`.
+        "server.fragmentation" as "fragmentation ratio" => Fragmentation, Count, Lower, Mean, Keys, Server;
         /// The number of keys whose last acknowledged write was lost or cannot be read, and of lost increments of counters
         /// and lists.
         "read_back.lost" => LostWrites, Count, Lower, Mean, Keys, ReadBack;

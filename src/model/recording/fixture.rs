@@ -695,7 +695,7 @@ fn samples(timeline: &[Interval], maxmemory: u64, room: u64) -> Vec<Sample> {
         samples.push(Sample {
             at_s: interval.at_s + interval.length_s,
             used_memory_bytes: 800_000 + (maxmemory - 800_000) * written.min(room) / room,
-            rss_bytes: maxmemory * 2,
+            rss_bytes: 0,
             keys: written.min(room),
             evicted_keys: written.saturating_sub(room),
             expired_keys: 0,

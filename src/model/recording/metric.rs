@@ -364,6 +364,14 @@ fn of_run(measure: RunMeasure, repetition: &Repetition) -> Option<f64> {
             let samples = repetition.samples.iter();
             known(samples.map(|sample| sample.used_memory_bytes).max()?)
         }
+        RunMeasure::ResidentMemory => known(
+            repetition
+                .samples
+                .iter()
+                .map(|sample| sample.rss_bytes)
+                .max()?,
+        ),
+        RunMeasure::Fragmentation => last?.fragmentation(),
         RunMeasure::FinalMemory => known(last?.used_memory_bytes),
         RunMeasure::BytesPerKey => {
             let last = last.filter(|last| last.keys > 0)?;

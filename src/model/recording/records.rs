@@ -892,7 +892,7 @@ pub struct Sample {
     pub at_s: f64,
     /// Memory that the server has allocated, in bytes (`used_memory`).
     pub used_memory_bytes: u64,
-    /// Resident memory of the server in bytes (`used_memory_rss`).
+    /// Resident memory of the server in bytes (`used_memory_rss`); 0 if unknown, as for a server in the process of cachebench.
     pub rss_bytes: u64,
     /// Number of keys in all databases.
     pub keys: u64,
@@ -906,6 +906,13 @@ pub struct Sample {
     pub misses: u64,
     /// CPU time of the server (user and system) in seconds.
     pub cpu_s: f64,
+}
+
+impl Sample {
+    pub(crate) fn fragmentation(&self) -> Option<f64> {
+        (self.rss_bytes > 0 && self.used_memory_bytes > 0)
+            .then(|| self.rss_bytes as f64 / self.used_memory_bytes as f64)
+    }
 }
 
 /// Which keys of the workload were present after the last phase.

@@ -1,4 +1,4 @@
-//! Plots the server's memory and its number of keys over time.
+//! Plots the server's memory, its resident memory and its number of keys over time.
 
 use super::canvas::PlotError;
 use super::svg::Svg;
@@ -36,6 +36,37 @@ pub(crate) fn draw(recording: &Recording) -> Result<Option<Svg>, PlotError> {
     )
 }
 
+/// Returns `None` if the resident memory of no server is known.
+pub(super) fn draw_resident(recording: &Recording) -> Result<Option<Svg>, PlotError> {
+    let resident = |sample: &Sample| (sample.rss_bytes > 0).then_some(sample.rss_bytes as f64);
+    let rows = vec![
+        Row {
+            name: "resident memory".to_owned(),
+            label: format::bytes,
+            range: Range::Bytes,
+            periods: Box::new(move |repetition, time| sampled(repetition, time, resident)),
+            limit: Box::new(maxmemory),
+        },
+        Row {
+            name: "fragmentation ratio".to_owned(),
+            label: |ratio| format!("{ratio:.2}"),
+            range: Range::Number,
+            periods: Box::new(|repetition, time| sampled(repetition, time, Sample::fragmentation)),
+            limit: Box::new(|_| None),
+        },
+    ];
+    let how_to_read = "the memory that the server's process occupies, for which a container must have room, and its ratio to the \
+        used memory. The program itself makes that ratio high in a nearly empty server. In a cluster, memory is the sum over the nodes.";
+    time_rows::draw(
+        recording,
+        &Subject {
+            title: "Resident memory",
+            how_to_read,
+            rows,
+        },
+    )
+}
+
 /// Returns the variant's `maxmemory` and its label. In a cluster it is multiplied by the number of nodes, because the
 /// plot shows the memory of all nodes together.
 fn maxmemory(variant: &VariantRecord) -> Option<(f64, String)> {
@@ -55,14 +86,26 @@ fn maxmemory(variant: &VariantRecord) -> Option<(f64, String)> {
 }
 
 fn used_memory(repetition: &Repetition, time: &LoadTime) -> Vec<Period> {
-    sampled(repetition, time, |sample| sample.used_memory_bytes)
+    sampled(repetition, time, |sample| {
+        Some(sample.used_memory_bytes as f64)
+    })
 }
 
 fn keys(repetition: &Repetition, time: &LoadTime) -> Vec<Period> {
-    sampled(repetition, time, |sample| sample.keys)
+    sampled(repetition, time, |sample| Some(sample.keys as f64))
 }
 
-fn sampled(repetition: &Repetition, time: &LoadTime, value: fn(&Sample) -> u64) -> Vec<Period> {
-    let point = |sample: &Sample| (time.at(repetition, sample.at_s), value(sample) as f64);
-    between(&repetition.samples.iter().map(point).collect::<Vec<_>>())
+fn sampled(
+    repetition: &Repetition,
+    time: &LoadTime,
+    value: fn(&Sample) -> Option<f64>,
+) -> Vec<Period> {
+    let point = |sample: &Sample| Some((time.at(repetition, sample.at_s), value(sample)?));
+    between(
+        &repetition
+            .samples
+            .iter()
+            .filter_map(point)
+            .collect::<Vec<_>>(),
+    )
 }

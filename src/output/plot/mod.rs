@@ -68,7 +68,7 @@ pub(crate) struct Plot {
 type Draw = fn(&Recording) -> Result<Option<Svg>, PlotError>;
 
 /// All plots in the order in which a report shows them.
-const PLOTS: [(&str, Draw); 18] = [
+const PLOTS: [(&str, Draw); 19] = [
     ("application", application::draw),
     ("clients", clients::draw),
     ("hit_ratio_by_size", hit_ratio_by_size::draw),
@@ -87,6 +87,7 @@ const PLOTS: [(&str, Draw); 18] = [
     ("node_load", node_load::draw),
     ("slot_heat", slot_heatmap::draw),
     ("memory", memory::draw),
+    ("resident_memory", memory::draw_resident),
 ];
 
 /// Draws every plot for which `recording` has data.

@@ -3,7 +3,7 @@
 use super::document::{Check, Mark, Section, Text, literal};
 use super::figures::{ExpectationFigures, Figures};
 use super::unit::Unit;
-use crate::model::plan::metric::{AnyMetric, Topic};
+use crate::model::plan::metric::{AnyMetric, RunMeasure, Topic};
 use crate::model::plan::{Comparison, Expectation};
 use crate::model::recording::merge::leaves_out;
 use crate::model::recording::records::{Recording, Verdict};
@@ -127,6 +127,15 @@ fn why_not_measured(
     let mut metrics = expectation.iter().flat_map(|one| one.metrics());
     if !recording.merged.is_empty() && metrics.any(leaves_out) {
         return "because `cachebench merge` cannot compute it from several recordings; see the report of each run".to_owned();
+    }
+    let is_resident = |metric| {
+        matches!(
+            metric,
+            AnyMetric::Run(RunMeasure::ResidentMemory | RunMeasure::Fragmentation)
+        )
+    };
+    if expectation.is_some_and(|one| one.metrics().any(is_resident)) {
+        return "because resident memory is known only of a real process that reports it, as with `--target spawn:redis-server`".to_owned();
     }
     let phase = expectation.and_then(phase_of_recovery);
     let phase = phase.and_then(|index| recording.plan.phases.get(index));

@@ -130,7 +130,7 @@ fn telling(topic: Topic) -> &'static [&'static str] {
         Topic::Application => &["application", SIDE_BY_SIDE],
         Topic::Delivery => &["delivery_by_percentile", SIDE_BY_SIDE],
         Topic::Errors => &["errors", SIDE_BY_SIDE, "timeline"],
-        Topic::Memory => &["memory", SIDE_BY_SIDE],
+        Topic::Memory => &["memory", "resident_memory", SIDE_BY_SIDE],
         Topic::Speed | Topic::Nothing => &[
             "search",
             "knee",

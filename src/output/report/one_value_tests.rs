@@ -166,6 +166,7 @@ fn recording() -> Recording {
         event.recoveries[0].old_rate_s = Some(0.75 * k as f64);
         let sample = |used_memory_bytes| Sample {
             used_memory_bytes,
+            rss_bytes: used_memory_bytes * 3 / 2,
             keys: 10 * k,
             evicted_keys: 17 * k,
             ..model.samples[0].clone()
@@ -311,6 +312,8 @@ fn truth() -> BTreeMap<String, f64> {
         ("survival.fidelity", 0.375),
         ("server.evicted_keys", 51.0),
         ("server.used_memory", 54_000.0),
+        ("server.resident_memory", 81_000.0),
+        ("server.fragmentation", 1.5),
         ("read_back.lost", 6.0),
         ("survivors", 60.0),
         ("final_memory", 8000.0),

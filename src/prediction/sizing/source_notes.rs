@@ -6,6 +6,7 @@ use super::popularity::ASSUMED_HOTTEST;
 use super::questions::names;
 use super::reading::{Attempt, Reader};
 use super::today::RECORD;
+use crate::model::server_memory::unmeasured;
 use crate::model::stats::format;
 
 /// A note says so if a larger share of the misses belongs to no pattern.
@@ -35,6 +36,11 @@ pub(super) fn source_notes(reader: &Reader<'_>, attempt: &Attempt, fitted: &Fitt
         sliding_catalogue(reader),
         short_log(reader, attempt),
         other_server(reader, fitted),
+        // A dump has this among its remarks.
+        sources
+            .capture
+            .filter(|one| !one.is_dump())
+            .and_then(|one| unmeasured(&one.sample.server)),
         partial_collections(reader, fitted),
         only_sample(reader, attempt),
     ];

@@ -8,4 +8,5 @@ mod clients;
 mod commands;
 mod flood;
 mod lose_replies;
+mod server_memory;
 mod tutorial;

@@ -2,11 +2,11 @@
 
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
-use crate::load::runner::{Run, warnings};
+use crate::load::runner::{Run, RunEnd, evictions, warnings};
 use crate::load::targets::Info;
 use crate::load::targets::calibrate_maxmemory::directives;
 use crate::load::targets::memory_overhead::MemoryOverhead;
-use crate::model::plan::{Capacity, Directive};
+use crate::model::plan::{Capacity, Directive, Phase};
 use crate::model::recording::warning::{Kind, Warning};
 use crate::requests::workload::POLICY;
 use crate::verdicts::assumed_rate;
@@ -58,11 +58,49 @@ impl Run<'_> {
         self.warn(warnings::about_keys(Kind::UnchosenPolicy, &label, told));
     }
 
-    /// Warns if the server could not track accesses to its keys because it was saving them in the background.
-    pub(super) fn look_at_saves(&mut self, state: &mut RepetitionState, before: &[Info]) {
+    /// Warns if saving or freeing in the background has a part in which keys are evicted.
+    pub(super) fn look_at_background(&mut self, state: &mut RepetitionState, before: &[Info]) {
         let (label, after) = (self.label(state.variant), info_if_evicting(state));
         let told = warnings::saved(before, &after);
         self.warn(warnings::about_keys(Kind::SavedMeanwhile, &label, told));
+        let own = directives(self.plan, self.plan.variants.get(state.variant));
+        let told = evictions::lazy_freeing(&own, before, &after);
+        self.warn(warnings::about_keys(Kind::LazyEviction, &label, told));
+    }
+
+    /// Runs `phases` with `run`, and says why the server has evicted keys if they only read.
+    pub(super) fn watching_reads(
+        &mut self,
+        state: &mut RepetitionState,
+        phases: &[Phase],
+        run: impl FnOnce(&mut Self, &mut RepetitionState) -> Result<(), RunEnd>,
+    ) -> Result<(), RunEnd> {
+        if self.plan.is_on_memcached()
+            || state.application.is_some()
+            || !phases.iter().all(evictions::only_reads)
+            || !self.is_first()
+        {
+            return run(self, state);
+        }
+        let before = info_if_evicting(state);
+        run(self, state)?;
+        let after = info_if_evicting(state);
+        if before.len() == after.len() {
+            let evicted = evictions::rise("evicted_keys", &before, &after);
+            state.evicted_by_reads += evicted;
+            let told =
+                evictions::by_reads(phases, evicted, &before, self.plan.target.is_external());
+            let (label, phase) = (
+                self.label(state.variant),
+                phases.first().map(|one| one.name.as_str()),
+            );
+            self.warn(
+                Kind::EvictedByReads
+                    .of(told)
+                    .map(|one| one.at(&label, phase).spoiling(&[])),
+            );
+        }
+        Ok(())
     }
 
     /// Says where the results depend on an assumed rate. A gate can still compare them, because both runs assume the same.
@@ -97,8 +135,10 @@ impl Run<'_> {
             directives: &configured.chain(own).collect::<Vec<_>>(),
             span: virtual_age.unwrap_or(Duration::from_secs_f64(end_s)),
             is_virtual: virtual_age.is_some(),
-            keys: last.map_or(0, |sample| sample.keys),
-            evicted: last.map_or(0, |sample| sample.evicted_keys),
+            keys: last.map_or(0, |sample| sample.keys + state.evicted_by_reads),
+            evicted: last.map_or(0, |sample| {
+                sample.evicted_keys.saturating_sub(state.evicted_by_reads)
+            }),
             wall_s: (began_s, unix_s()),
         }
         .warnings();

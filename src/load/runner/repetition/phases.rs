@@ -66,7 +66,7 @@ impl Run<'_> {
                     ..
                 },
             ] => self.pause(state, index, name, *length),
-            loads => self.load(state, index, loads),
+            loads => self.watching_reads(state, loads, |run, state| run.load(state, index, loads)),
         };
         let ended = (index..).zip(state.repetition.phases.iter().skip(index));
         for (phase, record) in ended {

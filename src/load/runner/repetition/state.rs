@@ -30,6 +30,8 @@ pub(in crate::load::runner) struct RepetitionState {
     pub(super) left_out: VecDeque<Option<(u64, u64)>>,
     /// Whether the server may evict keys, because it has a memory limit.
     pub(super) may_evict: bool,
+    /// The number of keys that were evicted during phases that only read.
+    pub(super) evicted_by_reads: u64,
     /// For each phase, the number of requests that each worker has sent.
     pub(super) taken: Vec<Vec<u64>>,
     /// Whether a phase has begun whose requests are not all in `taken`, because it is running or has failed.

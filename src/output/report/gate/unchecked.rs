@@ -78,6 +78,8 @@ fn voided(warning: &Warning, recording: &Recording) -> Option<String> {
         | Of::WrongValues => return None,
         // These explain what the server has really done, or how it was counted.
         Of::CoarseLruClock
+        | Of::EvictedByReads
+        | Of::LazyEviction
         | Of::LfuDecay
         | Of::LittleMemoryForKeys
         | Of::SavedMeanwhile

@@ -18,6 +18,7 @@ use rand::{RngExt as _, SeedableRng as _};
 
 use self::memory::Memory;
 use super::names::{self, Content};
+use crate::model::server_memory::unmeasured;
 use crate::model::stats::format;
 use crate::prediction::sizing::capture::Capture;
 use crate::prediction::sizing::key_sample::{KeySample, SCHEMA, SampledKey};
@@ -275,6 +276,7 @@ impl Keys {
                 format::bytes(bytes as f64)
             )
         });
+        let remarks = remark.into_iter().chain(unmeasured(&self.server)).collect();
         let taken_at = Timestamp::from_second(self.saved_at_s).unwrap_or_default();
         Ok(KeySample {
             schema: SCHEMA.to_owned(),
@@ -286,7 +288,7 @@ impl Keys {
             dataset_bytes: total.bytes,
             reads_per_s: None,
             hit_ratio: None,
-            remarks: remark.into_iter().collect(),
+            remarks,
             sampled: sampled.collect(),
         })
     }
