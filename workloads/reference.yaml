@@ -374,7 +374,8 @@ repeat: 1                       # (default) number of repetitions of each varian
 # colon (allkeys-lru: save.errors == 0). docs/metrics.md lists all metrics, such as:
 #   PHASE.throughput, errors, error_rate, hit_ratio, latency.mean, latency.p99 (or any percentile), recovery, delivery.p99, highest_rate
 #   PHASE.get.operations, PHASE.get.latency.p99: for a single operation
-#   survival.GROUP, survival.fidelity, read_back.lost, server.evicted_keys, server.used_memory
+#   survival.GROUP, survival.fidelity, read_back.lost, server.evicted_keys, server.used_memory,
+#   server.resident_memory, server.fragmentation
 expect:                         # default: no conditions
   - save.errors == 0
   - save.operations == 10k

@@ -14,9 +14,6 @@ const KEYS_PER_CHECK: usize = 20;
 /// The cost of removing an expired key, as the number of hash table buckets that can be visited in the same time.
 pub(super) const REMOVAL_COST: usize = 16;
 
-/// A cycle gets past at least this many keys of any kind before its budget is used up.
-const KEYS_PER_BUDGET: usize = 1000;
-
 impl Keyspace {
     /// Removes the expired key at a position of the hash table. Also counts the removal and records it for keyspace
     /// notifications and replicas.
@@ -58,17 +55,12 @@ impl Keyspace {
         }
     }
 
-    /// After how many background cycles at most each key with a TTL has been checked, and an unfinished eviction is over.
-    pub(crate) fn cycles_per_sweep(&self) -> u64 {
-        let has_work = |dict: &&Dict| dict.volatile_len() > 0 || self.exceeded_since_ms.is_some();
+    /// After about how many cycles with this `budget` each key with a TTL has been checked, and an unfinished eviction is over.
+    pub(crate) fn cycles_per_sweep(&self, budget: usize) -> u64 {
+        let cost = self.exceeded_since_ms.map_or(1, |_| REMOVAL_COST);
         let cycles =
-            |dict: &Dict| dict.volatile_len() / KEYS_PER_CHECK + dict.len() / KEYS_PER_BUDGET;
-        self.dicts
-            .iter()
-            .filter(has_work)
-            .map(cycles)
-            .sum::<usize>() as u64
-            + 1
+            |dict: &Dict| dict.volatile_len() / KEYS_PER_CHECK + dict.len() * cost / budget;
+        self.dicts.iter().map(cycles).sum::<usize>() as u64 + 1
     }
 
     /// The active expire cycle. It checks some keys in each database, and continues in the same database while more

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use super::{CYCLES_MAX, Server};
+use super::{CRON_BUDGET, CYCLES_MAX, Server};
 
 impl Server {
     /// Moves a virtual clock forward, and does the background work for the skipped time, such as removing expired keys.
@@ -33,7 +33,8 @@ impl Server {
         while tick < last {
             // One sweep finds all that earlier ones would have removed, and a second leaves as many expired keys as they would.
             // So the work depends on the number of keys, however long the time is.
-            tick = (tick + 1).max(last.saturating_sub(2 * self.keyspace.cycles_per_sweep()));
+            tick = (tick + 1)
+                .max(last.saturating_sub(2 * self.keyspace.cycles_per_sweep(CRON_BUDGET)));
             self.move_clock_to(tick * period_us);
             self.tick();
         }
