@@ -7,7 +7,7 @@ pub fn keys_per_check(effort: u8) -> usize {
 
 /// Whether the cycle continues in a database after it has found so many `expired` keys among the `checked` ones.
 pub fn continues(effort: u8, checked: usize, expired: usize) -> bool {
-    expired * 100 > checked * (10 - steps(effort))
+    expired * 100 / checked.max(1) > 10 - steps(effort)
 }
 
 fn steps(effort: u8) -> usize {

@@ -1,15 +1,12 @@
 //! Removal of expired keys, when a command accesses them or by the active expire cycle in the background.
 
+use eviction::expire_cycle;
 use smallvec::SmallVec;
 
 use super::dict::Dict;
 use super::hash_table::{Spot, Table};
 use super::{Db, Keyspace, RemovalReason, is_due};
 use crate::memory_model::Model;
-
-/// Number of keys with a TTL that the active expire cycle checks in a database before it decides whether to continue there. Each
-/// step of `active-expire-effort` above 1 adds a quarter.
-const KEYS_PER_CHECK: usize = 20;
 
 /// The cost of removing an expired key, as the number of hash table buckets that can be visited in the same time.
 pub(super) const REMOVAL_COST: usize = 16;
@@ -58,8 +55,9 @@ impl Keyspace {
     /// After about how many cycles with this `budget` each key with a TTL has been checked, and an unfinished eviction is over.
     pub(crate) fn cycles_per_sweep(&self, budget: usize) -> u64 {
         let cost = self.exceeded_since_ms.map_or(1, |_| REMOVAL_COST);
-        let cycles =
-            |dict: &Dict| dict.volatile_len() / KEYS_PER_CHECK + dict.len() * cost / budget;
+        let cycles = |dict: &Dict| {
+            dict.volatile_len() / expire_cycle::keys_per_check(1) + dict.len() * cost / budget
+        };
         self.dicts.iter().map(cycles).sum::<usize>() as u64 + 1
     }
 
@@ -67,9 +65,8 @@ impl Keyspace {
     /// than 10 % of the checked keys had expired (fewer with a higher `active-expire-effort`), as Redis does. `budget`
     /// limits the number of visited buckets. Returns the unused part of `budget`.
     pub(super) fn active_expire_cycle(&mut self, mut budget: usize) -> usize {
-        let effort = usize::from(self.settings.active_expire_effort.clamp(1, 10)) - 1;
-        let wanted = KEYS_PER_CHECK + KEYS_PER_CHECK / 4 * effort;
-        let tolerated_percent = 10 - effort;
+        let effort = self.settings.active_expire_effort;
+        let wanted = expire_cycle::keys_per_check(effort);
         for _ in 0..self.dicts.len() {
             self.cron_dict = (self.cron_dict + 1) % self.dicts.len();
             let number = self.cron_dict;
@@ -81,7 +78,7 @@ impl Keyspace {
                 // After Redis 7.0, a cycle leaves a database at the end of its table.
                 let is_through = self.dicts[number].expiry_position == 0
                     && self.memory_model() > Some(Model::Redis70);
-                if looked == 0 || is_through || dead * 100 / looked <= tolerated_percent {
+                if is_through || !expire_cycle::continues(effort, looked, dead) {
                     break;
                 }
             }
