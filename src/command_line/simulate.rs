@@ -196,7 +196,9 @@ impl Arguments {
             replace_memory_like(plan, name, server)?;
         }
         // A size in a workload is the `maxmemory` of its target, so the memory per key of the target's server counts.
-        let server = server.or_else(|| is_workload.then(|| server_of(&plan.target).0));
+        let server = server.or_else(|| {
+            (is_workload && !plan.is_on_memcached()).then(|| server_of(&plan.target).0)
+        });
         let policies = self.policy.iter().map(|name| {
             Policy::named(name).map_err(|error| BadInput(format!("--policy: {error}")))
         });

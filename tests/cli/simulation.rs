@@ -284,3 +284,96 @@ fn a_setting_that_depends_on_the_speed_of_a_server_is_refused_or_named() {
     reads(&place, "simulate", "--capacity 9");
     assert!(place.recording().warnings[0].starts_with("`for`"));
 }
+
+#[test]
+fn expired_keys_take_memory_until_the_cycle_finds_them() {
+    // HSET makes the cache execute commands.
+    for operation in ["set", "hset"] {
+        let evicted = |hz: u32, pause: &str| {
+            let place = Place::with(&format!(
+                "target: {{ embedded: {{ memory-like: redis-8.8, maxmemory: 3mb, maxmemory-policy: allkeys-lru, hz: {hz} }} }}
+keys: {{ sessions: {{ count: 4000 }}, pages: {{ count: 200, values: {{ fixed: 10kb }} }} }}
+phases: [ save: {{ keys: 0..1, operations: {operation} }}, save: {{ keys: 1..4000, ttl: 10d }}, save: {{ keys: 4000..4100, ttl: 1s }},
+  pause: {pause}, save: {{ keys: 4100..4200 }} ]"
+            ));
+            place.must_end(0, "simulate workload.yaml --out out");
+            place.recording().variants[0].repetitions[0].samples[0].evicted_keys
+        };
+        assert!(evicted(10, "2s") > 1000, "{operation}");
+        assert_eq!(
+            (evicted(500, "2s"), evicted(10, "1h")),
+            (0, 0),
+            "{operation}"
+        );
+    }
+}
+
+#[test]
+fn a_ttl_counts_from_the_write_in_each_cache() {
+    let columns = "columns: { time: 1, key: 2 }, time_unit: s";
+    let place = Place::with(&format!(
+        "phases: [ replay: {{ file: t.csv, format: csv, {columns}, on_miss: set, ttl: 10s }} ]"
+    ));
+    fs::write(place.folder().join("t.csv"), "0,a\n1,b\n7,a\n8,a\n12,a\n").unwrap();
+    // The smallest cache fetches `a` again at 7 s, and the others at 12 s.
+    assert_eq!(reads(&place, "simulate", "--capacity 1,2,3,4"), [(2, 3); 4]);
+}
+
+#[test]
+fn random_eviction_empties_a_small_database() {
+    let jobs = (0..50).map(|job| format!("0 1 SET job:{job} v"));
+    let pages = (0..1100).map(|page| format!("1 0 SET page:{page} LONG"));
+    let last = (0..50).map(|job| format!("2 1 GET job:{job}"));
+    let place = with_log(REPLAY, jobs.chain(pages).chain(last));
+    assert_eq!(
+        reads(
+            &place,
+            "simulate",
+            "--capacity 1000 --policy allkeys-random"
+        ),
+        [(0, 50)]
+    );
+}
+
+#[test]
+fn a_full_cache_refuses_what_a_full_server_refuses() {
+    for (command, refused) in [
+        ("SET a LONG", 1),
+        ("SET a v NX", 1),
+        ("EXPIRE a 9", 0),
+        ("EVAL redis.call('set',KEYS[1],1) 1 a", 1),
+        ("EVAL redis.call('get',KEYS[1]) 1 a", 0),
+    ] {
+        let place = with_log(
+            REPLAY,
+            [
+                "0 0 SET a LONG",
+                "0 0 SET b LONG",
+                &format!("1 0 {command}"),
+            ],
+        );
+        reads(&place, "simulate", "--capacity 1 --policy noeviction");
+        let errors = place.recording().variants[0].repetitions[0].phases[0].errors["OOM"];
+        assert_eq!(errors, 1 + refused, "{command}");
+    }
+}
+
+#[test]
+fn replies_are_named_if_a_server_would_evict_keys_for_them() {
+    for (clients, limit, is_named) in [(50, "16mb", true), (1, "16mb", false), (50, "100mb", false)]
+    {
+        let place = Place::with(&format!(
+            "target: {{ embedded: {{ memory-like: redis-8.8, maxmemory-policy: allkeys-lru, maxmemory: {limit} }} }}
+keys: {{ count: 1000 }}\nvalues: {{ fixed: 10kb }}
+phases: [ save: {{}}, mix: {{ operations: {{ many: {{ send: 'MGET {{keys:100}}' }} }}, clients: {clients}, count: 100 }} ]"
+        ));
+        place.must_end(0, "simulate workload.yaml --out out");
+        assert_eq!(
+            place
+                .text("out/recording.json")
+                .contains("buffers for replies"),
+            is_named,
+            "{clients} {limit}"
+        );
+    }
+}

@@ -11,6 +11,14 @@ pub(crate) const PAGE_BYTES: u64 = 1 << 20;
 /// memcached needs room for two values of the largest size.
 pub(crate) const PAGES_MIN: u64 = 2;
 
+/// The size of an item's header on 64-bit machines.
+const HEADER_BYTES: u64 = 48;
+/// A zero after the key, and a line break after the value.
+const ENDS_BYTES: u64 = 1 + 2;
+const CAS_BYTES: u64 = 8;
+/// Chunks are aligned to this size.
+const ALIGNMENT: u64 = 8;
+const CLASSES_MAX: usize = 63;
 /// The directive that names the protocol of cachebench's connections. The server accepts all of them.
 pub(crate) const PROTOCOL: &str = "protocol";
 
@@ -48,6 +56,23 @@ pub(crate) fn wire_of(directives: &[Directive]) -> Wire {
 /// Whether `name` is that of an option behind `-o`.
 pub(crate) fn is_extended(name: &str) -> bool {
     name.contains('_') || name == "hashpower" || name == "modern"
+}
+
+/// What an item has besides its key and its value.
+pub(crate) fn item_overhead_bytes(has_cas: bool) -> u64 {
+    HEADER_BYTES + ENDS_BYTES + CAS_BYTES * u64::from(has_cas)
+}
+
+/// The chunk size of each slab class, from the options `slab-min-size`, `slab-growth-factor` and `slab_chunk_max`.
+pub(crate) fn chunk_sizes(least: u32, factor: f64, largest: u64) -> Vec<u64> {
+    let (mut size, mut sizes) = (HEADER_BYTES + u64::from(least), Vec::new());
+    while sizes.len() + 1 < CLASSES_MAX && (size as f64) < largest as f64 / factor.max(1.0) {
+        size = size.next_multiple_of(ALIGNMENT);
+        sizes.push(size);
+        size = (size as f64 * factor.clamp(1.0, 1e6)) as u64;
+    }
+    sizes.push(largest);
+    sizes
 }
 
 /// The number of pages that comes closest to `bytes`.

@@ -7,6 +7,7 @@ use eviction::{
 use super::executor::{Change, Holder};
 use super::late_writes::LateWrites;
 use super::lifetimes::{Cycle, Lifetimes};
+use super::memcached::{Room, Slabs};
 use super::request::{AHEAD, KEEP, Kind, NEVER, Request};
 use super::server_policy::ServerPolicy;
 use super::steps::Writes;
@@ -38,6 +39,8 @@ struct Cache {
     bytes: Vec<u32>,
     /// The hash tables, if the size of the cache is the memory of a real server.
     tables: Option<Box<Tables>>,
+    /// For memcached, they decide what fits and what is evicted, and the policy only knows which keys exist.
+    slabs: Option<Box<Slabs>>,
     /// The hits, misses, evictions and other events, and the number of keys. The memory of all keys is not counted if the size of
     /// the cache is a number of keys.
     counts: Counts,
@@ -142,6 +145,7 @@ impl SimulatedCache {
                 has_ttls: false,
                 bytes: Vec::new(),
                 tables: Tables::of(size),
+                slabs: None,
                 counts: Counts::default(),
                 accesses: None,
                 spaces: Vec::new(),
@@ -184,6 +188,15 @@ impl SimulatedCache {
     pub(super) fn with_expire_cycle(mut self, cycle: Option<Cycle>) -> Self {
         self.cache.lifetimes = Lifetimes::new(cycle);
         self
+    }
+
+    pub(super) fn with_slabs(mut self, slabs: Option<Box<Slabs>>) -> Self {
+        self.cache.slabs = slabs;
+        self
+    }
+
+    pub(super) fn slabs(&self) -> Option<&Slabs> {
+        self.cache.slabs.as_deref()
     }
 
     /// Learns the databases of new keys, before their first requests.
@@ -285,6 +298,8 @@ impl Cache {
             }
             Change::Access if policy.contains(request.key) => self.access(policy, request),
             Change::Access | Change::Name => {}
+            Change::Reply(Some(bytes)) => self.counts.replied_bytes += bytes as u64,
+            Change::Reply(None) => self.counts.replied_bytes += self.bytes_of(request.key),
             Change::Refuse(writes) => {
                 self.counts.writes += u64::from(writes == Writes::Counted);
                 self.refuse(policy, request.key);
@@ -301,7 +316,10 @@ impl Cache {
                 }
                 if policy.contains(request.key) {
                     policy.on_modify(request.key);
-                    self.resize(policy, request);
+                    match writes == Writes::OnlyTtl && self.slabs.is_some() {
+                        true => self.set_ttl(policy, request),
+                        false => self.resize(policy, request),
+                    }
                 } else {
                     self.insert(policy, request);
                 }
@@ -365,6 +383,7 @@ impl Cache {
     fn room_if_only_counting(&self) -> Option<u64> {
         let records_more = self.accesses.is_some()
             || self.evicted.is_some()
+            || self.slabs.is_some()
             || self.late_writes.is_some()
             || !self.spaces.is_empty();
         match self.size {
@@ -415,6 +434,7 @@ impl Cache {
             self.counts.missed_bytes += u64::from(request.value_bytes) * u64::from(!is_hit);
             if is_present {
                 if request.kind != Kind::Peek {
+                    self.counts.replied_bytes += self.bytes_of(key);
                     self.access(policy, request);
                 }
             } else if request.kind == Kind::ReadAndFill {
@@ -488,6 +508,9 @@ impl Cache {
     #[inline(always)]
     fn access(&mut self, policy: &mut impl SimulatedEviction, request: &Request) {
         policy.on_access(request.key);
+        if let Some(slabs) = &mut self.slabs {
+            slabs.read(request.key, self.now_ms);
+        }
         if let Some(accesses) = &mut self.accesses {
             accesses.record_access(u64::from(request.key), 0, request.kind == Kind::Write);
         }
@@ -499,6 +522,7 @@ impl Cache {
         let needed = self.size.of(request.bytes);
         policy.on_miss(request.key, needed);
         let has_room = match self.evicts_afterwards {
+            _ if self.slabs.is_some() => self.take_chunk(policy, request),
             true => !self.size.is_below(needed),
             false => self.make_room(policy, needed),
         };
@@ -516,6 +540,41 @@ impl Cache {
         self.set_ttl(policy, request);
         if self.evicts_afterwards {
             self.make_room(policy, 0);
+        }
+    }
+
+    #[inline]
+    fn bytes_of(&self, key: u32) -> u64 {
+        self.bytes
+            .get(key as usize)
+            .map_or(0, |bytes| u64::from(*bytes))
+    }
+
+    /// Gives the key of `request` a chunk of its slab class. Returns whether that is possible.
+    #[inline(never)]
+    fn take_chunk(&mut self, policy: &mut impl SimulatedEviction, request: &Request) -> bool {
+        while let Some(slabs) = &mut self.slabs {
+            match slabs.room_for(request.bytes) {
+                Room::Free => {
+                    slabs.insert(request.key, request.bytes, self.now_ms);
+                    return true;
+                }
+                Room::AfterEvicting(key) => {
+                    policy.remove(key);
+                    self.note_eviction(key);
+                }
+                Room::None => break,
+            }
+        }
+        false
+    }
+
+    #[inline]
+    fn note_eviction(&mut self, key: u32) {
+        self.counts.evicted += 1;
+        self.forget(key);
+        if let Some(keys) = &mut self.evicted {
+            keys.push(key);
         }
     }
 
@@ -541,6 +600,16 @@ impl Cache {
 
     /// Updates the TTL and the memory of an overwritten key, and evicts keys if its new value needs more room.
     fn resize(&mut self, policy: &mut impl SimulatedEviction, request: &Request) {
+        // memcached stores a new item, which nobody has read yet.
+        if self.slabs.is_some() {
+            let kept_ms = self.lifetimes.deadline_ms(request.key);
+            self.remove(policy, request.key);
+            self.insert(policy, request);
+            if request.ttl_ms == KEEP && policy.contains(request.key) {
+                self.set_deadline(request.key, kept_ms);
+            }
+            return;
+        }
         self.set_ttl(policy, request);
         if let Some(bytes) = self.bytes.get_mut(request.key as usize) {
             let before = std::mem::replace(bytes, request.bytes);
@@ -561,11 +630,7 @@ impl Cache {
                 self.may_be_over = true;
                 return false;
             };
-            self.counts.evicted += 1;
-            self.forget(evicted);
-            if let Some(keys) = &mut self.evicted {
-                keys.push(evicted);
-            }
+            self.note_eviction(evicted);
         }
         true
     }
@@ -594,8 +659,10 @@ impl Cache {
     /// Updates the number of keys and their memory after a key was removed.
     #[inline]
     fn forget(&mut self, key: u32) {
-        let bytes = self.bytes.get(key as usize).copied().unwrap_or(0);
-        self.counts.used_bytes -= u64::from(bytes);
+        if let Some(slabs) = &mut self.slabs {
+            slabs.remove(key);
+        }
+        self.counts.used_bytes -= self.bytes_of(key);
         self.counts.keys -= 1;
         self.add_to_table(key, TableOf::Keys, -1);
         if self.has_ttls {

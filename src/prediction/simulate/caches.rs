@@ -10,6 +10,7 @@ use super::executor::Holder;
 use super::key_sampling::KeySampling;
 use super::late_writes;
 use super::lru_curve::LruCurve;
+use super::memcached::Slabs;
 use super::optimal::OptimalCaches;
 use super::plan_requests::{self, PlanRequests};
 use super::request::Request;
@@ -52,7 +53,9 @@ pub(super) fn caches(
     let (mut all, mut lru, mut optimal) = (Vec::new(), Vec::new(), Vec::new());
     for (index, setting) in settings.iter().enumerate() {
         match (setting.policy, setting.size) {
-            (Policy::Eviction(SimulatedPolicy::Lru), CacheSize::Keys(keys)) => {
+            (Policy::Eviction(SimulatedPolicy::Lru), CacheSize::Keys(keys))
+                if !plan.is_on_memcached() =>
+            {
                 lru.push((index, keys))
             }
             (Policy::Eviction(policy), size) => all.push((index, policy, size)),
@@ -94,7 +97,11 @@ pub(super) fn caches(
         let own = plan.variants.get(index).zip(settings.get(index));
         let cycle =
             own.and_then(|(variant, one)| expire_cycle(plan, variant, *one, sampling.share));
-        let cache = cache.with_spaces(spaces).with_expire_cycle(cycle);
+        let slabs = own.and_then(|(variant, one)| Slabs::of(plan, variant, *one, sampling.share));
+        let cache = cache
+            .with_slabs(slabs)
+            .with_spaces(spaces)
+            .with_expire_cycle(cycle);
         let cache = if executes { cache.executing() } else { cache };
         let cache = if has_late_writes {
             cache.with_late_writes()

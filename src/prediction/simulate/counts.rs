@@ -8,6 +8,8 @@ pub(super) struct Counts {
     /// The sizes of the values that all reads have asked for, and of those that they have missed.
     pub(super) read_bytes: u64,
     pub(super) missed_bytes: u64,
+    /// About the size of all replies, if the size of the cache is in bytes.
+    pub(super) replied_bytes: u64,
     /// Number of fields and members that reads have not found in keys that exist.
     pub(super) missing_fields: u64,
     /// Number of writes, without those that follow a miss.

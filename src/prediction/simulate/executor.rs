@@ -35,6 +35,8 @@ pub(super) enum Change {
     MissingFields(u64),
     /// A command names the key, and so finds out if it has expired.
     Name,
+    /// A reply has this many bytes, or with `None` the whole value.
+    Reply(Option<usize>),
     /// A write is refused for lack of memory.
     Refuse(Writes),
     /// The key is accessed, if the cache has it.
@@ -141,6 +143,9 @@ impl Executor {
         if is_sampled && request.kind.is_read() {
             let (is_hit, requested) = (is_present, key);
             holder.apply(request, Change::Count { is_hit, requested });
+            if is_hit {
+                holder.apply(request, Change::Reply(None));
+            }
         }
         if is_sampled && !matches!(request.kind, Kind::Delete | Kind::Peek) {
             holder.apply(request, Change::Access);
@@ -219,10 +224,12 @@ impl Executor {
                 &steps.keys,
             );
         }
-        if let Some(first) = first
-            && (!is_executed || self.store.reply().starts_with(b"-OOM"))
-        {
-            holder.apply(&first, Change::Refuse(step.role.writes));
+        if let Some(first) = first {
+            let change = match is_executed && !self.store.reply().starts_with(b"-OOM") {
+                true => Change::Reply(Some(self.store.reply().len())),
+                false => Change::Refuse(step.role.writes),
+            };
+            holder.apply(&first, change);
         }
         is_executed
     }
@@ -382,7 +389,11 @@ impl Holder for Unlimited {
             self.is_present.resize(number + 1, false);
         }
         let kind = match change {
-            Change::Access | Change::Name | Change::Refuse(_) | Change::MissingFields(_) => return,
+            Change::Access
+            | Change::Name
+            | Change::Reply(_)
+            | Change::Refuse(_)
+            | Change::MissingFields(_) => return,
             Change::Count { .. } => return self.requests.push(*request),
             Change::Remove => request.kind,
             Change::Write(Writes::OnlyTtl) => Kind::SetTtl,

@@ -90,6 +90,7 @@ impl KeySampling {
             // A few popular keys decide the bytes of all reads, and a sample has too many or too few of them.
             read_bytes: 0,
             missed_bytes: 0,
+            replied_bytes: scaled(counts.replied_bytes),
             missing_fields: scaled(counts.missing_fields),
             writes: self.writes,
             rejected: scaled(counts.rejected),

@@ -75,6 +75,10 @@ impl Lifetimes {
         self.states.get(key) == State::Expired
     }
 
+    pub(super) fn deadline_ms(&self, key: u32) -> u64 {
+        self.deadlines.of(key)
+    }
+
     /// Sets when a key expires; 0 stands for never, and for a key that has left. Returns the change in the number of keys with a TTL.
     pub(super) fn set(&mut self, key: u32, deadline_ms: u64) -> i64 {
         self.deadlines.set(key, deadline_ms);

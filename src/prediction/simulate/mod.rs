@@ -22,6 +22,7 @@ mod key_table;
 mod late_writes;
 mod lifetimes;
 mod lru_curve;
+mod memcached;
 mod operations;
 mod optimal;
 pub(crate) mod own_plans;
@@ -31,6 +32,7 @@ mod read_ahead;
 mod reading;
 mod recorded_steps;
 pub(crate) mod request;
+mod segmented_lru;
 mod server_policy;
 mod setting;
 mod steps;
@@ -39,6 +41,7 @@ mod timing;
 mod to_recording;
 mod trace_keys;
 mod turns;
+mod unmodelled;
 mod value_sizes;
 pub(crate) mod variants;
 
@@ -173,6 +176,7 @@ pub(crate) fn simulate(
         to_recording::recording(plan, settings, share, &phases, &caches, look, command);
     recording.warn(processed.sizes.warning());
     recording.warn(processed.warnings);
+    recording.warn(unmodelled::warnings(plan, settings, &phases, &caches));
     for (phase, coverage) in &processed.coverage {
         recording
             .warnings
@@ -216,6 +220,7 @@ fn by_phase(turns: &[Turn], phases: usize, caches: usize) -> Vec<Vec<Counts>> {
                 sum.misses += after.misses - before.misses;
                 sum.read_bytes += after.read_bytes - before.read_bytes;
                 sum.missed_bytes += after.missed_bytes - before.missed_bytes;
+                sum.replied_bytes += after.replied_bytes - before.replied_bytes;
                 sum.missing_fields += after.missing_fields - before.missing_fields;
                 sum.writes += after.writes - before.writes;
                 sum.rejected += after.rejected - before.rejected;

@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::caches::Simulated;
 use super::generated_steps::is_executed;
+use super::memcached::is_memcached;
 use super::reading::has_inexact_phase;
 use super::timing::closed_loop_rate;
 use super::{CacheSetting, CacheSize, Counts, bytes_of};
@@ -108,6 +109,8 @@ fn configuration(plan: &Plan, settings: &[CacheSetting], share: f64) -> BTreeMap
             false => Vec::from_iter(names).join(", "),
         };
         all.insert("server".to_owned(), names);
+    } else if settings.iter().any(|one| is_memcached(plan, *one)) {
+        all.insert("server".to_owned(), "memcached".to_owned());
     }
     if share < 1.0 {
         all.insert(SAMPLE.to_owned(), format!("{}%", share * 100.0));
@@ -148,7 +151,7 @@ fn rejected(plan: &Plan, phases: &[Vec<Counts>]) -> Option<String> {
     });
     let text = "writes failed because a full cache without an eviction policy accepts none, like a server with its default \
                 settings; choose a policy, as in --policy allkeys-lru";
-    is_unnamed.then(|| text.to_owned())
+    (is_unnamed && !plan.is_on_memcached()).then(|| text.to_owned())
 }
 
 /// Returns a warning for the commands that a simulation does not execute, and for the expectations that it does not check.

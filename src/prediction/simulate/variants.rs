@@ -7,6 +7,7 @@ use eviction::{PolicyParameters, SimulatedPolicy};
 use super::accesses::count_sampled_keys;
 use super::key_sampling::KeySampling;
 use super::lifetimes::Cycle;
+use super::memcached;
 use super::operations::KeyForms;
 use super::plan_steps::PlanSteps;
 use super::reading::has_log;
@@ -80,7 +81,7 @@ fn combine(
 ) -> Result<Vec<(CacheSetting, Vec<Directive>)>, SimulateError> {
     let is_replaced = |directive: &Directive| match directive.name.as_str() {
         POLICY => !policies.is_empty(),
-        "maxmemory" => !sizes.is_empty(),
+        "maxmemory" | "memory-limit" => !sizes.is_empty(),
         _ => false,
     };
     let mut chosen = Vec::new();
@@ -157,12 +158,17 @@ fn of_variant(
     server: Option<ServerMemory>,
 ) -> Result<CacheSetting, SimulateError> {
     let directive = |name: &str| directive(plan, variant, name);
-    let limit = directive("maxmemory").map(workload::bytes).transpose();
+    let limit = directive("maxmemory").map(workload::bytes);
     let limit = limit
+        .or_else(|| directive("memory-limit").map(memcached::limit_bytes))
+        .transpose()
         .map_err(SimulateError::Directive)?
         .filter(|bytes| *bytes > 0)
         .map(|bytes| bytes.saturating_mul(plan.masters_of(Some(variant))));
-    let name = directive(POLICY).unwrap_or("noeviction");
+    let name = directive(POLICY).unwrap_or(match plan.is_on_memcached() {
+        true => LRU.name(),
+        false => "noeviction",
+    });
     Ok(CacheSetting {
         policy: Policy::named(name).map_err(SimulateError::Directive)?,
         size: size(
@@ -195,11 +201,12 @@ pub(super) fn expire_cycle(
     let is_server =
         setting.policy.is_of_redis() || server_of(plan, variant, setting.size.server()).is_some();
     // Without a limit, the memory of expired keys is missed by no other key.
-    (is_server && setting.size != CacheSize::Unlimited).then(|| Cycle {
-        period_ms: 1000 / number(directive("hz"), 10_u64).clamp(1, 500),
-        effort: number(directive("active-expire-effort"), 1),
-        per_period: share * plan.masters_of(Some(variant)) as f64,
-    })
+    (is_server && !memcached::is_memcached(plan, setting) && setting.size != CacheSize::Unlimited)
+        .then(|| Cycle {
+            period_ms: 1000 / number(directive("hz"), 10_u64).clamp(1, 500),
+            effort: number(directive("active-expire-effort"), 1),
+            per_period: share * plan.masters_of(Some(variant)) as f64,
+        })
 }
 
 fn number<T: FromStr>(value: Option<&str>, default: T) -> T {

@@ -6,6 +6,7 @@ mod agreement;
 mod client_libraries;
 mod clients;
 mod commands;
+mod engines;
 mod flood;
 mod lose_replies;
 mod server_memory;

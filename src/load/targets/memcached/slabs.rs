@@ -4,17 +4,9 @@ use crate::load::loadgen::allowance::{SlabClass, Slabs};
 use crate::load::loadgen::memcached::{SETTINGS, SLABS, STATS};
 use crate::load::targets::admin_connection::Info;
 use crate::model::plan::Plan;
-use crate::model::plan::memcached_options::PAGE_BYTES;
+use crate::model::plan::memcached_options::{PAGE_BYTES, chunk_sizes, item_overhead_bytes};
 use crate::requests::traffic::{KeyNames, ValueGenerator};
 
-/// The size of an item's header on 64-bit machines.
-const HEADER_BYTES: u64 = 48;
-/// A zero after the key, and a line break after the value.
-const ENDS_BYTES: u64 = 1 + 2;
-const CAS_BYTES: u64 = 8;
-/// Chunks are aligned to this size.
-const ALIGNMENT: u64 = 8;
-const CLASSES_MAX: usize = 63;
 /// The number of keys from which the sizes of a workload's items are estimated.
 const KEYS_SAMPLED: u64 = 1024;
 
@@ -48,16 +40,7 @@ pub(in crate::load::targets) fn free(info: &Info) -> Option<Slabs> {
     let largest = number("slab_chunk_max").map_or(PAGE_BYTES, |bytes| bytes as u64);
     let largest = largest.clamp(1, PAGE_BYTES);
     // `stats slabs` lists only the classes that have a page.
-    let (mut size, mut sizes) = (
-        HEADER_BYTES + number("chunk_size")? as u32 as u64,
-        Vec::new(),
-    );
-    while sizes.len() + 1 < CLASSES_MAX && (size as f64) < largest as f64 / factor.max(1.0) {
-        size = size.next_multiple_of(ALIGNMENT);
-        sizes.push(size);
-        size = (size as f64 * factor.clamp(1.0, 1e6)) as u64;
-    }
-    sizes.push(largest);
+    let sizes = chunk_sizes(number("chunk_size")? as u32, factor, largest);
     let class = |(number, computed): (usize, u64)| {
         let told = |name: &str| {
             info.text(&format!("{SLABS}{number}_{name}"))
@@ -72,9 +55,7 @@ pub(in crate::load::targets) fn free(info: &Info) -> Option<Slabs> {
     Some(Slabs {
         free_pages: (info.count("maxmemory") / PAGE_BYTES).saturating_sub(used_pages),
         classes: (1..).zip(sizes).map(class).collect(),
-        overhead_bytes: HEADER_BYTES
-            + ENDS_BYTES
-            + CAS_BYTES * u64::from(setting("cas_enabled") != "no"),
+        overhead_bytes: item_overhead_bytes(setting("cas_enabled") != "no"),
     })
 }
 

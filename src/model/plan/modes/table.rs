@@ -68,7 +68,7 @@ pub(super) const OWN_SERVER: Setting = row("a `target` that cachebench starts", 
     No("because several parts can only measure a server that all of them reach; add --target redis://HOST:PORT"), Yes, Yes, Yes,
 ]);
 pub(super) const MEMCACHED: Setting = row("memcached as the `target`", At::Target, [
-    Yes, Warns("has queues and slabs that a simulation lacks, so these results are not its own; to measure it, use `cachebench run`"),
+    Yes, As("the policy `lru` has its slab classes and queues; a warning names what is left out and matters"),
     Warns("uses memory in another way than Redis and Valkey, for which the nodes are chosen; to measure it, use `cachebench run`"), Yes,
     Yes, No("whose servers use a Redis client; write a Redis server as the target"), Yes,
 ]);

@@ -1,0 +1,98 @@
+//! Names what a server does and a simulated cache does not, where that can change the results of this simulation.
+
+use std::collections::BTreeSet;
+
+use super::caches::Simulated;
+use super::memcached::is_memcached;
+use super::timing::in_flight;
+use super::{CacheSetting, CacheSize, Counts, room_for_keys};
+use crate::model::plan::{Load, Plan};
+use crate::support::words;
+
+/// The loss of a smaller share of the keys changes a hit ratio by less than the error of a simulation.
+const LOST_SHARE_MAX: f64 = 0.015;
+
+/// `phases` holds for each phase the counts of all caches at its end.
+pub(super) fn warnings(
+    plan: &Plan,
+    settings: &[CacheSetting],
+    phases: &[Vec<Counts>],
+    caches: &[Simulated],
+) -> Vec<String> {
+    let mut all = Vec::from_iter(of_memcached(plan, caches));
+    if plan.is_on_memcached() && !settings.iter().all(|one| is_memcached(plan, *one)) {
+        let text = "only the policies `lru` and `noeviction` without --server have the slab classes and queues of memcached, so the other \
+                    results are not its own";
+        all.push(text.to_owned());
+    }
+    let start = vec![Counts::default(); settings.len()];
+    let befores = std::iter::once(&start).chain(phases);
+    for (phase, (before, after)) in plan.phases.iter().zip(befores.zip(phases)) {
+        let caches = plan
+            .variants
+            .iter()
+            .zip(settings)
+            .zip(before.iter().zip(after));
+        let evicting = caches.filter_map(|((variant, setting), (before, after))| {
+            let size = room_for_keys(plan, plan.masters_of(Some(variant)), *setting).size;
+            evicting_reply_bytes(phase.load()?, size, before, after)
+        });
+        all.extend(evicting.max().map(|bytes| {
+            format!(
+                "the buffers for replies are not simulated. In the phase `{}`, up to {} of replies are in flight, which a server counts \
+                 against `maxmemory` and evicts keys for; use `cachebench run`, or lower `clients` or `pipeline`",
+                phase.name,
+                words::bytes(bytes)
+            )
+        }));
+    }
+    all
+}
+
+/// Returns the size of the unsent replies that a command of `load` can meet, if a real server would lose many keys for them.
+fn evicting_reply_bytes(
+    load: &Load,
+    size: CacheSize,
+    before: &Counts,
+    after: &Counts,
+) -> Option<u64> {
+    let CacheSize::Bytes { bytes, server } = size else {
+        return None;
+    };
+    server?.model()?;
+    let reading = load
+        .operations
+        .iter()
+        .filter(|one| !one.is_write() || one.effect.may_miss());
+    let reads_per_request = match load.recorded {
+        Some(_) => 1.0,
+        None => reading
+            .map(|one| one.share * f64::from(one.keys().max(1)))
+            .sum(),
+    };
+    let reads = (after.hits + after.misses)
+        .saturating_sub(before.hits + before.misses)
+        .max(1) as f64;
+    let share_in_flight = ((in_flight(load) - 1) as f64 * reads_per_request / reads).min(1.0);
+    let replies = (after.replied_bytes - before.replied_bytes) as f64 * share_in_flight;
+    let free = match after.evicted + after.rejected > before.evicted + before.rejected {
+        true => 0,
+        false => bytes.saturating_sub(after.used_bytes + server?.table_bytes(after.keys)),
+    };
+    (replies - free as f64 > LOST_SHARE_MAX * bytes as f64).then_some(replies as u64)
+}
+
+fn of_memcached(plan: &Plan, caches: &[Simulated]) -> Option<String> {
+    let parts = caches.iter().filter_map(|cache| match cache {
+        Simulated::One(index, cache) => Some(cache.slabs()?.unmodelled(
+            plan,
+            plan.variants.get(*index)?,
+            cache.counts(),
+        )),
+        Simulated::Lru(..) | Simulated::Optimal(..) => None,
+    });
+    let parts = Vec::from_iter(parts.flatten().collect::<BTreeSet<_>>());
+    (!parts.is_empty()).then(|| {
+        format!("memcached can keep other keys, because this is not simulated: {}. To measure it, use `cachebench run`", parts.join("; "))
+    })
+}
