@@ -24,7 +24,14 @@ impl Seen {
     /// Runs `benchmark`, and leaves out the connections with which it looks after the server.
     pub(super) fn of(server: &Server, benchmark: &mut Command) -> Self {
         let own = ["info", "config", "del", "unlink", "dbsize"];
-        let (seen, output) = Self::during(server, &own, || benchmark.output().unwrap());
+        let mut run = || Self::during(server, &own, || benchmark.output().unwrap());
+        let (mut seen, mut output) = run();
+        // If its last pipeline exceeds -n, redis-benchmark takes its own end for lost connections whenever its timer is due just then.
+        for _ in 0..20 {
+            if output.stderr.starts_with(b"All clients disconnected") {
+                (seen, output) = run();
+            }
+        }
         assert!(
             output.status.success(),
             "{benchmark:?}: {}",
