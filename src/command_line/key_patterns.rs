@@ -7,11 +7,12 @@ use serde::{Deserialize, Serialize};
 
 use super::long_step::LongStep;
 use super::terminal;
-use crate::model::plan::{RecordedTrace, Speed, TraceFormat};
+use crate::model::plan::{Load, RecordedTrace, Speed, TraceFormat};
 use crate::model::recording::records::Recording;
 use crate::model::usage::Usage;
 use crate::prediction::usage::table::KeyTable;
 use crate::prediction::usage::{self, Log};
+use crate::requests::reactions::Reactions;
 use crate::requests::trace::recognize;
 use crate::requests::traces;
 use crate::stored::write::write_file;
@@ -65,19 +66,32 @@ pub(super) fn name(file: &Path) -> String {
         .to_owned()
 }
 
+fn log(file: &Path) -> RecordedTrace {
+    RecordedTrace {
+        files: vec![file.to_owned()],
+        format: TraceFormat::Monitor,
+        speed: Speed::Unpaced,
+        prefix: String::new(),
+        content: None,
+        learns: true,
+    }
+}
+
+/// The table of a whole log.
+pub(super) fn table(file: &Path) -> Result<KeyTable, BadInput> {
+    let [usage] = read([file], false)?;
+    let _step = LongStep::begin("learning the reactions", false);
+    let reactions = Reactions::learn(traces::open(&log(file)).map_err(BadInput)?, u64::MAX);
+    Ok(KeyTable::of(&usage, reactions.learned()))
+}
+
 /// Reads whole logs. A log without a command for a key is an error.
 pub(super) fn read<const N: usize>(
     files: [&Path; N],
     is_quiet: bool,
 ) -> Result<[Usage; N], BadInput> {
     let open = files.map(|file| {
-        let recorded = RecordedTrace {
-            files: vec![file.to_owned()],
-            format: TraceFormat::Monitor,
-            speed: Speed::Unpaced,
-            prefix: String::new(),
-            content: None,
-        };
+        let recorded = log(file);
         move || traces::open(&recorded)
     });
     let logs = std::array::from_fn(|index| Log {
@@ -105,26 +119,24 @@ pub(super) fn without_keys(file: &str) -> BadInput {
 
 /// Reads the logs that a run or a simulation has replayed. The results of the run do not depend on that, so a failure is only a warning.
 fn tables_of(recording: &Recording) -> Vec<KeyTable> {
-    let mut logs: Vec<(&RecordedTrace, u64)> = Vec::new();
+    let mut logs: Vec<(&RecordedTrace, &Load)> = Vec::new();
     for load in recording.plan.loads() {
-        if let Some(log) = load
-            .recorded
-            .as_deref()
-            .filter(|one| one.format == TraceFormat::Monitor)
+        if let Some(log) = load.recorded.as_deref().filter(|one| one.is_log())
             && logs.iter().all(|(known, _)| known.files != log.files)
         {
-            logs.push((
-                log,
-                load.until
-                    .count()
-                    .unwrap_or(u64::MAX)
-                    .min(COMMANDS_IN_RUN_MAX),
-            ));
+            logs.push((log, load));
         }
     }
-    let table = |(recorded, limit): (&RecordedTrace, u64)| {
+    let table = |(recorded, load): (&RecordedTrace, &Load)| {
         let (file, open) = (recorded.name(), || traces::open(recorded));
-        usage::read(&[Log { file, open: &open }], limit).map(|[usage]| KeyTable::of(&usage))
+        let limit = load
+            .until
+            .count()
+            .unwrap_or(u64::MAX)
+            .min(COMMANDS_IN_RUN_MAX);
+        let learned = traces::reactions(load)?.learned();
+        usage::read(&[Log { file, open: &open }], limit)
+            .map(|[usage]| KeyTable::of(&usage, learned))
     };
     // `cachebench merge` may run on a machine without the traces.
     logs.retain(|(log, _)| traces::open(log).is_ok());

@@ -65,8 +65,7 @@ fn report_of_trace(
     format: ReportFormat,
     names: NameArgs,
 ) -> anyhow::Result<Exit> {
-    let [usage] = key_patterns::read([file], false)?;
-    let mut table = KeyTable::of(&usage);
+    let mut table = key_patterns::table(file)?;
     names.apply(&mut table);
     let folder = super::run::folder(out, &key_patterns::name(file));
     let page = report::key_patterns::write(&table, &folder)?;

@@ -6,7 +6,6 @@ use super::terminal;
 use super::workload_source::{is_named_like_a_trace, is_workload};
 use crate::model::plan::{Plan, RecordedTrace, Speed, TimeNotation, TraceFormat};
 use crate::requests::trace::recognize;
-use crate::requests::trace::replayed::is_of_a_cache;
 use crate::requests::traces;
 use crate::requests::workload;
 use crate::support::input::BadInput;
@@ -30,14 +29,15 @@ pub(super) struct ReadingArgs {
     /// told by the heading or the first times]
     #[arg(long, value_name = "UNIT")]
     time_unit: Option<TimeNotation>,
-    /// What follows a read of a trace that misses [default: set, but nothing for a MONITOR log that is mostly scripts, transactions
-    /// and queues]
+    /// What follows a read of a trace that misses [default: learn for a log of commands, else set]
     #[arg(long, value_enum, value_name = "ACTION")]
     on_miss: Option<OnMiss>,
 }
 
 #[derive(Debug, Clone, Copy, clap::ValueEnum)]
 pub(super) enum OnMiss {
+    /// What the recorded application sends for such a key
+    Learn,
     /// The key is written, as by an application that has asked its database
     Set,
     /// Only the writes in the trace create keys
@@ -47,6 +47,7 @@ pub(super) enum OnMiss {
 impl OnMiss {
     pub(super) fn word(self) -> &'static str {
         match self {
+            Self::Learn => "learn",
             Self::Set => "set",
             Self::Nothing => "nothing",
         }
@@ -161,6 +162,7 @@ impl ReadingArgs {
             speed: Speed::Unpaced,
             prefix: String::new(),
             content: None,
+            learns: false,
         };
         warn_of_unused_columns(&recorded)?;
         let file_name = trace.file_name().unwrap_or_default().to_string_lossy();
@@ -223,14 +225,10 @@ impl ReadingArgs {
     }
 }
 
-/// A log of a cache lacks the writes of keys that the server already had, so a miss is followed by one. In a log of a job queue, a
-/// missing key is an answer, and writing it would invent jobs and locks.
 fn usual_on_miss(recorded: &RecordedTrace) -> OnMiss {
-    // An error is reported when the trace is replayed.
-    let log = (recorded.format == TraceFormat::Monitor).then(|| traces::open(recorded).ok());
-    match log.flatten().is_none_or(is_of_a_cache) {
-        true => OnMiss::Set,
-        false => OnMiss::Nothing,
+    match recorded.is_log() {
+        true => OnMiss::Learn,
+        false => OnMiss::Set,
     }
 }
 

@@ -271,6 +271,13 @@ impl Command {
         self.flags & 1 << flag as u16 != 0
     }
 
+    /// The place of the string that the command stores under its key at the place `key`, if it replaces whole values.
+    pub(crate) fn value_after(&self, key: usize) -> Option<usize> {
+        // SETEX has its TTL between the key and the value.
+        self.has(Flag::WholeValue)
+            .then(|| key + 1 + usize::from(self.in_ms.is_some()))
+    }
+
     /// How the command makes a value larger. `has_option` says whether the request has a word, in any case.
     pub(crate) fn growth(&self, has_option: impl Fn(&str) -> bool) -> Option<Growth> {
         self.growth

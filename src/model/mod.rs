@@ -4,6 +4,7 @@ pub(crate) mod command_table;
 pub(crate) mod host;
 pub(crate) mod limits;
 pub(crate) mod plan;
+pub(crate) mod reactions;
 pub(crate) mod recording;
 pub(crate) mod server_memory;
 pub(crate) mod stats;

@@ -60,7 +60,13 @@ impl TraceReplay {
     #[must_use]
     pub fn new(trace: Trace, recording: &RecordedTrace, job: &Job<'_>, has_times: bool) -> Self {
         with_jobs(std::slice::from_ref(job), |jobs| {
-            Self::of(trace, &recording.into(), &jobs[0], has_times)
+            // The trace can be read only once, so nothing is learned from it.
+            Self::of(
+                (trace, Default::default()),
+                &recording.into(),
+                &jobs[0],
+                has_times,
+            )
         })
     }
 }

@@ -11,6 +11,7 @@ use crate::model::limits;
 use crate::model::plan::{Action, Load, Plan, RecordedTrace, Speed, TraceContent};
 use crate::requests::key_uses::KeyUse;
 use crate::requests::trace;
+use crate::requests::workload::default_sizes;
 use crate::support::words;
 
 /// Maximum number of requests that are read from each trace for the check.
@@ -48,6 +49,10 @@ pub(crate) fn look(plan: &Plan) -> Result<Look, String> {
             continue;
         };
         look.remarks.extend(read(recorded, load)?);
+        let reactions = traces::reactions(load)?;
+        look.remarks.extend(reactions.warnings(load));
+        look.remarks
+            .extend(default_sizes(plan).filter(|_| reactions.lacks_sizes(load)));
         look.lacks_replies |= !open(recorded)?.is_recorded();
         let content = content(recorded);
         look.contents.push(content.map_err(|error| {

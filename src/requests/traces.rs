@@ -5,11 +5,12 @@ use std::fs::{self, File};
 use std::io::{self, Read, Seek as _, Write as _};
 use std::ops::{ControlFlow, Range};
 use std::path::{Path, PathBuf};
-use std::sync::{Mutex, PoisonError};
+use std::sync::{Arc, Mutex, PoisonError};
 use std::time::SystemTime;
 
-use crate::model::plan::{RecordedTrace, TraceFormat};
+use crate::model::plan::{Load, RecordedTrace, TraceFormat};
 use crate::requests::key_uses::key_uses;
+use crate::requests::reactions::Reactions;
 use crate::requests::trace::{LOGS_MAX, Trace, TraceError, monitor_logs};
 use crate::requests::traffic::belady::Use;
 use crate::requests::workload::examples;
@@ -23,6 +24,48 @@ type FileVersion = (PathBuf, Option<(u64, Option<SystemTime>)>);
 
 /// The logs of MONITOR in each file. Finding them reads the whole file, and a run opens its trace many times.
 static LOGS: Mutex<BTreeMap<FileVersion, Vec<Range<u64>>>> = Mutex::new(BTreeMap::new());
+
+/// A replay with a lower `limit` still learns from so many commands.
+const LEARNED_MIN: u64 = 1 << 20;
+
+/// The files of a log, their format, and the number of commands to learn from.
+type Lesson = (Vec<FileVersion>, TraceFormat, u64);
+
+/// What was learned from the last logs. Each variant and repetition replays them again.
+static LEARNED: Mutex<Vec<(Lesson, Arc<Reactions>)>> = Mutex::new(Vec::new());
+const LEARNED_MAX: usize = 8;
+
+/// Returns the reactions in the log that `load` replays; there are none if it is sent as it was recorded.
+pub(crate) fn reactions(load: &Load) -> Result<Arc<Reactions>, String> {
+    let Some(recorded) = load.recorded.as_deref().filter(|_| load.reacts()) else {
+        return Ok(Arc::default());
+    };
+    // Commands that a replay leaves out do not count towards its limit.
+    let commands = load
+        .until
+        .count()
+        .unwrap_or(u64::MAX)
+        .saturating_mul(2)
+        .max(LEARNED_MIN);
+    let lesson = (
+        recorded.files.iter().map(|file| version(file)).collect(),
+        recorded.format.clone(),
+        commands,
+    );
+    let known = || LEARNED.lock().unwrap_or_else(PoisonError::into_inner);
+    if let Some((_, learned)) = known().iter().find(|(known, _)| *known == lesson) {
+        return Ok(Arc::clone(learned));
+    }
+    let learned = Arc::new(Reactions::learn(open(recorded)?, commands));
+    known().insert(0, (lesson, Arc::clone(&learned)));
+    known().truncate(LEARNED_MAX);
+    Ok(learned)
+}
+
+fn version(path: &Path) -> FileVersion {
+    let state = fs::metadata(path).map(|file| (file.len(), file.modified().ok()));
+    (path.to_owned(), state.ok())
+}
 
 /// Opens the trace that a phase replays.
 pub(crate) fn open(recorded: &RecordedTrace) -> Result<Trace, String> {
@@ -74,8 +117,7 @@ fn parts(recorded: &RecordedTrace) -> Result<Vec<(&Path, Range<u64>)>, String> {
 }
 
 fn logs(path: &Path) -> Result<Vec<Range<u64>>, String> {
-    let state = fs::metadata(path).map(|file| (file.len(), file.modified().ok()));
-    let version = (path.to_owned(), state.ok());
+    let version = version(path);
     let known = || LOGS.lock().unwrap_or_else(PoisonError::into_inner);
     if let Some(logs) = known().get(&version) {
         return Ok(logs.clone());

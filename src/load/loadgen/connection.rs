@@ -53,6 +53,8 @@ pub(super) struct Connection {
     pub(super) open: Option<Box<OpenRequests>>,
     /// Tells the connections of a worker apart once they have sent a command of a log; 0 before.
     pub(super) number: u64,
+    /// The database that the replay of a log has selected.
+    pub(super) database: u32,
     /// The last message that was published on this connection, by its number.
     pub(super) publication: Publication,
     /// Received bytes of an incomplete reply. They are scanned again together with the next bytes.
@@ -82,6 +84,7 @@ impl Connection {
             writes: VecDeque::new(),
             open: None,
             number: 0,
+            database: 0,
             publication: Publication::default(),
             kept: Vec::new(),
             unsent: Vec::new(),

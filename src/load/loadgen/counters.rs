@@ -11,6 +11,7 @@ use super::resp::scan::Scanner;
 use super::socket_counters::SocketCounts;
 use super::timeline::{Intervals, Timeline};
 use crate::model::plan::{FanOut, KeySpace, Operation};
+use crate::model::recording::counts::Refills;
 use crate::model::recording::records::{Reads, Verified};
 use crate::requests::traffic::value_checksum::ChecksumResult;
 
@@ -95,6 +96,7 @@ pub(crate) struct Totals {
     /// Number of replies to EXEC, and of those among them that report a change of a watched key.
     pub(crate) transactions: u64,
     pub(crate) aborts: u64,
+    pub(crate) refills: Refills,
     /// The longest time between two turns of the timers of a worker.
     pub(crate) stall_ns: Option<u64>,
     /// `None` if the requests were not sent by the load generator's connections.
@@ -107,6 +109,7 @@ impl Totals {
         self.value_bytes.misses += other.value_bytes.misses;
         self.transactions += other.transactions;
         self.aborts += other.aborts;
+        self.refills = self.refills.zip(other.refills, u64::saturating_add);
         self.stall_ns = self.stall_ns.max(other.stall_ns);
         if let Some(theirs) = other.sockets {
             self.sockets.get_or_insert_default().add(theirs);

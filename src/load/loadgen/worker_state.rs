@@ -416,6 +416,9 @@ impl State {
             tally.unanswered(*sent, now_ns);
             in_flight += 1;
         }
+        if let Some(replay) = engine.schedule.replay() {
+            tally.totals.refills = replay.outcomes.refills;
+        }
         while engine.schedule.is_open_loop()
             && let Some(due_ns) = engine.schedule.take_unsent(end_ns)
         {

@@ -1,4 +1,4 @@
-//! Tells if a flood has not made the server evict.
+//! Tells if the evictions of a run say less than they seem to.
 
 use crate::model::plan::Plan;
 use crate::model::recording::records::Repetition;
@@ -19,4 +19,12 @@ pub(super) fn look_at(plan: &Plan, repetition: &Repetition) -> Option<Warning> {
         "the flood evicted nothing, because the server had room for all keys, so their survival says nothing about its eviction \
          policy. Write {cure}"
     )))
+}
+
+/// Returns a warning if the server has evicted keys from one database that stands for several of a log.
+pub(super) fn of_merged_databases(repetition: &Repetition) -> Option<String> {
+    let (first, last) = (repetition.samples.first()?, repetition.samples.last()?);
+    let text = "the databases of the log were replayed in one, which changes what is evicted: a server takes keys from each database \
+                in turn. The embedded server, a spawned one and `cachebench simulate` keep them apart";
+    (last.evicted_keys > first.evicted_keys).then(|| text.to_owned())
 }

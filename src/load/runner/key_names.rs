@@ -72,7 +72,9 @@ pub(super) fn for_each_replayed_write(plan: &Plan, tell: &mut Tell<'_>) -> bool 
         .filter_map(|load| Some((load, load.recorded.as_deref()?)));
     replays.all(|(load, recorded)| {
         let traffic = PhaseTraffic::of(plan, load, 0, 0, 1);
-        let trace = traces::open(recorded).ok();
+        let trace = traces::open(recorded)
+            .ok()
+            .zip(traces::reactions(load).ok());
         let read =
             trace.and_then(|trace| for_each_write(trace, &traffic, &mut databases, tell).ok());
         read.is_some_and(|flow| flow.is_continue())

@@ -250,6 +250,9 @@ impl Run<'_> {
         let gathered = self.gather(state);
         let run_with_sampling = watch.stop();
         state.repetition.samples = run_with_sampling.samples;
+        if state.databases.lock().is_ok_and(|all| all.are_merged()) {
+            self.warn(super::evictions::of_merged_databases(&state.repetition));
+        }
         if run_with_sampling.is_incomplete && state.may_evict {
             let label = self.label(state.variant);
             self.warn(warnings::about_keys(

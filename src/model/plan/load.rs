@@ -215,6 +215,20 @@ impl FanOut {
 }
 
 impl Load {
+    /// Whether a replay may write a key after its miss although the trace shows no such write.
+    pub(crate) fn fills(&self) -> bool {
+        self.operations
+            .first()
+            .is_some_and(|read| read.follow.is_some())
+    }
+
+    /// Whether it replays a log, and what it sends depends on what its lookups find.
+    pub(crate) fn reacts(&self) -> bool {
+        self.recorded
+            .as_ref()
+            .is_some_and(|trace| trace.is_log() && (trace.learns || self.fills()))
+    }
+
     /// A load that requests each of `keys` once in order, over one connection that waits for each reply.
     #[must_use]
     pub(crate) fn of(operations: Vec<Operation>, keys: Range<u64>) -> Self {
@@ -304,9 +318,17 @@ pub(crate) struct RecordedTrace {
     pub(crate) prefix: String,
     /// The size and hash of the trace file. They are absent in a plan that was not run.
     pub(crate) content: Option<TraceContent>,
+    /// Whether the trace itself decides what follows a miss. That is not compared, so that baselines of releases without it fit.
+    #[serde(skip)]
+    pub(crate) learns: bool,
 }
 
 impl RecordedTrace {
+    /// Whether it is replayed as whole commands.
+    pub(crate) fn is_log(&self) -> bool {
+        self.format == TraceFormat::Monitor
+    }
+
     /// The paths for a message.
     pub(crate) fn name(&self) -> String {
         let paths = self.files.iter().map(|file| file.display().to_string());

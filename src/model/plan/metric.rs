@@ -224,6 +224,10 @@ catalogue! {
         "missing_fields" as "missing fields" => MissingFields, Count, Lower, Mean, Keys, Reads;
         /// The share of the commands in a replayed log that may use keys, but were not replayed.
         "left_out" as "left out of the log" => LeftOut, Share, Lower, Mean, Keys, Requests;
+        /// The number of keys that the application of a replayed log writes after a miss or a stale hit.
+        "refills" => Refills, Count, Lower, Mean, Keys, Requests;
+        /// The share of those for whose key the log has no refill.
+        "made_up_refills" as "refills made up" => MadeUpRefills, Share, Lower, Mean, Keys, Requests;
         /// The share of the workload's keys that belong to another server after the events of the phase, such as `add`.
         "moved_keys" as "moved keys" => MovedKeys, Share, Lower, Mean, Keys, Cluster;
         /// The mean time for which a replica has lacked data of its master, in a workload with `read_from` outside a cluster.

@@ -25,6 +25,37 @@ pub(crate) struct Transactions {
     pub(crate) aborts: u64,
 }
 
+/// The writes of whole keys after misses and stale hits in the replay of a log.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub(crate) struct Refills {
+    /// Those that were sent where the log has them.
+    pub(crate) recorded: u64,
+    /// Those that the log has for the same key at another time.
+    pub(crate) moved: u64,
+    /// Those for keys of which the log has no refill.
+    pub(crate) made_up: u64,
+    /// Those of the log that were not sent, because their lookups hit.
+    pub(crate) dropped: u64,
+}
+
+impl Refills {
+    pub(crate) fn sent(self) -> u64 {
+        self.recorded
+            .saturating_add(self.moved)
+            .saturating_add(self.made_up)
+    }
+
+    /// Combines each count with that of `other`.
+    pub(crate) fn zip(self, other: Self, with: impl Fn(u64, u64) -> u64) -> Self {
+        Self {
+            recorded: with(self.recorded, other.recorded),
+            moved: with(self.moved, other.moved),
+            made_up: with(self.made_up, other.made_up),
+            dropped: with(self.dropped, other.dropped),
+        }
+    }
+}
+
 /// A count and the total that it is a part of.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Portion {
@@ -93,6 +124,12 @@ impl Merge for Transactions {
             count: self.count.saturating_add(other.count),
             aborts: self.aborts.saturating_add(other.aborts),
         }
+    }
+}
+
+impl Merge for Refills {
+    fn merged(self, other: Self) -> Self {
+        self.zip(other, u64::saturating_add)
     }
 }
 

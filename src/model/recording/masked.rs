@@ -78,7 +78,7 @@ fn message_of_phase(phase: &mut PhaseRecord) -> Option<&mut String> {
         unspecific_error,
         name: _, started_s: _, elapsed_s: _, operations: _, operations_by_kind: _, latency_by_kind: _, connect: _, tls_handshake: _,
         errors: _, due: _, in_flight: _, hits: _, misses: _, reads_by_space: _, bytes: _, value_bytes: _, transactions: _, search: _,
-        missing_fields: _, left_out: _, moved_keys: _, replica_lag: _, verified: _, fan_out: _, application: _, applied: _,
+        missing_fields: _, left_out: _, refills: _, moved_keys: _, replica_lag: _, verified: _, fan_out: _, application: _, applied: _,
         offered_rate: _, throughput: _, latency: _, service_time: _, lateness: _, queued: _, client_threads: _, client_cpu_s: _,
         client_spin_s: _, client_delayed_s: _, client_stall_ns: _, reconnects: _, cluster: _, server_cpu_s: _, drawn: _,
     } = phase;

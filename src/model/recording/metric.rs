@@ -265,6 +265,11 @@ fn of_requests(scope: Scope<'_>, measure: PhaseMeasure, repetition: &Repetition)
         PhaseMeasure::Hits => Some(hits()? as f64),
         PhaseMeasure::Misses => Some(misses()? as f64),
         PhaseMeasure::MissingFields => sum(&|phase| Some(phase.missing_fields)),
+        PhaseMeasure::Refills => sum(&|phase| Some(phase.refills?.sent())),
+        PhaseMeasure::MadeUpRefills => {
+            let all = sum(&|phase| Some(phase.refills?.sent()))?;
+            Some(sum(&|phase| Some(phase.refills?.made_up))? / all.max(1.0))
+        }
         PhaseMeasure::LeftOut => {
             let all = sum(&|phase| Some(phase.left_out?.all)).filter(|all| *all > 0.0)?;
             Some(sum(&|phase| Some(phase.left_out?.some))? / all)

@@ -7,7 +7,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::application::ApplicationRecord;
-use super::counts::{Bytes, Lag, Portion, Transactions};
+use super::counts::{Bytes, Lag, Portion, Refills, Transactions};
 use super::search::SearchRecord;
 use super::warning::Warning;
 pub(crate) use crate::model::plan::metric::FigureKind;
@@ -430,6 +430,9 @@ pub(crate) struct PhaseRecord {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(skip)]
     pub(crate) left_out: Option<Portion>,
+    /// The refills in the replay of a log; absent if it was sent as it was recorded, and for other phases.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) refills: Option<Refills>,
     /// The keys that events gave to another server; none if the phase had no such event.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(skip)]

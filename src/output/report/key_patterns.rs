@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 
 use super::document::{Block, Cell, Column, Document, Notice, Section, TableOf, Text, Tone};
 use super::document::{detail, either, html, literal, prose};
-use super::{PAGE_FILE, ReportError};
+use super::{PAGE_FILE, ReportError, reactions};
 use crate::model::stats::format;
 use crate::prediction::usage::table::{KeyTable, NamedKey, PatternRow};
 use crate::stored::write::write_file;
@@ -31,6 +31,7 @@ pub(crate) fn describe(table: &KeyTable) -> Document {
         sections: vec![
             Section::notices(table.warnings.iter().map(Notice::warning)),
             patterns(table, Section::new("Key patterns")),
+            reactions::section(&table.reactions, table.has_replies),
             keys(table),
         ],
         ..Document::default()
@@ -55,6 +56,7 @@ pub(crate) fn added_to(mut report: Document, tables: &[KeyTable]) -> Document {
         let section = Section::headed(format!("Key patterns of {name}, as recorded"));
         [
             patterns(table, section),
+            reactions::section(&table.reactions, table.has_replies),
             keys(table).detail_if(true).folded_if(true),
         ]
     };

@@ -34,6 +34,7 @@ mod parts;
 mod phase_rows;
 pub(crate) mod plan;
 mod pubsub;
+mod reactions;
 pub(crate) mod replayed_log;
 mod sampled_lru;
 pub(crate) mod simulation;

@@ -1,19 +1,22 @@
-//! Which share of a replayed log was left out, and how many fields were missing in keys that exist.
+//! Which share of a replayed log was left out, how many refills were sent, and how many fields were missing in keys that exist.
 
-use super::document::{Section, TableOf};
+use super::document::{Cell, Section, TableOf};
 use crate::model::plan::metric::PhaseMeasure;
 use crate::model::recording::metric::{Scope, phase_names};
 use crate::model::recording::records::Recording;
 use crate::model::stats::format;
 
 const CAPTION: &str = "Left out: commands that may use keys, but were not replayed; a warning names them. Missing fields: fields and \
-    members that reads did not find in a key that exists. Such a read is a hit, as it is for the server.";
+    members that reads did not find in a key that exists. Such a read is a hit, as it is for the server. Refills: keys that were \
+    written after a miss or a stale hit. Made up: those for whose key the log has no refill, so that another write was imitated.";
 
 struct Row<'a> {
     variant: &'a str,
     phase: &'a str,
     left_out: f64,
     missing_fields: u64,
+    /// The number of refills, and the share that was made up.
+    refills: Option<(f64, f64)>,
 }
 
 pub(crate) fn section(recording: &Recording) -> Section {
@@ -26,9 +29,16 @@ pub(crate) fn section(recording: &Recording) -> Section {
                 phase,
                 left_out: value(PhaseMeasure::LeftOut)?,
                 missing_fields: value(PhaseMeasure::MissingFields)?.round() as u64,
+                refills: value(PhaseMeasure::Refills).zip(value(PhaseMeasure::MadeUpRefills)),
             })
         })
     });
+    let rows: Vec<_> = rows.collect();
+    let reacts = rows.iter().any(|row| row.refills.is_some());
+    let made_up: Vec<_> = rows
+        .iter()
+        .filter_map(|row| Some((row.phase, row.refills?.1)))
+        .collect();
     let first = recording.variants.first().map(|one| one.label.as_str());
     let is_alone = recording.variants.len() == 1;
     let table = TableOf::new(rows)
@@ -36,6 +46,15 @@ pub(crate) fn section(recording: &Recording) -> Section {
         .column("phase", |row| row.phase.to_owned())
         .column("left out", |row| format::percent(row.left_out))
         .column("missing fields", |row| format::count(row.missing_fields))
+        .column_if(reacts, "refills", |row| {
+            Cell::or_missing(
+                row.refills
+                    .map(|(count, _)| format::count(count.round() as u64)),
+            )
+        })
+        .column_if(reacts, "made up", |row| {
+            Cell::or_missing(row.refills.map(|(_, share)| format::percent(share)))
+        })
         .sentences(|row| {
             let fields = match row.missing_fields {
                 count @ 1.. if is_alone => {
@@ -46,9 +65,25 @@ pub(crate) fn section(recording: &Recording) -> Section {
                 }
                 _ => String::new(),
             };
+            let shares = made_up.iter().filter(|(phase, _)| *phase == row.phase);
+            let refills =
+                shares
+                    .map(|(_, share)| *share)
+                    .reduce(f64::max)
+                    .map_or(String::new(), |most| {
+                        let bound = if is_alone || most == 0.0 {
+                            ""
+                        } else {
+                            "up to "
+                        };
+                        format!(
+                            "; {bound}{} of the refills were made up",
+                            format::percent(most)
+                        )
+                    });
             let (phase, share) = (row.phase, format::percent(row.left_out));
             (Some(row.variant) == first)
-                .then(|| format!("{phase}: {share} of the log was left out{fields}"))
+                .then(|| format!("{phase}: {share} of the log was left out{fields}{refills}"))
         });
     Section::new("Replayed log").caption(CAPTION).with(table)
 }

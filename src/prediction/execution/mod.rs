@@ -5,17 +5,15 @@
 //! that it evicts.
 
 mod deadlines;
-mod key_numbers;
-mod keys;
 mod named_keys;
 mod store;
 
+pub(crate) use crate::requests::key_numbers::KeyNumbers;
+pub(crate) use crate::requests::numbered_keys::Keys;
 pub(crate) use deadlines::Deadlines;
 pub(crate) use embedded_server::embed::socketless::{
     Arguments, DATABASES, Executable, KeyState, Words,
 };
-pub(crate) use key_numbers::KeyNumbers;
-pub(crate) use keys::Keys;
 pub(crate) use named_keys::NamedKeys;
 pub(crate) use store::Store;
 

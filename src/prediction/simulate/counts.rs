@@ -1,5 +1,7 @@
 //! The counters of a simulated cache.
 
+use crate::model::recording::counts::Refills;
+
 /// The hits, misses, evictions and other events in a simulated cache since the start of the simulation.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub(super) struct Counts {
@@ -19,4 +21,6 @@ pub(super) struct Counts {
     /// Number of keys in the cache.
     pub(super) keys: u64,
     pub(super) used_bytes: u64,
+    /// The refills in the log of the last phase alone.
+    pub(super) refills: Option<Refills>,
 }

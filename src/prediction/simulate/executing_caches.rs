@@ -147,7 +147,15 @@ fn work(
     for task in tasks {
         let mut result = Done::default();
         match task {
-            Task::EndTurn(phase) => result.counts = end_turn(caches, settings, phase),
+            Task::EndTurn(phase) => {
+                result.counts = end_turn(caches, settings, phase);
+                for (cache, executor) in caches.iter().zip(&executors) {
+                    if let Simulated::One(index, _) = cache {
+                        result.counts[*index].refills =
+                            executor.of_logs.get(phase).map(|log| log.refills);
+                    }
+                }
+            }
             Task::RunSteps => {
                 let steps = steps.read().unwrap_or_else(PoisonError::into_inner);
                 let histograms = server.map_or(0, |server| {

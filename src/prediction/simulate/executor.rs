@@ -5,6 +5,7 @@ use super::steps::{CommandStep, Reads, Role, Step, Steps, UNNAMED, Writes};
 use crate::model::plan::{Directive, FollowUpCondition};
 use crate::model::server_memory::ServerMemory;
 use crate::prediction::execution::{EventKind, KeyState, Store};
+use crate::requests::reactions::{Outcomes, Verdict};
 use crate::requests::trace::replayed::missing_fields;
 
 /// A cache that decides which keys stay.
@@ -49,6 +50,8 @@ pub(super) struct Executor {
     counts_only_contents: bool,
     /// The outcomes of the last command, after those of the commands that it follows.
     outcomes: Vec<Outcome>,
+    /// For each phase, what the lookups of its log have found.
+    pub(super) of_logs: Vec<Outcomes>,
     /// Whether a script has written a key that its call does not name. The cache does not know such keys.
     pub(super) has_unknown_keys: bool,
 }
@@ -60,12 +63,20 @@ impl Executor {
             store: Store::new(server.unwrap_or(ServerMemory::Embedded), directives),
             counts_only_contents: server.is_none(),
             outcomes: Vec::new(),
+            of_logs: Vec::new(),
             has_unknown_keys: false,
         }
     }
 
     pub(super) fn run(&mut self, holder: &mut impl Holder, steps: &Steps) {
         self.run_list(holder, &steps.list, steps);
+    }
+
+    fn of_log(&mut self, phase: usize) -> &mut Outcomes {
+        if phase >= self.of_logs.len() {
+            self.of_logs.resize_with(phase + 1, Outcomes::default);
+        }
+        &mut self.of_logs[phase]
     }
 
     fn run_list(&mut self, holder: &mut impl Holder, mut list: &[Step], steps: &Steps) {
@@ -82,6 +93,31 @@ impl Executor {
                     self.outcomes.truncate(first);
                     self.advance_to(holder, command.at_ms, steps);
                     self.command(holder, command, steps);
+                }
+                Step::Cued {
+                    phase,
+                    cue,
+                    steps: count,
+                } => {
+                    let outcomes = self.of_log(*phase);
+                    let is_sent = outcomes.verdict(cue) == Verdict::Send;
+                    outcomes.note(cue, is_sent);
+                    list = list
+                        .get(if is_sent { 0 } else { *count }..)
+                        .unwrap_or_default();
+                }
+                Step::Look {
+                    phase,
+                    look,
+                    key,
+                    no_field,
+                } => {
+                    let lacks_field = no_field
+                        .is_some_and(|no_field| missing_fields(no_field, self.store.reply()) > 0);
+                    let is_found = !lacks_field && !self.outcomes.contains(&Outcome::Missed(*key));
+                    let has_failed = self.outcomes.contains(&Outcome::Failed);
+                    self.of_log(*phase)
+                        .settle(look, (!has_failed).then_some(is_found));
                 }
                 Step::FollowUp {
                     when,

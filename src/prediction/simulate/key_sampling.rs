@@ -97,6 +97,9 @@ impl KeySampling {
             expired: scaled(counts.expired),
             keys: scaled(counts.keys),
             used_bytes: scaled(counts.used_bytes),
+            refills: counts
+                .refills
+                .map(|all| all.zip(all, |count, _| scaled(count))),
         }
     }
 

@@ -4,14 +4,12 @@
 use super::plan_requests::fills;
 use super::request::Request;
 use super::timing::in_flight;
-use crate::model::plan::{Load, Plan, TraceFormat};
+use crate::model::plan::{Load, Plan};
 
 /// Whether `plan` can have such reads.
 pub(super) fn can_occur(plan: &Plan) -> bool {
-    let has_several_keys = |load: &Load| match &load.recorded {
-        Some(recorded) => recorded.format == TraceFormat::Monitor,
-        None => load.operations.iter().any(|one| one.keys() > 1),
-    };
+    let has_several_keys =
+        |load: &Load| load.recorded.is_none() && load.operations.iter().any(|one| one.keys() > 1);
     let mut filling = plan.loads().filter(|load| fills(load));
     filling.any(|load| in_flight(load) > 1 || has_several_keys(load))
 }

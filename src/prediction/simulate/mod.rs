@@ -215,6 +215,7 @@ fn by_phase(turns: &[Turn], phases: usize, caches: usize) -> Vec<Vec<Counts>> {
                 sum.missing_fields += after.missing_fields - before.missing_fields;
                 sum.writes += after.writes - before.writes;
                 sum.rejected += after.rejected - before.rejected;
+                sum.refills = after.refills;
             }
         }
         let last = turns.iter().rfind(|turn| turn.phase <= phase);

@@ -13,7 +13,9 @@ use super::value_sizes::ValueSizes;
 use super::{SimulateError, read_ahead};
 use crate::model::plan::Plan;
 use crate::requests::phase::phase_traffic::PhaseTraffic;
+use crate::requests::reactions::Script;
 use crate::requests::trace::replayed::{Commands, Coverage};
+use crate::requests::traces;
 use crate::requests::traffic::{KeyNames, ValueGenerator};
 
 /// The steps of a plan in virtual time.
@@ -47,7 +49,6 @@ impl<'a> PlanSteps<'a> {
                 names: KeyNames::new(&plan.keys),
                 values: ValueGenerator::of(&plan.keys, &plan.values, plan.seed),
                 sizes,
-                written: Default::default(),
             },
             turns: Turns::new(plan),
             coverage: Vec::new(),
@@ -100,6 +101,12 @@ impl<'a> PlanSteps<'a> {
             Ok(Source::Recorded(Box::new(RecordedSteps {
                 trace: read_ahead::open(recorded).map_err(SimulateError::Trace)?,
                 commands: Commands::default(),
+                script: Script::new(
+                    traces::reactions(load).map_err(SimulateError::Trace)?,
+                    load,
+                    self.defaults.values.clone(),
+                ),
+                phase: index,
                 clock: ReplayClock::new(plan, load, recorded, began_ms),
                 fills: fills(load),
             })))

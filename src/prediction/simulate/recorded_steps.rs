@@ -4,23 +4,23 @@ use super::request::{KEEP, Kind, Request, ttl};
 use super::steps::{Reads, Role, Step, Steps, Writes};
 use super::timing::ReplayClock;
 use super::value_sizes::ValueSizes;
-use crate::model::plan::{Effect, FollowUpCondition};
+use crate::model::plan::Effect;
 use crate::prediction::execution::{Executable, for_each_executable};
 use crate::requests::key_uses::{KeyUse, number};
+use crate::requests::reactions::{Cue, Look, Script};
 use crate::requests::trace::replayed::{
-    self, Commands, Replayed, WrittenLengths, recorded_ttl_ms, shorten_ttls,
+    self, Commands, Replayed, is_only_length, recorded_ttl_ms, shorten_ttls,
 };
 use crate::requests::trace::{Access, Action, Key, Trace, TraceError};
 use crate::requests::traffic::belady::Use;
 use crate::requests::traffic::{KeyNames, ValueGenerator};
 
-/// Of a longer string only the length matters. A shorter one can be a number, or the token of a lock that a command compares.
-const CONTENT_BYTES_MAX: usize = 64;
-
 /// The trace of a phase.
 pub(super) struct RecordedSteps {
     pub(super) trace: Trace,
     pub(super) commands: Commands,
+    pub(super) script: Script,
+    pub(super) phase: usize,
     pub(super) clock: ReplayClock,
     /// Whether a read that misses is followed by a write.
     pub(super) fills: bool,
@@ -31,7 +31,6 @@ pub(super) struct Defaults {
     pub(super) names: KeyNames,
     pub(super) values: ValueGenerator,
     pub(super) sizes: ValueSizes,
-    pub(super) written: WrittenLengths,
 }
 
 impl RecordedSteps {
@@ -46,17 +45,25 @@ impl RecordedSteps {
             defaults,
             clock: &mut self.clock,
             fills: self.fills,
+            phase: self.phase,
         };
         while conversion.clock.progress.has_turn() && !conversion.steps.is_full() {
             let next = self.trace.next_exchange()?;
             let record = next.as_ref().map(|(request, exchange)| (request, exchange));
-            for_each_executable(&mut self.commands, record, &mut |replayed, command| {
-                conversion.command(replayed, command);
+            for_each_executable(&mut self.commands, record, &mut |replayed, _| {
+                if conversion.clock.progress.left > 0 {
+                    self.script
+                        .accept(replayed, &mut |one, cue, _| conversion.cued(one, cue));
+                }
             });
             match next.map(|(request, _)| (request.at_ns, request.action)) {
                 Some((at_ns, Action::Access(access))) => conversion.access(at_ns, access),
                 Some((_, Action::Command(_))) => {}
-                None => conversion.clock.progress.left = 0,
+                None => {
+                    self.script
+                        .finish(&mut |one, cue, _| conversion.cued(one, cue));
+                    conversion.clock.progress.left = 0;
+                }
             }
         }
         Ok(())
@@ -67,6 +74,7 @@ struct Conversion<'a> {
     steps: &'a mut Steps,
     defaults: &'a mut Defaults,
     clock: &'a mut ReplayClock,
+    phase: usize,
     fills: bool,
 }
 
@@ -83,16 +91,30 @@ struct StringRequest<'a> {
 }
 
 impl Conversion<'_> {
-    #[inline]
-    fn command(&mut self, replayed: &Replayed<'_>, command: Executable) {
-        if self.clock.next(replayed.at_ns).is_none() {
+    /// Adds a command of a log behind its condition.
+    fn cued(&mut self, replayed: &Replayed<'_>, cue: Cue) {
+        let at_ms = match cue.is_counted {
+            true => self.clock.next(replayed.at_ns),
+            false => self.clock.added(replayed.at_ns),
+        };
+        let Some(command) = at_ms.and(Executable::of(replayed.words)) else {
             return;
+        };
+        let first = self.steps.list.len();
+        self.command(replayed, command, &cue);
+        let (phase, steps) = (self.phase, self.steps.list.len() - first);
+        if cue.needs_note() && steps > 0 {
+            self.steps
+                .list
+                .insert(first, Step::Cued { phase, cue, steps });
         }
+    }
+
+    #[inline]
+    fn command(&mut self, replayed: &Replayed<'_>, command: Executable, cue: &Cue) {
         self.steps.note_command(command);
-        if self.fills {
-            self.defaults.written.note(replayed);
-        }
-        if !self.steps.sampling.is_exact() {
+        self.defaults.sizes.has_writes |= command.needs_memory() && !cue.is_added;
+        if !self.steps.sampling.is_exact() && !cue.is_added {
             let sampling = &mut self.steps.sampling;
             sampling.reads += replayed.looked_up().count() as u64;
             sampling.count(command.writes().then_some(Use::Write));
@@ -106,37 +128,40 @@ impl Conversion<'_> {
         };
         let names = replayed.words.iter().skip(1).map(Vec::as_slice);
         match command.name() {
-            "get" | "mget" if self.fills => {
+            "get" | "mget" => {
+                let mut looks = cue.looks.iter().peekable();
                 for (index, name) in names.enumerate() {
-                    self.read_and_fill(replayed, index, of_key(name, Kind::ReadAndFill));
+                    self.string(of_key(name, Kind::Read));
+                    if let Some(look) = looks.next_if(|look| look.index == index) {
+                        self.look(replayed, *look, name);
+                    }
                 }
             }
-            "get" | "mget" => names.for_each(|name| self.string(of_key(name, Kind::Read))),
             "del" | "unlink" => names.for_each(|name| self.string(of_key(name, Kind::Delete))),
             // KEYS, SCAN and the like change nothing, and count no lookup.
             _ if replayed.keys.is_empty() && !command.writes() => {}
             name => match whole_string(name, replayed.words) {
                 Some((name, value, ttl_ms)) => {
+                    let has_size = !cue.has_default_size || self.defaults.sizes.has_default;
                     let write = StringRequest {
-                        length: Some(value.len()),
+                        length: has_size.then_some(value.len()),
                         ttl_ms: Some(self.clock.shortened(ttl_ms)),
                         ..of_key(name, Kind::Write)
                     };
-                    // A HyperLogLog is a string too, and its bytes matter.
-                    if value.len() > CONTENT_BYTES_MAX && !value.starts_with(b"HYLL") {
+                    if is_only_length(value) || cue.has_default_size {
                         return self.string(write);
                     }
                     if self.fills {
                         self.request(write);
                     }
-                    self.execute(replayed, command);
+                    self.execute(replayed, command, cue);
                 }
-                None => self.execute(replayed, command),
+                None => self.execute(replayed, command, cue),
             },
         }
     }
 
-    fn execute(&mut self, replayed: &Replayed<'_>, command: Executable) {
+    fn execute(&mut self, replayed: &Replayed<'_>, command: Executable, cue: &Cue) {
         let role = Role {
             reads: Reads::Lookups,
             writes: match replayed.command.effect {
@@ -156,52 +181,28 @@ impl Conversion<'_> {
             self.steps
                 .push_command(place, command, replayed.words, role)
         };
-        if !is_added || !self.fills {
-            return;
-        }
-        let role = Role {
-            reads: Reads::None,
-            writes: Writes::AfterMiss,
-            requested: None,
-            no_field: None,
-        };
-        let ttl_ms = self.clock.shortened(self.clock.ttl_ms);
-        for (index, name) in replayed.looked_up().enumerate() {
-            let key = self.steps.keys.find(replayed.database, name);
-            let (Some(fill), Some(_)) = (replayed.fill(index), key) else {
-                continue;
-            };
-            let fill = self.defaults.written.complete(name, fill);
-            let bytes = self.defaults.values.length(number(name));
-            self.steps.follow_up(FollowUpCondition::Miss, key, |steps| {
-                fill.commands(name, (bytes, ttl_ms), stand_in, &mut |words| {
-                    if let Some(command) = Executable::of(words) {
-                        steps.push_command(place, command, words, role);
-                    }
-                });
-            });
+        for look in cue.looks.iter().filter(|_| is_added) {
+            self.look(
+                replayed,
+                *look,
+                replayed.looked_up().nth(look.index).unwrap_or_default(),
+            );
         }
     }
 
-    /// Adds a read of the key with this `index` in GET or MGET, which writes the key after a miss.
-    fn read_and_fill(&mut self, replayed: &Replayed<'_>, index: usize, read: StringRequest<'_>) {
-        let Some(fill) = replayed.fill(index) else {
-            let kind = Kind::Read;
-            return self.string(StringRequest { kind, ..read });
-        };
-        let fill = self.defaults.written.complete(read.name, fill);
-        let bytes = self.default_length(number(read.name));
-        let mut length = bytes;
-        fill.commands(read.name, (bytes.unwrap_or(0), 0), stand_in, &mut |words| {
-            let written = words.get(2).map(|value| value.len());
-            length = written.filter(|length| *length > 0).or(bytes);
-        });
-        let ttl_ms = Some(self.clock.shortened(self.clock.ttl_ms));
-        self.string(StringRequest {
-            length,
-            ttl_ms,
-            ..read
-        });
+    fn look(&mut self, replayed: &Replayed<'_>, look: Look, name: &[u8]) {
+        if let Some(key) = self.steps.simulated(replayed.database, name) {
+            let no_field = replayed
+                .lookup()
+                .and_then(|lookup| lookup.no_field)
+                .filter(|_| look.is_by_field);
+            self.steps.list.push(Step::Look {
+                phase: self.phase,
+                look,
+                key,
+                no_field,
+            });
+        }
     }
 
     /// Adds a request of a trace that has no commands.
@@ -268,10 +269,6 @@ impl Conversion<'_> {
         }
         Some(request)
     }
-}
-
-fn stand_in(length: usize) -> Vec<u8> {
-    vec![b'x'; length]
 }
 
 /// Returns the key, the value and the TTL in milliseconds of a command that sets a string without any condition. The TTL is 0 for

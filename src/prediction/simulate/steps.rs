@@ -13,6 +13,7 @@ use crate::model::command_table::NoField;
 use crate::model::plan::FollowUpCondition;
 use crate::prediction::execution::{Executable, Keys, NamedKeys, Words};
 use crate::requests::key_uses::number;
+use crate::requests::reactions::{Cue, Look};
 use crate::requests::traffic::rng::mix;
 
 /// A chunk is full with this many steps, or with this many bytes of commands.
@@ -32,6 +33,19 @@ pub(super) enum Step {
         /// The key whose miss is the condition; `None` for any key.
         key: Option<u32>,
         steps: usize,
+    },
+    /// The next `steps` steps are a command of the log of a phase, which depends on an earlier lookup.
+    Cued {
+        phase: usize,
+        cue: Cue,
+        steps: usize,
+    },
+    /// Later commands of that log depend on whether the last step has found this key.
+    Look {
+        phase: usize,
+        look: Look,
+        key: u32,
+        no_field: Option<NoField>,
     },
 }
 

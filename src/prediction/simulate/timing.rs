@@ -154,6 +154,15 @@ impl ReplayClock {
         Some(at_ms)
     }
 
+    /// The same for a request that does not count, because the trace does not have it.
+    pub(super) fn added(&mut self, at_ns: u64) -> Option<u64> {
+        let Progress { left, sent, .. } = self.progress;
+        (self.progress.left, self.progress.sent) = (1, sent.saturating_sub(1));
+        let at_ms = self.next(at_ns);
+        (self.progress.left, self.progress.sent) = (left, sent);
+        at_ms
+    }
+
     /// Returns how many more requests may be sent at the time of the last one, if they were recorded at that time.
     #[inline(always)]
     pub(super) fn left_at_once(&self) -> u64 {

@@ -215,6 +215,8 @@ fn repetition(
         let counts = counts.get(index).copied().unwrap_or_default();
         let reads = cache.map_or(&[][..], |cache| cache.reads_by_space(number));
         let mut record = phase_record(&phase.name, before, counts);
+        let reacts = cache.is_some() && phase.load().is_some_and(|load| load.reacts());
+        record.refills = reacts.then(|| counts.refills.unwrap_or_default());
         let by_space = reads_by_space(&plan.keys, reads);
         record.reads_by_space.extend(by_space);
         records.push(record);

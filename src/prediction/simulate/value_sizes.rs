@@ -19,6 +19,8 @@ pub(super) struct ValueSizes {
     pub(super) is_needed: bool,
     /// Whether requests that do not contain a size keep the size 0.
     pub(super) keeps_unknown: bool,
+    /// Whether a log writes values, whose sizes its commands tell.
+    pub(super) has_writes: bool,
     last: Vec<u32>,
     known: u64,
     known_bytes: u64,
@@ -83,6 +85,6 @@ impl ValueSizes {
 
     /// Whether the sizes of caches are in bytes, but no request so far has contained the size of its value.
     pub(super) fn are_missing(&self) -> bool {
-        self.is_needed && self.known == 0 && !self.last.is_empty()
+        self.is_needed && self.known == 0 && !self.has_writes && !self.last.is_empty()
     }
 }

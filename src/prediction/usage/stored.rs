@@ -4,7 +4,7 @@ use crate::model::command_table::{Flag, Miss};
 use crate::model::usage::Stored;
 use crate::prediction::execution::{EventKind, Executed, KeyState, Keys};
 use crate::requests::key_pattern::of_traces::Patterns;
-use crate::requests::trace::Outcome;
+
 use crate::requests::trace::replayed::Replayed;
 
 /// The time between sending a command and executing it can move a deadline by so much.
@@ -102,7 +102,7 @@ impl<'a> StoredCounter<'a> {
     ) {
         let (command, key) = (executed.command, &mut self.keys[number as usize]);
         let stored = &mut self.stored[key.pattern];
-        if !recorded_hit(command, place).unwrap_or(is_in_keyspace) {
+        if !command.recorded_hit(place).unwrap_or(is_in_keyspace) {
             stored.misses += 1;
             key.missed = (key.missed.0 + 1, key.missed.1 | connection_bit(command));
             return;
@@ -239,24 +239,4 @@ fn stores_value(replayed: &Replayed<'_>) -> bool {
         .is_none_or(|value| value.len() <= TOKEN_BYTES_MAX);
     command.has(Flag::WholeValue) && !(is_conditional && is_token)
         || matches!(command.name, "hset" | "hmset")
-}
-
-/// Whether the recorded reply shows that the key at `place` among those that `replayed` looks up was there. The result is none if it
-/// does not show that. A server may have had the key before the trace began, or may have evicted it.
-fn recorded_hit(replayed: &Replayed<'_>, place: usize) -> Option<bool> {
-    let (reply, sizes) = (replayed.exchange.reply?, replayed.exchange.sizes);
-    let has_value = reply.outcome == Outcome::Value;
-    match replayed.lookup()?.miss {
-        Miss::Nil | Miss::Empty => Some(has_value),
-        Miss::EachNil => Some(sizes.get(place)?.is_some()),
-        Miss::Count => match u64::try_from(reply.number?).ok()? {
-            0 => Some(false),
-            found => (found == replayed.keys.len() as u64).then_some(true),
-        },
-        Miss::Marker if replayed.command.name != "type" => Some(reply.number? != -2),
-        Miss::MaybeEmpty => {
-            (has_value && (sizes.is_empty() || sizes.iter().any(Option::is_some))).then_some(true)
-        }
-        _ => None,
-    }
 }

@@ -5,6 +5,7 @@ use std::cmp::Reverse;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
+use crate::model::reactions::Learned;
 use crate::model::usage::{NO_KEY, PatternUsage, Usage};
 
 /// The version of the data model.
@@ -29,6 +30,9 @@ pub(crate) struct KeyTable {
     pub(crate) round_trips: Option<u64>,
     /// The patterns, those with the most requests first.
     pub(crate) patterns: Vec<PatternRow>,
+    /// What the application sends after its lookups; absent if a replay has sent the log as it was recorded.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub(crate) reactions: Vec<Learned>,
     /// What is missing in the trace, or could not be executed.
     pub(crate) warnings: Vec<String>,
 }
@@ -78,7 +82,7 @@ pub(crate) struct NamedKey {
 }
 
 impl KeyTable {
-    pub(crate) fn of(usage: &Usage) -> Self {
+    pub(crate) fn of(usage: &Usage, reactions: Vec<Learned>) -> Self {
         let used = usage
             .patterns
             .iter()
@@ -93,6 +97,7 @@ impl KeyTable {
             commands: usage.commands,
             round_trips: usage.is_recorded.then_some(usage.round_trips),
             patterns,
+            reactions,
             warnings: usage.gaps.iter().chain(&usage.left_out).cloned().collect(),
         }
     }

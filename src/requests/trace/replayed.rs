@@ -1,25 +1,23 @@
 //! Decides what is done with each command of a log, so that a run, a simulation, a plan and a gate read a log alike.
 //!
 //! [`Commands`] gets the records of a log, and passes on the commands that a server has executed on its keys, in the order in which it
-//! has executed them and in a form that never blocks. [`Coverage`] counts the rest. [`Fill`] is the write that follows a miss.
+//! has executed them and in a form that never blocks. [`Coverage`] counts the rest.
 
 mod blocking;
 mod coverage;
 mod fill;
-mod purpose;
 mod transactions;
 mod ttl;
 
 use std::ops::ControlFlow;
 
 pub(crate) use coverage::{Coverage, Reason};
-pub(crate) use fill::{COUNTER_DIGITS, Fill, WrittenLengths};
-pub(crate) use purpose::is_of_a_cache;
+pub(crate) use fill::COUNTER_DIGITS;
 pub(crate) use ttl::{recorded_ttl_ms, shorten_ttls};
 
 use super::exchange::Exchange;
-use super::{Action, Reply, Request, Trace, TraceError};
-use crate::model::command_table::{Command, Flag, Lookup, NoField};
+use super::{Action, Outcome, Reply, Request, Trace, TraceError};
+use crate::model::command_table::{Command, Flag, Lookup, Miss, NoField};
 use blocking::WaitingPops;
 use transactions::Transactions;
 
@@ -71,6 +69,8 @@ impl Treatment {
 /// A command to execute. It never blocks, and needs no state of a connection apart from the database.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct Replayed<'a> {
+    /// How many commands of the log were passed on before it.
+    pub(crate) number: u64,
     /// Nanoseconds since the first record of the log. The time never goes back.
     pub(crate) at_ns: u64,
     pub(crate) database: u32,
@@ -100,6 +100,39 @@ impl<'a> Replayed<'a> {
         let keys = self.lookup().map_or(&[][..], |lookup| lookup.among(keys));
         keys.iter()
             .filter_map(move |place| Some(words.get(*place)?.as_slice()))
+    }
+
+    /// Whether the recorded reply shows that the key at `place` among [those](Self::looked_up) was there. The result is none if it does
+    /// not show that. A server may have had the key before the trace began, or may have evicted it.
+    pub(crate) fn recorded_hit(&self, place: usize) -> Option<bool> {
+        let (reply, sizes) = (self.exchange.reply?, self.exchange.sizes);
+        let has_value = reply.outcome == Outcome::Value;
+        match self.lookup()?.miss {
+            Miss::Nil | Miss::Empty => Some(has_value),
+            Miss::EachNil => Some(sizes.get(place)?.is_some()),
+            Miss::Count => match u64::try_from(reply.number?).ok()? {
+                0 => Some(false),
+                found => (found == self.keys.len() as u64).then_some(true),
+            },
+            Miss::Marker if self.command.name != "type" => Some(reply.number? != -2),
+            Miss::MaybeEmpty if sizes.is_empty() => has_value.then_some(true),
+            Miss::MaybeEmpty | Miss::MaybeAllEmpty => {
+                sizes.iter().any(Option::is_some).then_some(true)
+            }
+            _ => None,
+        }
+    }
+
+    /// The length of the string that the recorded reply has for that key.
+    pub(crate) fn found_length(&self, place: usize) -> Option<u32> {
+        let length = (*self.exchange.sizes.get(place)?)?;
+        matches!(self.lookup()?.miss, Miss::Nil | Miss::EachNil)
+            .then_some(length.min(super::SIZE_MAX))
+    }
+
+    /// The string that the command stores under the key that is its word at `place`.
+    pub(crate) fn whole_value(&self, place: usize) -> Option<&'a [u8]> {
+        Some(self.words.get(self.command.value_after(place)?)?)
     }
 
     /// How many of the fields or members that the command names are missing, according to its `reply` in RESP2. They count only if
@@ -140,6 +173,12 @@ fn was_rejected(reply: Reply) -> bool {
     !of_execution.contains(&reply.error.as_str())
 }
 
+/// Whether only the length of a string matters. A short one can be a number, or the token of a lock that a command compares, and a
+/// HyperLogLog is a string too.
+pub(crate) fn is_only_length(value: &[u8]) -> bool {
+    value.len() > 64 && !value.starts_with(b"HYLL")
+}
+
 /// Parses an argument that is a number.
 pub(crate) fn number<T: std::str::FromStr>(word: &[u8]) -> Option<T> {
     std::str::from_utf8(word).ok()?.trim_end().parse().ok()
@@ -160,6 +199,7 @@ pub(crate) struct Commands {
     waiting: WaitingPops,
     coverage: Coverage,
     keys: Vec<usize>,
+    passed: u64,
     now_ns: u64,
 }
 
@@ -278,6 +318,7 @@ impl Commands {
             return self.coverage.leave_out(name, Reason::Invalid);
         }
         let replayed = Replayed {
+            number: self.passed,
             at_ns: self.now_ns,
             database,
             words,
@@ -285,6 +326,7 @@ impl Commands {
             keys: &self.keys,
             exchange: *exchange,
         };
+        self.passed += 1;
         self.waiting.see(&replayed);
         execute(&replayed);
     }

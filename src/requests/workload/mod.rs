@@ -51,7 +51,7 @@ pub(crate) use overrides::EVERY_PHASE;
 pub use overrides::Overrides;
 pub use problem::{Problem, Problems, Source, Span};
 pub use quantity::{bytes, capacity, duration, rate, share};
-pub(crate) use warnings::warnings;
+pub(crate) use warnings::{default_sizes, warnings};
 pub(crate) use warnings::{directive, has_times};
 
 pub(crate) use directives::{POLICIES, POLICY};

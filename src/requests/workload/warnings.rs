@@ -147,19 +147,26 @@ fn nothing_is_evicted(plan: &Plan) -> Option<String> {
 
 /// How many keys fit depends on the sizes of their values, which some traces do not contain for values that are only read.
 fn sizes_are_unknown(plan: &Plan) -> Option<String> {
-    let is_default = matches!(&plan.values, Values::Sized(values) if values.sizes == SizeDistribution::Fixed(DEFAULT_BYTES));
     let lacks_sizes = |load: &Load| {
-        let format = load.recorded.as_ref().map(|recorded| &recorded.format);
-        let writes_misses = load.operations.iter().any(|one| one.follow.is_some());
-        matches!(format, Some(TraceFormat::Monitor | TraceFormat::Ids)) && writes_misses
+        load.fills()
+            && load
+                .recorded
+                .as_ref()
+                .is_some_and(|trace| trace.format == TraceFormat::Ids)
     };
+    default_sizes(plan).filter(|_| plan.loads().any(lacks_sizes))
+}
+
+/// The warning for a trace that lacks sizes, if they matter and the workload gives none.
+pub(crate) fn default_sizes(plan: &Plan) -> Option<String> {
+    let is_default = matches!(&plan.values, Values::Sized(values) if values.sizes == SizeDistribution::Fixed(DEFAULT_BYTES));
     let in_bytes = !matches!(plan.capacity, Capacity::Keys(_));
     let is_limited = plan
         .variants
         .iter()
         .any(|variant| is_limited(plan, variant));
     let is_default = is_default && !plan.has_traces_with_replies;
-    (is_default && in_bytes && is_limited && plan.loads().any(lacks_sizes)).then(|| {
+    (is_default && in_bytes && is_limited).then(|| {
         format!(
             "the trace does not contain the sizes of values that are only read, so they get {DEFAULT_BYTES} bytes each, and the hit \
              ratio may be wrong; write their usual size, as in values: {{ fixed: 10kb }}, or without a workload --values 10kb"

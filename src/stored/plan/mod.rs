@@ -28,6 +28,25 @@ struct Later {
     /// The traces whose paths or columns the fields of their phases do not tell beyond doubt.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     traces: Vec<ExactTrace>,
+    /// The indices of the phases that learn from their trace what follows a miss.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    learning_phases: Vec<usize>,
+}
+
+impl Later {
+    fn of(phases: &[Phase]) -> Self {
+        let all = || phases.iter().enumerate();
+        Self {
+            traces: all()
+                .filter_map(|(index, phase)| ExactTrace::if_needed(index, phase))
+                .collect(),
+            learning_phases: all()
+                .filter_map(|(index, phase)| {
+                    phase.load()?.recorded.as_ref()?.learns.then_some(index)
+                })
+                .collect(),
+        }
+    }
 }
 
 /// The names in a trace's settings, as they are.
@@ -122,11 +141,7 @@ fn stored_single(plan: &Plan) -> frozen::Plan {
         existing_keys, value_options, has_traces_with_replies, key_statistics, survival_csv, answer, ignored_settings, warnings,
         unknown_settings, found_keys: _, compared: _,
     } = plan.clone();
-    let later = Later {
-        traces: (phases.iter().enumerate())
-            .filter_map(|(index, phase)| ExactTrace::if_needed(index, phase))
-            .collect(),
-    };
+    let later = Later::of(&phases);
     let of_phases = notes::OfPhases::of(&phases);
     let rate = |source| (rate_source == source).then(|| notes::NOMINAL_RATE.to_owned());
     let is_hashed = value_options.files.iter().any(|file| file.xxh128.is_some());
@@ -190,7 +205,10 @@ fn single(stored: frozen::Plan) -> Plan {
         name, question, seed, target, nominal_rate, timeouts, threads, client, application, directives, capacity, capacity_tolerance,
         keys, values, settle, phases, events, read_back, survival, variants, repeat, expect, mut notes,
     } = stored;
-    let Later { traces } = Later::take(&mut notes);
+    let Later {
+        traces,
+        learning_phases,
+    } = Later::take(&mut notes);
     let events = events
         .into_iter()
         .map(|frozen::Event { phase, at, deed }| Event {
@@ -214,6 +232,11 @@ fn single(stored: frozen::Plan) -> Plan {
     };
     for trace in traces {
         trace.restore(&mut plan.phases);
+    }
+    for (index, phase) in plan.phases.iter_mut().enumerate() {
+        if let Some(trace) = phase.load_mut().and_then(|load| load.recorded.as_mut()) {
+            trace.learns = learning_phases.contains(&index);
+        }
     }
     notes::read(&notes, &mut plan);
     plan.expect = expect.iter().map(|one| one.in_plan(&plan)).collect();

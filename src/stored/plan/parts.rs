@@ -176,6 +176,7 @@ impl From<&RecordedTrace> for frozen::RecordedTrace {
             speed,
             prefix,
             content,
+            learns: _,
         } = trace.clone();
         Self {
             file: joined(&files),
@@ -203,6 +204,7 @@ impl From<&frozen::RecordedTrace> for RecordedTrace {
             _ => vec![file],
         };
         Self {
+            learns: false,
             files,
             format: (&format).into(),
             speed,

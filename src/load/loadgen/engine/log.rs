@@ -9,10 +9,11 @@ use std::ops::Range;
 use super::{Engine, RECORDED_KEY};
 use crate::load::loadgen::connection::{Connection, Sent, UNCOUNTED};
 use crate::load::loadgen::lookups::{Answer, Found};
-use crate::load::loadgen::replay::{Holder, Logged, LookedUp, Order, Turn, WRITE};
+use crate::load::loadgen::replay::{Holder, Logged, LookedUp, Order, Turn};
 use crate::load::loadgen::resp::scan::{Reply, Scanner};
 use crate::model::command_table::Miss;
 use crate::requests::phase::encode::append_command;
+use crate::requests::reactions::Verdict;
 
 /// In an open loop, so many commands can be in flight on a connection beyond its pipeline, if each depends on an earlier one. The
 /// commands of a script or a pipeline would otherwise take one round trip each, and fall behind their recorded times.
@@ -24,6 +25,8 @@ pub(in crate::load::loadgen) struct LogInFlight {
     order: Order,
     /// The commands by their number.
     active: HashMap<u64, Active>,
+    /// The added commands that are due, by the lookup for whose reply they wait. Each has its operation and its bytes.
+    parked: HashMap<u64, Vec<(Logged, u16, Vec<u8>)>>,
     commands: u64,
     connections: u64,
     /// The recorded time of the last command in milliseconds.
@@ -38,8 +41,6 @@ pub(in crate::load::loadgen) struct LogInFlight {
 struct Active {
     logged: Logged,
     holder: Holder,
-    /// The TTL of the keys that are written after a miss; 0 for none.
-    ttl_ms: u64,
     /// Number of commands for it that have no reply yet.
     open: usize,
     /// How its lookups are counted, from its reply until they are counted.
@@ -68,10 +69,9 @@ enum Role {
         key: usize,
         is_exists: bool,
     },
-    /// It writes a key after a miss.
-    Fill,
-    /// It is a further command of a write after a miss, or of the deletions that stand for FLUSHDB.
+    /// It is a parked reaction, or one of the deletions that stand for FLUSHDB.
     Extra,
+    Select,
 }
 
 impl Engine {
@@ -88,11 +88,21 @@ impl Engine {
             connection.number = self.log.connections;
         }
         let may_queue = self.schedule.is_open_loop();
-        for count in 0.. {
+        let mut count = 0;
+        loop {
             let next = self.schedule.replay().and_then(|one| one.next_logged());
-            let Some((at_ns, logged)) = next else {
+            let Some((at_ns, logged, verdict)) = next else {
                 return self.note_room();
             };
+            if verdict == Verdict::Wait {
+                // Each hit has a refill for the case of a miss. If later commands waited for it, only one lookup would be in flight.
+                let has_to_wait = !logged.cue.is_added || logged.lookup.is_some() || count >= limit;
+                if has_to_wait || self.park(now_ns).is_none() {
+                    self.log.is_waiting = true;
+                    return;
+                }
+                continue;
+            }
             let at_ms = at_ns / 1_000_000;
             // A command that moves a virtual clock must not let keys expire under earlier commands.
             let moves_clock = self.time.is_some() && at_ms > self.log.latest_ms;
@@ -116,7 +126,18 @@ impl Engine {
             }
             self.log.latest_ms = at_ms;
             self.issue_logged(connection, holder, (due_ns, now_ns), out);
+            count += 1;
         }
+    }
+
+    /// Sets the next command aside until its lookup is answered, if it is due.
+    fn park(&mut self, now_ns: u64) -> Option<()> {
+        let replay = self.schedule.replay()?;
+        replay.due_ns(now_ns).filter(|due_ns| *due_ns <= now_ns)?;
+        let (request, logged, bytes) = replay.take_logged()?;
+        let parked = self.log.parked.entry(logged.cue.lookup()?).or_default();
+        parked.push((logged, request.operation, bytes.to_vec()));
+        Some(())
     }
 
     fn issue_logged(
@@ -126,9 +147,10 @@ impl Engine {
         (due_ns, now_ns): (u64, u64),
         out: &mut Vec<u8>,
     ) {
-        let Some((request, logged, bytes)) =
-            self.schedule.replay().and_then(|one| one.take_logged())
-        else {
+        let Some(replay) = self.schedule.replay() else {
+            return;
+        };
+        let Some((request, logged, bytes)) = replay.take_logged() else {
             return;
         };
         self.log.commands += 1;
@@ -139,6 +161,7 @@ impl Engine {
             now_ns,
             sent: 0,
         };
+        sender.select(logged.database, out);
         if logged.probes_first {
             for (index, key) in logged.looked_up.iter().enumerate() {
                 sender.probe(index, &key.name, self.log.probes_with_exists, out);
@@ -148,10 +171,15 @@ impl Engine {
         (0..logged.leading).for_each(|_| sender.note(Role::Extra, UNCOUNTED, now_ns));
         sender.note(Role::Recorded, request.operation, due_ns);
         self.in_flight += sender.sent as u64;
+        replay.outcomes.note(&logged.cue, true);
+        logged
+            .cue
+            .looks
+            .iter()
+            .for_each(|look| replay.outcomes.expect(look));
         let active = Active {
             logged,
             holder,
-            ttl_ms: request.ttl_ms,
             open: sender.sent,
             counted: None,
         };
@@ -174,9 +202,11 @@ impl Engine {
         if sent.operation != UNCOUNTED {
             self.tally.answered(sent.operation);
             (self.tally).record_latency(sent.operation, sent.due_ns, sent.sent_ns, now_ns);
-            if reply == Reply::Error && !active.logged.may_fail {
-                self.tally.refused(&connection.scanner);
-            }
+        }
+        let must_succeed =
+            sent.operation != UNCOUNTED && !active.logged.may_fail || matches!(role, Role::Select);
+        if reply == Reply::Error && must_succeed {
+            self.tally.refused(&connection.scanner);
         }
         let scanner = &connection.scanner;
         let unknown = self.learn_from(
@@ -199,14 +229,14 @@ impl Engine {
             .zip(active.logged.looked_up.iter().skip(unknown.start))
         {
             if key.is_found.is_none() {
+                sender.select(active.logged.database, out);
                 sender.probe(index, &key.name, self.log.probes_with_exists, out);
             }
         }
         active.open -= 1;
-        if active.open + sender.sent == 0
-            && let Some(counted) = active.counted.take()
-        {
-            self.count_lookups_of(&active, counted, &mut sender, out);
+        if active.open + sender.sent == 0 {
+            self.count_lookups_of(&active);
+            self.react(&mut active, &mut sender, out);
         }
         active.open += sender.sent;
         self.in_flight += sender.sent as u64;
@@ -233,7 +263,7 @@ impl Engine {
                     key.is_found = Some(answer.reply == Reply::Value);
                 }
             }
-            Role::Fill | Role::Extra => {}
+            Role::Extra | Role::Select => {}
         }
         0..0
     }
@@ -255,9 +285,10 @@ impl Engine {
         let (all, nils, _) = answer.scanner.tally();
         // Beyond these elements, the scanner knows only how many are nil.
         let known = answer.scanner.elements();
-        let needs_places = |key: &LookedUp| key.fill.is_some() || key.may_be_collection;
+        let has_reactions = !logged.cue.looks.is_empty();
+        let needs_places = |key: &LookedUp| has_reactions || key.may_be_collection;
         let hits = match found {
-            Found::Count(hits) => Some(hits),
+            Found::Count(hits) if !has_reactions => Some(hits),
             Found::NotNil if !keys.iter().any(needs_places) => Some(all - nils),
             _ => None,
         };
@@ -266,10 +297,12 @@ impl Engine {
                 .reads(hits, (keys.len() as u64).saturating_sub(hits));
             return None;
         }
+        let count = keys.len() as u64;
         for (place, key) in (0..).zip(keys) {
             key.is_found = key.is_found.or(match found {
                 Found::All => Some(true),
-                Found::None => Some(false),
+                Found::Count(hits) if hits == count => Some(true),
+                Found::None | Found::Count(0) => Some(false),
                 Found::NotNil if place >= known => (nils == 0).then_some(true),
                 Found::NotNil if !answer.scanner.is_nil(place) => Some(true),
                 Found::NotNil => (!key.may_be_collection).then_some(false),
@@ -279,14 +312,11 @@ impl Engine {
         Some(Counted::All(answer.missing_fields(lookup)))
     }
 
-    /// Counts the hits and misses of a command, and writes the missing keys if the phase does that.
-    fn count_lookups_of(
-        &mut self,
-        active: &Active,
-        counted: Counted,
-        sender: &mut Sender<'_>,
-        out: &mut Vec<u8>,
-    ) {
+    /// Counts the hits and misses of a command.
+    fn count_lookups_of(&mut self, active: &Active) {
+        let Some(counted) = active.counted else {
+            return;
+        };
         let times = active.logged.lookup.map_or(1, |lookup| lookup.times());
         for key in &active.logged.looked_up {
             let is_hit = key.is_found == Some(true);
@@ -302,22 +332,35 @@ impl Engine {
                     self.tally.reads(times, 0);
                     self.tally.fields.missing += missing_fields;
                 }
-                Counted::All(_) => {
-                    self.tally.reads(0, times);
-                    let (Some(fill), Some(replay), false) =
-                        (&key.fill, self.schedule.replay(), self.closing)
-                    else {
-                        continue;
-                    };
-                    self.follow_ups += 1;
-                    self.tally.sent(sender.now_ns, None, sender.now_ns);
-                    let mut parts = [(Role::Fill, WRITE)].into_iter();
-                    replay.fill(fill, (&key.name, key.number), active.ttl_ms, &mut |words| {
-                        append_command(words, out);
-                        let (role, operation) = parts.next().unwrap_or((Role::Extra, UNCOUNTED));
-                        sender.note(role, operation, sender.now_ns);
-                    });
+                Counted::All(_) => self.tally.reads(0, times),
+            }
+        }
+    }
+
+    /// Notes what the lookups of a command have found, and sends the reactions that have waited for that.
+    fn react(&mut self, active: &mut Active, sender: &mut Sender<'_>, out: &mut Vec<u8>) {
+        let (counted, Some(replay)) = (active.counted.take(), self.schedule.replay()) else {
+            return;
+        };
+        for look in std::mem::take(&mut active.logged.cue.looks) {
+            let is_found = match (counted, active.logged.looked_up.get(look.index)) {
+                (Some(Counted::All(1..)), _) if look.is_by_field => Some(false),
+                (Some(Counted::All(_)), Some(key)) => Some(key.is_found == Some(true)),
+                _ => None,
+            };
+            replay.outcomes.settle(&look, is_found);
+            for (logged, operation, bytes) in
+                self.log.parked.remove(&look.number).into_iter().flatten()
+            {
+                if self.closing || replay.outcomes.verdict(&logged.cue) != Verdict::Send {
+                    continue;
                 }
+                replay.outcomes.note(&logged.cue, true);
+                self.follow_ups += 1;
+                self.tally.sent(sender.now_ns, None, sender.now_ns);
+                sender.select(logged.database, out);
+                out.extend_from_slice(&bytes);
+                sender.note(Role::Extra, operation, sender.now_ns);
             }
         }
     }
@@ -331,7 +374,13 @@ impl Engine {
     /// Lets later commands pass those on a connection that was lost.
     pub(super) fn release_lost(&mut self, connection: &Connection) {
         for Purpose(number, _) in &connection.purposes {
-            if let Some(active) = self.log.active.remove(number) {
+            if let (Some(active), Some(replay)) =
+                (self.log.active.remove(number), self.schedule.replay())
+            {
+                for look in &active.logged.cue.looks {
+                    replay.outcomes.settle(look, None);
+                    self.log.parked.remove(&look.number);
+                }
                 self.release(&active);
             }
         }
@@ -379,6 +428,13 @@ impl Sender<'_> {
             operation,
         });
         self.sent += 1;
+    }
+
+    fn select(&mut self, database: u32, out: &mut Vec<u8>) {
+        if std::mem::replace(&mut self.connection.database, database) != database {
+            append_command(&[b"SELECT", database.to_string().as_bytes()], out);
+            self.note(Role::Select, UNCOUNTED, self.now_ns);
+        }
     }
 
     /// Neither command counts as an access to the key, and MEMORY USAGE also leaves `keyspace_hits` as it is.

@@ -67,6 +67,8 @@ pub(super) struct Chunk {
     bytes: Vec<u8>,
     /// For each request what else is known about it, if the trace is a log of commands.
     pub(super) logged: Vec<Logged>,
+    /// The positions of the commands that the log does not have there. Most of them are never sent.
+    pub(super) added: Vec<usize>,
     /// Why no more requests are read from the trace, if this is the last chunk.
     pub(super) end: Option<End>,
 }
@@ -76,6 +78,7 @@ impl Chunk {
         self.requests.clear();
         self.bytes.clear();
         self.logged.clear();
+        self.added.clear();
         self.end = None;
     }
 

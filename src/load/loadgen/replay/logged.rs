@@ -1,4 +1,4 @@
-//! Prepares the commands of a log for a server, on which the replay has one database and may have to share it.
+//! Prepares the commands of a log for a server, on which the replay may have only one database, and may have to share it.
 
 use std::collections::HashMap;
 
@@ -7,10 +7,11 @@ use crate::model::command_table::{Flag, Lookup, Miss};
 use crate::model::plan::{Effect, MemcachedRequest};
 use crate::requests::key_uses::number;
 use crate::requests::phase::encode::append_command;
-use crate::requests::trace::replayed::{
-    self, Fill, Reason, Replayed, WrittenLengths, shorten_ttls,
-};
+use crate::requests::reactions::Cue;
+use crate::requests::trace::replayed::{self, Reason, Replayed, shorten_ttls};
 
+/// The number of databases that a server has by default.
+const DATABASES: u32 = 16;
 /// Maximum number of names of keys that are kept. They take about 1 GB.
 const NAMES_MAX: usize = 1 << 24;
 /// Number of keys in each DEL that stands for FLUSHDB. A longer command would stall the other clients of the server.
@@ -19,6 +20,9 @@ const DELETED_AT_ONCE: usize = 512;
 /// What a worker must know about a command of a log besides its bytes.
 #[derive(Debug, Default)]
 pub(in crate::load::loadgen) struct Logged {
+    pub(in crate::load::loadgen) cue: Cue,
+    /// The database of the server in which it is executed.
+    pub(in crate::load::loadgen) database: u32,
     pub(in crate::load::loadgen) locks: Vec<Lock>,
     /// Whether it must be executed after all earlier commands, and before all later ones.
     pub(in crate::load::loadgen) is_barrier: bool,
@@ -39,9 +43,6 @@ pub(in crate::load::loadgen) struct Logged {
 pub(in crate::load::loadgen) struct LookedUp {
     /// Its name on the server.
     pub(in crate::load::loadgen) name: Vec<u8>,
-    /// The number from which its value is generated.
-    pub(in crate::load::loadgen) number: u64,
-    pub(in crate::load::loadgen) fill: Option<Fill>,
     /// Whether it can exist without being a string, so that a nil from MGET proves nothing.
     pub(in crate::load::loadgen) may_be_collection: bool,
     /// Whether it exists, as soon as a reply has shown that.
@@ -52,12 +53,13 @@ impl Logged {
     /// Whether the reply can be followed by probes or writes of its keys.
     pub(in crate::load::loadgen) fn may_follow(&self) -> bool {
         let mut keys = self.looked_up.iter();
-        keys.any(|key| key.fill.is_some() || key.may_be_collection)
+        self.cue.looks.iter().any(|look| look.adds)
+            || keys.any(|key| key.may_be_collection)
             || self.lookup.is_some_and(Lookup::may_be_unclear)
     }
 }
 
-/// The databases of a log on one server. They are all replayed in one, so a database becomes a part of the names of its keys.
+/// The databases of a log on one server. Where that lacks them, a database becomes a part of the names of its keys.
 #[derive(Debug, Default)]
 pub(crate) struct Databases {
     /// The database under whose name a database has its keys, if SWAPDB has changed that.
@@ -67,10 +69,17 @@ pub(crate) struct Databases {
     names: usize,
     /// Whether keys are missing in `written`, because there are too many.
     is_incomplete: bool,
-    lengths: WrittenLengths,
+    /// For each database of the server, the first one of the log that has used it.
+    firsts: HashMap<u32, u32>,
+    are_merged: bool,
 }
 
 impl Databases {
+    /// Whether keys of several databases of a log are in one of the server.
+    pub(crate) fn are_merged(&self) -> bool {
+        self.are_merged
+    }
+
     fn home(&self, database: u32) -> u32 {
         self.swapped.get(&database).copied().unwrap_or(database)
     }
@@ -128,7 +137,7 @@ impl Sending {
     /// Appends the commands that have the effect of `one` to `out`. The error says why it is left out instead.
     pub(super) fn encode(
         &self,
-        one: &Replayed<'_>,
+        (one, cue): (&Replayed<'_>, Cue),
         databases: &mut Databases,
         out: &mut Vec<u8>,
     ) -> Result<Logged, Reason> {
@@ -143,25 +152,31 @@ impl Sending {
         let home = databases.home(one.database);
         let mut words = one.words.to_vec();
         let mut keys: Vec<(usize, u32)> = one.keys.iter().map(|place| (*place, home)).collect();
-        if let Some(target) = take_database(one.command.name, &mut words)? {
-            keys = vec![(1, home), (2, databases.home(target))];
-        }
         let mut logged = Logged {
-            may_fail: one.command.name == "move",
+            cue,
+            database: self.database(home),
             ..self.lookups(one, home, databases)
         };
-        if self.fills {
-            databases.lengths.note(one);
+        if let Some(target) = take_database(one.command.name, &mut words)? {
+            let target = databases.home(target);
+            keys = vec![(1, home), (2, target)];
+            logged.may_fail = one.command.name == "move";
         }
+        databases.are_merged |= *databases.firsts.entry(logged.database).or_insert(home) != home;
         let writes = one.command.has(Flag::Write);
-        let mut filled = logged.looked_up.iter();
-        let is_exclusive = writes || self.awaits_fills && filled.any(|key| key.fill.is_some());
+        let is_exclusive =
+            writes || self.awaits_fills && logged.cue.looks.iter().any(|look| look.adds);
+        let target = keys.last().map_or(0, |(_, home)| self.database(*home));
         for (place, home) in keys {
             let Some(word) = words.get_mut(place) else {
                 continue;
             };
             match one.command.effect {
-                Some(Effect::Delete) if one.command.split.is_some() => databases.remove(home, word),
+                Some(Effect::Delete)
+                    if one.command.split.is_some() && logged.cue.lookup().is_none() =>
+                {
+                    databases.remove(home, word)
+                }
                 Some(Effect::Alter | Effect::Delete | Effect::Read) => {}
                 _ if writes => databases.add(home, word, !one.command.has(Flag::WholeValue)),
                 _ => {}
@@ -170,6 +185,9 @@ impl Sending {
             let key = number(word);
             logged.locks.push(Lock { key, is_exclusive });
         }
+        if target != logged.database {
+            give_database(one.command.name, &mut words, target)?;
+        }
         if self.speedup != 1.0 {
             shorten_ttls(&mut words, |ttl_ms| self.shortened_ttl(ttl_ms));
         }
@@ -177,22 +195,13 @@ impl Sending {
         Ok(logged)
     }
 
-    fn lookups(&self, one: &Replayed<'_>, home: u32, databases: &mut Databases) -> Logged {
+    fn lookups(&self, one: &Replayed<'_>, home: u32, databases: &Databases) -> Logged {
         let lookup = one.lookup();
         let is = |miss| lookup.is_some_and(|lookup| lookup.miss == miss);
-        let looked_up = one.looked_up().enumerate().map(|(index, name)| {
-            let fill = self.fills.then(|| one.fill(index)).flatten();
-            let fill = fill.map(|fill| databases.lengths.complete(name, fill));
-            if let Some(fill) = &fill {
-                databases.add(home, name, !fill.is_string());
-            }
-            LookedUp {
-                name: self.name(home, name),
-                number: number(name),
-                fill,
-                may_be_collection: is(Miss::EachNil) && databases.may_be_collection(home, name),
-                is_found: None,
-            }
+        let looked_up = one.looked_up().map(|name| LookedUp {
+            name: self.name(home, name),
+            may_be_collection: is(Miss::EachNil) && databases.may_be_collection(home, name),
+            is_found: None,
         });
         Logged {
             lookup,
@@ -202,10 +211,22 @@ impl Sending {
         }
     }
 
+    /// The database of the server for one of the log. Each has its own hash tables, and its own turn when keys are evicted.
+    fn database(&self, home: u32) -> u32 {
+        match self.has_databases() {
+            true => home % DATABASES,
+            false => 0,
+        }
+    }
+
+    fn has_databases(&self) -> bool {
+        self.is_ours && !self.is_cluster && !self.is_memcached
+    }
+
     fn name(&self, home: u32, name: &[u8]) -> Vec<u8> {
-        match home {
-            0 => [&self.prefix, name].concat(),
-            _ => [&self.prefix, format!("db{home}:").as_bytes(), name].concat(),
+        match self.database(home) == home {
+            true => [&self.prefix, name].concat(),
+            false => [&self.prefix, format!("db{home}:").as_bytes(), name].concat(),
         }
     }
 
@@ -233,7 +254,10 @@ impl Sending {
             _ if self.is_ours && !one.command.has(Flag::Write) => append(one.words, out),
             _ => return Err(Reason::OtherKeys),
         }
-        Ok(Logged::default())
+        Ok(Logged {
+            database: self.database(home),
+            ..Logged::default()
+        })
     }
 
     /// Deletes the keys of one database of the log, or of all.
@@ -244,7 +268,12 @@ impl Sending {
         out: &mut Vec<u8>,
     ) -> Result<Logged, Reason> {
         let is_flushed = |home: &u32| only.is_none_or(|only| only == *home);
-        let is_whole = self.is_ours && !self.is_cluster && databases.written.keys().all(is_flushed);
+        let database = self.database(only.unwrap_or(0));
+        let mut sharing = databases
+            .written
+            .keys()
+            .filter(|home| self.database(**home) == database);
+        let is_whole = self.is_ours && !self.is_cluster && sharing.all(is_flushed);
         if databases.is_incomplete && !is_whole {
             return Err(Reason::OtherKeys);
         }
@@ -260,13 +289,21 @@ impl Sending {
         let leading = batches.len().saturating_sub(1);
         batches.for_each(|names| append(&[&[b"DEL".to_vec()], names].concat(), out));
         if is_whole {
-            databases.is_incomplete = false;
-            append(&[b"FLUSHDB"], out);
+            databases.is_incomplete &= !databases.written.is_empty();
+            append(
+                &[if only.is_none() && self.has_databases() {
+                    "FLUSHALL"
+                } else {
+                    "FLUSHDB"
+                }],
+                out,
+            );
         } else if names.is_empty() {
             append(&[b"PING"], out);
         }
         Ok(Logged {
             is_barrier: true,
+            database,
             leading,
             ..Logged::default()
         })
@@ -289,6 +326,19 @@ fn take_database(command: &str, words: &mut Vec<Vec<u8>>) -> Result<Option<u32>,
     }
     let parsed = target.map(|target| replayed::number(&target).ok_or(Reason::Invalid));
     parsed.transpose()
+}
+
+/// Undoes [`take_database`] for a second key in another database of the server.
+fn give_database(command: &str, words: &mut Vec<Vec<u8>>, target: u32) -> Result<(), Reason> {
+    let target = target.to_string().into_bytes();
+    match (command, &mut words[..]) {
+        ("move", [name, key, other]) if key == other => {
+            (*name, *other) = (b"MOVE".to_vec(), target)
+        }
+        ("move", _) => return Err(Reason::Database),
+        _ => words.extend([b"DB".to_vec(), target]),
+    }
+    Ok(())
 }
 
 fn append(words: &[impl AsRef<[u8]>], out: &mut Vec<u8>) {

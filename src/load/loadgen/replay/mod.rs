@@ -15,7 +15,8 @@ use std::sync::mpsc::{Receiver, Sender, TryRecvError};
 use crate::model::plan::Effect;
 use crate::requests::key_uses::number;
 use crate::requests::phase::encode::append_number;
-use crate::requests::trace::replayed::{COUNTER_DIGITS, Fill};
+use crate::requests::reactions::{Outcomes, Verdict};
+use crate::requests::trace::replayed::COUNTER_DIGITS;
 use crate::requests::traffic::ValueGenerator;
 use chunk::{Chunk, Condition, End, Recorded};
 
@@ -27,7 +28,7 @@ pub use reader::TraceReplay;
 /// Indices of the operations under which a replay counts its requests. The first ones are for traces that contain only
 /// keys, the others for traces that contain complete commands.
 pub(super) const READ: u16 = 0;
-pub(super) const WRITE: u16 = 1;
+const WRITE: u16 = 1;
 const DELETE: u16 = 2;
 const INCREMENT: u16 = 3;
 const READ_MANY: u16 = 9;
@@ -64,6 +65,7 @@ pub(super) struct Replay {
     fills: bool,
     /// Whether the trace is a log of commands.
     is_log: bool,
+    pub(super) outcomes: Outcomes,
     asked: Asked,
 }
 
@@ -95,12 +97,19 @@ impl Replay {
 
     /// Returns the number of requests that have been read from the trace and are scheduled before `now_ns`.
     pub(super) fn available(&mut self, now_ns: u64) -> u64 {
+        let end = self.first_after(now_ns);
+        let added = |end: usize| self.chunk.added.partition_point(|place| *place < end);
+        (end - self.next - added(end).saturating_sub(added(self.next + 1))) as u64
+    }
+
+    /// Returns the position in the chunk of the first request that is scheduled after `now_ns`.
+    fn first_after(&mut self, now_ns: u64) -> usize {
         self.next_chunk();
         let until_ns = match self.speed {
             Some(speed) => (now_ns.saturating_sub(self.began_ns) as f64 * speed) as u64,
             None => u64::MAX,
         };
-        self.chunk.until(self.next, until_ns) as u64
+        self.next + self.chunk.until(self.next, until_ns)
     }
 
     /// Returns the recorded time of the next request in nanoseconds since the first request of the trace.
@@ -111,7 +120,7 @@ impl Replay {
 
     /// Returns the first scheduled time after `now_ns` among the requests that have been read from the trace.
     pub(super) fn next_after(&mut self, now_ns: u64) -> Option<u64> {
-        let place = self.next + self.available(now_ns) as usize;
+        let place = self.first_after(now_ns);
         let (request, _) = self.chunk.get(place)?;
         self.placed(request.at_ns)
     }
@@ -138,7 +147,7 @@ impl Replay {
     /// Moves to the next chunk of requests, if it is available and all requests of the current one have been sent.
     #[inline]
     fn next_chunk(&mut self) {
-        while self.next >= self.chunk.len() && self.end.is_none() {
+        while self.is_chunk_used_up() && self.end.is_none() {
             match self.feed.try_recv() {
                 Ok(chunk) => self.take(chunk),
                 Err(TryRecvError::Empty) => return,
@@ -150,6 +159,18 @@ impl Replay {
                 }
             }
         }
+    }
+
+    /// Passes over the reactions to what lookups have not found, and returns whether nothing else is left.
+    #[inline]
+    fn is_chunk_used_up(&mut self) -> bool {
+        while let Some(logged) = self.chunk.logged.get(self.next)
+            && self.outcomes.verdict(&logged.cue) == Verdict::Skip
+        {
+            self.outcomes.note(&logged.cue, false);
+            self.next += 1;
+        }
+        self.next >= self.chunk.len()
     }
 
     fn take(&mut self, chunk: Chunk) {
@@ -208,10 +229,15 @@ impl Replay {
         self.is_log
     }
 
-    /// Returns the next command of a log with its recorded time, or `None` if it has not been read yet.
-    pub(super) fn next_logged(&mut self) -> Option<(u64, &Logged)> {
+    /// Returns the next command of a log with its recorded time and its verdict, or `None` if it has not been read yet.
+    pub(super) fn next_logged(&mut self) -> Option<(u64, &Logged, Verdict)> {
         self.next_chunk();
-        Some((self.recorded_ns()?, self.chunk.logged.get(self.next)?))
+        let logged = self.chunk.logged.get(self.next)?;
+        Some((
+            self.recorded_ns()?,
+            logged,
+            self.outcomes.verdict(&logged.cue),
+        ))
     }
 
     /// Returns the next command of a log with its bytes, and moves to the one after it.
@@ -220,22 +246,6 @@ impl Replay {
         let (request, bytes) = self.chunk.get(self.next)?;
         self.next += 1;
         Some((request, logged, bytes))
-    }
-
-    /// Calls `send` with each command that writes a key of a log after a miss. `number` selects its value.
-    pub(super) fn fill(
-        &self,
-        fill: &Fill,
-        (key, number): (&[u8], u64),
-        ttl_ms: u64,
-        send: &mut impl FnMut(&[&[u8]]),
-    ) {
-        let value = |length| {
-            let mut value = Vec::with_capacity(length);
-            self.values.append_of_length(number, length, &mut value);
-            value
-        };
-        fill.commands(key, (self.values.length(number), ttl_ms), value, send);
     }
 }
 

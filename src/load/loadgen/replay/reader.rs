@@ -12,9 +12,10 @@ use super::{Asked, DELETE, INCREMENT, READ, READ_ALIVE, Replay, WRITE, place_of}
 use crate::load::loadgen::job::Job;
 use crate::model::plan::{Effect, Load, RecordedTrace, Speed, Ttl};
 use crate::requests::phase::encode::append_command;
+use crate::requests::reactions::{Cue, Outcomes, Reactions, Script};
 use crate::requests::trace::replayed::{Commands, Coverage, Reason, Replayed, recorded_ttl_ms};
 use crate::requests::trace::timestamps::spread;
-use crate::requests::trace::{Access, Action, Format, Key, Kind, Trace};
+use crate::requests::trace::{Access, Action, Key, Kind, Trace};
 use crate::requests::traffic::{NumberedText, ValueGenerator};
 
 /// Maximum number of chunks of requests that are read in advance for each worker.
@@ -40,6 +41,7 @@ pub struct TraceReplay {
 struct Reader {
     trace: Trace,
     commands: Commands,
+    script: Script,
     databases: Arc<Mutex<Databases>>,
     round: Round,
     clock: Clock,
@@ -105,12 +107,13 @@ impl TraceReplay {
     /// used with a virtual clock.
     #[must_use]
     pub(crate) fn of(
-        trace: Trace,
+        (trace, reactions): (Trace, Arc<Reactions>),
         recording: &RecordedTrace,
         job: &Job<'_>,
         has_times: bool,
     ) -> Self {
         let load = job.traffic.load;
+        let values = ValueGenerator::new(job.traffic.values, job.traffic.seed);
         let (back, empty) = channel();
         let (mut queues, mut workers) = (Vec::new(), Vec::new());
         for _ in 0..job.traffic.worker_count() {
@@ -119,8 +122,13 @@ impl TraceReplay {
                 chunk: Chunk::default(),
                 feed: Some(feed),
             });
-            let values = ValueGenerator::new(job.traffic.values, job.traffic.seed);
-            workers.push(Some(worker(fed, back.clone(), recording, load, values)));
+            workers.push(Some(worker(
+                fed,
+                back.clone(),
+                recording,
+                load,
+                values.clone(),
+            )));
         }
         let round = Round {
             left: load.until.count().unwrap_or(u64::MAX),
@@ -130,7 +138,7 @@ impl TraceReplay {
                 is_ours: job.access.is_ours && recording.prefix.is_empty(),
                 is_cluster: job.access.cluster.is_some(),
                 is_memcached: job.access.wire().is_memcached(),
-                fills: fills(load),
+                fills: load.fills(),
                 awaits_fills: job.virtual_time.is_some(),
                 speedup: match (recording.speed, job.virtual_time) {
                     (Speed::Times(speed), None) => speed,
@@ -149,6 +157,7 @@ impl TraceReplay {
         let reader = Reader {
             trace,
             commands: Commands::default(),
+            script: Script::new(reactions, load, values),
             databases: Arc::default(),
             round,
             clock: Clock::of(job, recording, has_times),
@@ -296,8 +305,9 @@ fn worker(
             Speed::Unpaced => None,
         },
         values,
-        fills: fills(load),
-        is_log: recording.format == Format::Monitor,
+        fills: load.fills(),
+        is_log: recording.is_log(),
+        outcomes: Outcomes::default(),
         asked: Asked {
             request: Recorded {
                 at_ns: 0,
@@ -309,12 +319,6 @@ fn worker(
             key: Vec::new(),
         },
     }
-}
-
-/// Whether a recorded read that finds no key is followed by a write of that key.
-pub(super) fn fills(load: &Load) -> bool {
-    let read = load.operations.first();
-    read.is_some_and(|read| read.follow.is_some())
 }
 
 impl Reader {
@@ -368,15 +372,17 @@ impl Reader {
                 round.access(request.at_ns, access);
             } else {
                 let mut execute = |one: &Replayed<'_>| {
-                    if let Err(reason) = round.command(one, &mut databases) {
-                        left_out.push((one.command.name, reason));
+                    if round.left > 0 {
+                        self.script
+                            .accept(one, &mut round.sender(&mut databases, &mut left_out));
                     }
                 };
-                match &next {
-                    Some((request, exchange)) => {
-                        self.commands.accept(request, exchange, &mut execute)
-                    }
-                    None => self.commands.finish(&mut execute),
+                if let Some((request, exchange)) = &next {
+                    self.commands.accept(request, exchange, &mut execute);
+                } else {
+                    self.commands.finish(&mut execute);
+                    self.script
+                        .finish(&mut round.sender(&mut databases, &mut left_out));
                 }
                 for (name, reason) in left_out.drain(..) {
                     self.commands.leave_out(name.as_bytes(), reason);
@@ -385,7 +391,12 @@ impl Reader {
             let Some((request, _)) = next else { break };
             let is_complete = self.clock != Clock::Spread || before != Some(request.at_ns);
             let is_full = round.queues.iter().any(|queue| queue.chunk.is_full());
-            let read = round.requests.len();
+            let added: usize = round
+                .queues
+                .iter()
+                .map(|queue| queue.chunk.added.len())
+                .sum();
+            let read = round.requests.len() - added;
             if is_full || read >= ROUND.end || (is_complete && read >= self.round_min) {
                 return None;
             }
@@ -429,32 +440,55 @@ impl Round {
             );
             append_command(&[b"PEXPIRE", &key, ttl_ms.as_bytes()], &mut self.encoded);
         }
+        self.left -= 1;
         self.put(queue, recorded);
     }
 
-    /// Adds a command of a log to the chunk of the worker that is responsible for its first key.
-    fn command(&mut self, one: &Replayed<'_>, databases: &mut Databases) -> Result<(), Reason> {
-        if self.left == 0 {
-            return Ok(());
+    /// Returns the function that takes the commands of a [`Script`], and notes those that are `left_out`.
+    fn sender(
+        &mut self,
+        databases: &mut Databases,
+        left_out: &mut Vec<(&'static str, Reason)>,
+    ) -> impl FnMut(&Replayed<'_>, Cue, Option<&[u8]>) {
+        move |one, cue, leader| {
+            let is_counted = cue.is_counted;
+            match self.command((one, cue), leader, databases) {
+                Ok(()) => self.left -= u64::from(is_counted),
+                Err(reason) => left_out.extend(is_counted.then_some((one.command.name, reason))),
+            }
         }
+    }
+
+    /// Adds a command of a log to the chunk of the worker that is responsible for the key `leader`.
+    fn command(
+        &mut self,
+        (one, cue): (&Replayed<'_>, Cue),
+        leader: Option<&[u8]>,
+        databases: &mut Databases,
+    ) -> Result<(), Reason> {
         self.encoded.clear();
-        let mut logged = self.sending.encode(one, databases, &mut self.encoded)?;
+        let mut logged = self
+            .sending
+            .encode((one, cue), databases, &mut self.encoded)?;
         self.has_ttls = self.has_ttls || recorded_ttl_ms(one.words).is_some();
         logged.may_expire = self.has_ttls;
-        let first_key = one.keys.first().and_then(|place| one.words.get(*place));
-        let queue = queue_of(&first_key, self.queues.len());
+        let queue = queue_of(&leader, self.queues.len());
         let recorded = Recorded {
             at_ns: one.at_ns,
             operation: match one.command.name {
                 "get" if self.sending.fills => READ,
                 "getex" if self.sending.fills => READ_ALIVE,
+                _ if logged.cue.is_added && one.command.effect == Some(Effect::Write) => WRITE,
                 _ => place_of(one.command.effect.unwrap_or(Effect::Other)),
             },
             condition: Condition::None,
             size: None,
-            ttl_ms: self.sending.shortened_ttl(self.ttl_ms),
+            ttl_ms: 0,
         };
         if let Some(chunk) = self.put(queue, recorded) {
+            chunk
+                .added
+                .extend(logged.cue.is_added.then_some(chunk.logged.len()));
             chunk.logged.push(logged);
         }
         Ok(())
@@ -463,7 +497,6 @@ impl Round {
     /// Adds the request in `encoded` to the chunk of the worker with the index `queue`, and returns that chunk.
     fn put(&mut self, queue: usize, recorded: Recorded) -> Option<&mut Chunk> {
         let chunk = &mut self.queues.get_mut(queue)?.chunk;
-        self.left -= 1;
         self.requests.push((recorded.at_ns, queue, chunk.len()));
         chunk.push(recorded, |out| out.extend_from_slice(&self.encoded));
         Some(chunk)

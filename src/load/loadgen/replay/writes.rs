@@ -1,14 +1,15 @@
 //! Lists what the replay of a trace may write, without a server: for the size of its keys, and to delete its keys by name.
 
 use std::ops::ControlFlow;
+use std::sync::Arc;
 
 use super::logged::{Databases, Sending};
-use super::reader::fills;
 use crate::load::loadgen::resp::value::Value;
 use crate::model::command_table::{Command, Flag, Growth};
 use crate::model::plan::Effect;
 use crate::requests::key_uses::number;
 use crate::requests::phase::phase_traffic::PhaseTraffic;
+use crate::requests::reactions::{Cue, Reactions, Script};
 use crate::requests::trace::replayed::{Commands, Replayed};
 use crate::requests::trace::{Access, Action, Key, Kind, Trace, TraceError};
 use crate::requests::traffic::{NumberedText, ValueGenerator};
@@ -49,7 +50,7 @@ pub(crate) type Tell<'t> = dyn FnMut(&[u8], Stored) -> ControlFlow<()> + 't;
 
 /// Calls `tell` for every write of the phase `traffic`, as if all reads missed. `databases` is shared by the phases of a run.
 pub(crate) fn for_each_write(
-    mut trace: Trace,
+    (mut trace, reactions): (Trace, Arc<Reactions>),
     traffic: &PhaseTraffic<'_>,
     databases: &mut Databases,
     tell: &mut Tell<'_>,
@@ -61,7 +62,7 @@ pub(crate) fn for_each_write(
             is_ours: false,
             is_cluster: false,
             is_memcached: false,
-            fills: fills(traffic.load),
+            fills: traffic.load.fills(),
             awaits_fills: false,
             speedup: 1.0,
         },
@@ -71,6 +72,7 @@ pub(crate) fn for_each_write(
         buffer: Vec::new(),
     };
     let (mut commands, mut flow) = (Commands::default(), ControlFlow::Continue(()));
+    let mut script = Script::new(reactions, traffic.load, writes.values.clone());
     while writes.left > 0 && flow.is_continue() {
         let next = trace.next_exchange()?;
         if let Some((request, _)) = next
@@ -79,16 +81,17 @@ pub(crate) fn for_each_write(
             flow = writes.of_access(access, tell);
             continue;
         }
-        let mut execute = |one: &Replayed<'_>| {
+        let mut send = |one: &Replayed<'_>, cue: Cue, _: Option<&[u8]>| {
             if flow.is_continue() {
-                flow = writes.of_command(one, databases, tell);
+                flow = writes.of_command((one, cue), databases, tell);
             }
         };
         let Some((request, exchange)) = &next else {
-            commands.finish(&mut execute);
+            commands.finish(&mut |one| script.accept(one, &mut send));
+            script.finish(&mut send);
             break;
         };
-        commands.accept(request, exchange, &mut execute);
+        commands.accept(request, exchange, &mut |one| script.accept(one, &mut send));
     }
     Ok(flow)
 }
@@ -122,29 +125,15 @@ impl Writes {
 
     fn of_command(
         &mut self,
-        one: &Replayed<'_>,
+        (one, cue): (&Replayed<'_>, Cue),
         databases: &mut Databases,
         tell: &mut Tell<'_>,
     ) -> ControlFlow<()> {
         self.buffer.clear();
-        let Ok(logged) = self.sending.encode(one, databases, &mut self.buffer) else {
+        let Ok(logged) = self.sending.encode((one, cue), databases, &mut self.buffer) else {
             return ControlFlow::Continue(());
         };
-        self.left = self.left.saturating_sub(1);
-        for key in &logged.looked_up {
-            let Some(fill) = &key.fill else { continue };
-            let mut bytes = 0;
-            let mut count = |words: &[&[u8]]| {
-                bytes += words
-                    .iter()
-                    .skip(2)
-                    .map(|word| word.len() as u64)
-                    .sum::<u64>()
-            };
-            let length = self.values.length(key.number);
-            fill.commands(&key.name, (length, 0), |length| vec![0; length], &mut count);
-            tell(&key.name, Stored::whole(bytes))?;
-        }
+        self.left = self.left.saturating_sub(logged.cue.is_counted.into());
         let command = one.command;
         let deletes = command.effect == Some(Effect::Delete) && one.keys.len() < 2
             || matches!(command.name, "del" | "unlink");
@@ -164,13 +153,13 @@ impl Writes {
             let Some(Value::Text(name)) = sent.get(*place) else {
                 continue;
             };
-            // SETEX has its TTL between the key and the value.
-            let value = one
-                .words
-                .get(place + 1 + usize::from(command.in_ms.is_some()));
-            let stored = match value.filter(|_| command.has(Flag::WholeValue)) {
+            let stored = match one.whole_value(*place) {
                 Some(value) => Stored::whole(value.len() as u64),
-                None => Stored::by(command, one.words),
+                // An added write follows a miss, and not each hit.
+                None => Stored {
+                    replaces: logged.cue.is_added,
+                    ..Stored::by(command, one.words)
+                },
             };
             tell(name, stored)?;
         }

@@ -1,7 +1,7 @@
 //! Builds the load generator's parameters for a phase, and opens its trace.
 
 use crate::load::loadgen::{Job, Limits, LoadError, TraceReplay};
-use crate::model::plan::{Client, Load, Phase, Plan, Threads, TraceFormat};
+use crate::model::plan::{Client, Load, Phase, Plan, Threads};
 use crate::requests::phase::phase_traffic::PhaseTraffic;
 use crate::requests::traces;
 
@@ -33,7 +33,7 @@ pub(in crate::load::runner) fn job<'a>(
     load: &'a Load,
 ) -> Job<'a> {
     // Only one thread can keep the order of commands with several keys.
-    let is_log = (load.recorded.as_ref()).is_some_and(|trace| trace.format == TraceFormat::Monitor);
+    let is_log = (load.recorded.as_ref()).is_some_and(|trace| trace.is_log());
     let workers = match is_log && plan.threads == Threads::Auto && state.own_workers.is_none() {
         true => 1,
         false => state.workers,
@@ -60,5 +60,11 @@ pub(in crate::load::runner) fn replaying(job: &Job<'_>) -> Result<Option<TraceRe
     };
     let trace = traces::open(recorded).map_err(LoadError::Trace)?;
     let has_times = job.virtual_time.is_some() && traces::has_times(recorded);
-    Ok(Some(TraceReplay::of(trace, recorded, job, has_times)))
+    let reactions = traces::reactions(job.traffic.load).map_err(LoadError::Trace)?;
+    Ok(Some(TraceReplay::of(
+        (trace, reactions),
+        recorded,
+        job,
+        has_times,
+    )))
 }

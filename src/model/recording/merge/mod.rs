@@ -92,7 +92,7 @@ fn add_phase(mine: &mut PhaseRecord, theirs: &PhaseRecord) -> Result<(), Damaged
     #[rustfmt::skip]
     let PhaseRecord {
         started_s, elapsed_s, operations, operations_by_kind, latency_by_kind, connect, tls_handshake, errors, unspecific_error, due,
-        in_flight, hits, misses, reads_by_space, bytes, value_bytes, transactions, missing_fields, left_out, moved_keys, replica_lag,
+        in_flight, hits, misses, reads_by_space, bytes, value_bytes, transactions, missing_fields, left_out, refills, moved_keys, replica_lag,
         verified, fan_out, applied, latency, service_time, lateness, queued, client_threads, client_cpu_s, client_spin_s,
         client_delayed_s, client_stall_ns, reconnects, cluster,
         // These follow from the sums.
@@ -134,6 +134,7 @@ fn add_phase(mine: &mut PhaseRecord, theirs: &PhaseRecord) -> Result<(), Damaged
     mine.value_bytes = mine.value_bytes.merged(*value_bytes);
     mine.transactions = mine.transactions.merged(*transactions);
     mine.left_out = mine.left_out.merged(*left_out);
+    mine.refills = mine.refills.merged(*refills);
     mine.moved_keys = mine.moved_keys.merged(*moved_keys);
     mine.replica_lag = mine.replica_lag.merged(*replica_lag);
     mine.client_cpu_s += client_cpu_s;

@@ -35,7 +35,7 @@ impl Reason {
             Self::OtherKeys => "they would read the keys of others on this server",
             Self::NotEmbedded => "the embedded server does not have them",
             Self::NotMemcached => "memcached does not have them",
-            Self::Database => "their database has a number above 255",
+            Self::Database => "the number of their database is too high",
         }
     }
 }

@@ -1,11 +1,7 @@
-//! The write that follows a miss with `on_miss: set`. It stands for an application that loads the key from its database.
-
-use std::collections::HashMap;
-
-use xxhash_rust::xxh3::xxh3_64;
+//! The write that follows a miss of a key of which a log shows no write. It has the type and the sizes that the lookup suggests.
 
 use super::Replayed;
-use crate::model::command_table::{Flag, KeyType, Miss};
+use crate::model::command_table::{KeyType, Miss};
 use crate::requests::trace::{Outcome, Reply, SIZE_MAX};
 
 /// Values up to this length consist of digits, because they may be counters. A longer one could exceed the range of INCR.
@@ -26,37 +22,6 @@ pub(crate) struct Fill {
     elements: usize,
     /// The size of all values together, if the log shows it.
     bytes: Option<usize>,
-}
-
-/// The lengths of the strings that a log has written, by a hash of their keys. A key that a smaller cache than the recorded one has
-/// evicted comes back with this length. Collections do not, because the log may add its own elements to them after the same miss.
-#[derive(Debug, Default)]
-pub(crate) struct WrittenLengths(HashMap<u64, usize>);
-
-impl WrittenLengths {
-    /// They take about 500 MB.
-    const KEYS_MAX: usize = 1 << 24;
-
-    pub(crate) fn note(&mut self, one: &Replayed<'_>) {
-        if !one.command.has(Flag::WholeValue) || self.0.len() >= Self::KEYS_MAX {
-            return;
-        }
-        // SETEX has its TTL between the key and the value.
-        let distance = 1 + usize::from(one.command.in_ms.is_some());
-        for place in one.keys {
-            if let Some((key, value)) = one.words.get(*place).zip(one.words.get(place + distance)) {
-                self.0.insert(xxh3_64(key), value.len());
-            }
-        }
-    }
-
-    /// Gives the `fill` of `key` the length that the key last had, unless the recorded reply has one.
-    pub(crate) fn complete(&self, key: &[u8], mut fill: Fill) -> Fill {
-        if fill.key_type == KeyType::String && fill.bytes.is_none() {
-            fill.bytes = self.0.get(&xxh3_64(key)).copied();
-        }
-        fill
-    }
 }
 
 impl Replayed<'_> {
@@ -87,7 +52,7 @@ impl Replayed<'_> {
         let (name, sizes) = (self.command.name, self.exchange.sizes);
         let number = reply.number.and_then(|number| usize::try_from(number).ok());
         match (miss, name) {
-            (Miss::Nil | Miss::EachNil, _) => fill.bytes = Some((*sizes.get(key)?)? as usize),
+            (Miss::Nil | Miss::EachNil, _) => fill.bytes = Some(self.found_length(key)? as usize),
             (_, "hget" | "hmget" | "zmscore") => {
                 let mut found = sizes.iter().map(Option::is_some);
                 fill.names.retain(|_| found.next().unwrap_or(false));
@@ -112,9 +77,9 @@ impl Replayed<'_> {
 }
 
 impl Fill {
-    /// Whether the key becomes a string.
-    pub(crate) fn is_string(&self) -> bool {
-        matches!(self.key_type, KeyType::String | KeyType::HyperLogLog)
+    /// Whether the log shows the size of the value.
+    pub(crate) fn has_size(&self) -> bool {
+        self.bytes.is_some()
     }
 
     /// Calls `execute` with each command that writes `key`. The first one creates it.

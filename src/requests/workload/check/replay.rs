@@ -39,6 +39,10 @@ const FILLED: [&str; 3] = ["get", "mget", "getex"];
 pub(super) fn replay(phase: &syntax::Replay, keys: u64, cx: &Context<'_>) -> Load {
     let format = format(phase, cx);
     let recorded = RecordedTrace {
+        learns: match phase.on_miss.get() {
+            Some((CommandText(word), _)) => word.eq_ignore_ascii_case("learn"),
+            None => format == TraceFormat::Monitor,
+        },
         files: files(&phase.file, cx),
         speed: speed(&phase.speed, &format, cx),
         format,
@@ -158,12 +162,18 @@ fn speed(written: &Spanned<Speed>, format: &TraceFormat, cx: &Context<'_>) -> Sp
 
 fn operations(phase: &syntax::Replay, cx: &Context<'_>) -> Vec<Operation> {
     let follow = match phase.on_miss.get() {
-        Some((CommandText(command), _)) if command.eq_ignore_ascii_case("set") => Some(FollowUp {
-            when: FollowUpCondition::Miss,
-            operation: 1,
-        }),
+        Some((CommandText(command), _))
+            if ["learn", "set"]
+                .iter()
+                .any(|word| command.eq_ignore_ascii_case(word)) =>
+        {
+            Some(FollowUp {
+                when: FollowUpCondition::Miss,
+                operation: 1,
+            })
+        }
         Some((CommandText(command), span)) if !command.eq_ignore_ascii_case("nothing") => {
-            let known = ["nothing", "set"];
+            let known = ["learn", "nothing", "set"];
             cx.report(span, words::unknown("value of `on_miss`", command, &known));
             None
         }

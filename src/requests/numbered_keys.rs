@@ -2,11 +2,11 @@
 
 use xxhash_rust::xxh3::xxh3_64;
 
-use super::KeyNumbers;
+use super::key_numbers::KeyNumbers;
 use crate::requests::traffic::rng::mix;
 
 /// Keys, numbered from 0 in the order of their first appearance. The same name in two databases belongs to two keys.
-#[derive(Debug)]
+#[derive(Debug, Default)]
 pub(crate) struct Keys {
     numbers: KeyNumbers,
     /// For each key, the position in `names` at which its name ends, and its database.
@@ -16,11 +16,7 @@ pub(crate) struct Keys {
 
 impl Keys {
     pub(crate) fn new() -> Self {
-        Self {
-            numbers: KeyNumbers::new(),
-            keys: Vec::new(),
-            names: Vec::new(),
-        }
+        Self::default()
     }
 
     /// Returns the number of a key. A new key gets the next one.

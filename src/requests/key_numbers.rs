@@ -17,6 +17,12 @@ pub(crate) struct KeyNumbers {
     hashes: Vec<u64>,
 }
 
+impl Default for KeyNumbers {
+    fn default() -> Self {
+        Self::new()
+    }
+}
+
 impl KeyNumbers {
     pub(crate) fn new() -> Self {
         Self {

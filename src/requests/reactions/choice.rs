@@ -1,0 +1,111 @@
+//! Chooses what follows a lookup in each state, by what was learned and by the phase's `on_miss`.
+
+use super::uses::some;
+use super::{Reactions, Shape, State};
+use crate::model::plan::Load;
+
+/// What `on_miss` allows.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Mode {
+    /// The log is sent as it was recorded.
+    Nothing,
+    /// Reactions follow as far as the log shows them, for keys that it has written.
+    Shown,
+    /// Where the log does not show what follows a miss, the key is put back.
+    Learn,
+    /// It is also put back where the application leaves it missing, unless a reply shows that.
+    Set,
+}
+
+impl Mode {
+    pub(super) fn of(load: &Load) -> Self {
+        match (
+            load.reacts(),
+            load.fills(),
+            load.recorded.as_ref().is_some_and(|log| log.learns),
+        ) {
+            (false, ..) => Self::Nothing,
+            (_, false, _) => Self::Shown,
+            (_, true, true) => Self::Learn,
+            (_, true, false) => Self::Set,
+        }
+    }
+
+    pub(super) fn puts_back(self) -> bool {
+        matches!(self, Self::Learn | Self::Set)
+    }
+}
+
+/// Where added commands come from.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Source {
+    /// The reaction to the lookup in this place.
+    Reaction(u32),
+    /// The group of writes that begins in this place.
+    Write(u32),
+    /// A value of the type that the lookup asks for.
+    Fill,
+}
+
+/// What follows a lookup in one state.
+#[derive(Debug, Clone, Copy)]
+pub(super) struct Choice {
+    /// Whether its recorded reaction does.
+    pub(super) keeps: bool,
+    pub(super) adds: Option<Source>,
+}
+
+impl Reactions {
+    /// The states in which a lookup can find its key.
+    pub(super) fn states(&self, lookup: u32) -> &'static [State] {
+        let can_be_stale = self.inferred.stale_ms[self.log[lookup].kind as usize].is_some();
+        &State::ALL[..2 + usize::from(can_be_stale)]
+    }
+
+    /// Chooses for a lookup that is sent for `key`, which is its own unless it is part of another key's reaction.
+    pub(super) fn choose(&self, (lookup, key): (u32, u32), state: State, mode: Mode) -> Choice {
+        let (log, one) = (&self.log, &self.log[lookup]);
+        let table = &self.tables[one.kind as usize];
+        let is_unwritten = state == State::Missing && !one.is_stored;
+        let instead = table
+            .instead(log, lookup, state)
+            .filter(|_| mode.puts_back() || !is_unwritten);
+        let example = instead
+            .filter(|shape| *shape != Shape::Nothing)
+            .and_then(|shape| table.example(log, lookup, key, (state, shape)));
+        let learned = Choice {
+            keeps: instead.is_none(),
+            adds: example.map(Source::Reaction),
+        };
+        let refills = instead.unwrap_or(one.shape) == Shape::Refill;
+        if state != State::Missing
+            || !mode.puts_back()
+            || (refills || one.overlaps) && table.refills()
+        {
+            return learned;
+        }
+        let is_lost = match (mode, one.state) {
+            (Mode::Set, State::Missing) => !log.has_replies,
+            (Mode::Set, _) => true,
+            (_, State::Missing) => false,
+            _ => is_unwritten || !table.has_misses(),
+        };
+        if !is_lost || log.kind(lookup).value_type().is_none() {
+            return learned;
+        }
+        // A reply tells more about a collection than the write of another key does.
+        let of_other = || {
+            table
+                .write(key)
+                .filter(|_| !log.has_replies || some(one.size).is_some())
+        };
+        Choice {
+            keeps: true,
+            adds: Some(
+                some(one.group)
+                    .or_else(of_other)
+                    .map_or(Source::Fill, Source::Write),
+            ),
+        }
+    }
+}

@@ -1,0 +1,253 @@
+//! Gives each lookup the commands for its own key that answer it.
+
+use std::collections::{HashMap, HashSet};
+use std::iter::successors;
+
+use super::State;
+use super::shares::{Share, longest_usual};
+use super::uses::{Act, Log, NONE, some};
+use crate::model::command_table::Flag;
+
+/// Commands for which an application waits for nothing else follow each other within this time.
+pub(super) const AT_ONCE_NS: u64 = 100_000_000;
+/// A write answers a lookup within this time.
+pub(super) const WAIT_NS: u64 = 5_000_000_000;
+/// The time for a connection that has missed the key, and has read no other key of its pattern since.
+const LONG_WAIT_NS: u64 = 60_000_000_000;
+/// No search goes over more uses, so that the time for learning grows only with the length of the log.
+pub(super) const REACH: usize = 128;
+
+pub(super) fn own_keys(log: &mut Log) {
+    group_writes(log);
+    mark_whole_groups(log);
+    let lookups = log.places().filter(|one| log[*one].reads());
+    let readers: HashSet<_> = lookups.map(|one| reader(log, one)).collect();
+    let mut is_answered = vec![false; log.uses.len()];
+    let (own, others): (Vec<u32>, Vec<u32>) = (log.places())
+        .filter(|one| {
+            log[*one].begins_group && log.group(*one).any(|write| log[write].act != Act::Delete)
+        })
+        .partition(|one| readers.contains(&reader(log, *one)));
+    answer(log, &own, &mut is_answered);
+    // A connection that only writes belongs to a job, unless the application has such connections for its refills.
+    answer(log, &others, &mut is_answered);
+    let mut joined = vec![Share::default(); log.kinds.len()];
+    for one in &others {
+        joined[log[*one].kind as usize].add(log[*one].cause != NONE);
+    }
+    for one in others {
+        if !joined[log[one].kind as usize].is_nearly_all() {
+            log.attach(one, NONE);
+        }
+    }
+    log.link();
+    find_kinds_by_field(log);
+    for _ in 0..2 {
+        join_repeats(log);
+    }
+}
+
+fn reader(log: &Log, place: u32) -> (u32, usize) {
+    (log[place].connection, log.kind(place).pattern)
+}
+
+/// Links the writes that change a key in one go, as DEL, RPUSH and EXPIRE do.
+fn group_writes(log: &mut Log) {
+    // For each key, the first and the last write of its open groups, and whether they store something.
+    let mut open: Vec<Vec<(u32, u32, bool)>> = log.for_keys(Vec::new());
+    for place in log.places() {
+        let (one, command) = (log[place], log.kind(place).command);
+        let groups = &mut open[one.key as usize];
+        groups.retain(|(first, ..)| log.delay_ns(*first, place) <= AT_ONCE_NS);
+        let own = groups
+            .iter()
+            .position(|(first, ..)| log[*first].connection == one.connection);
+        // A pool can send the EXPIRE on another connection.
+        let sets_ttl = one.act == Act::Change && command.in_ms.is_some();
+        let other = || {
+            groups.iter().rposition(|(_, last, _)| {
+                sets_ttl && log[*last].act == Act::Store && !read_last(log, place)
+            })
+        };
+        let group = own.or_else(other).map(|group| groups.remove(group));
+        if one.reads() {
+            continue;
+        }
+        let goes_on =
+            |stores: bool| one.act != Act::Delete && !(stores && command.has(Flag::WholeValue));
+        let (first, last, stores) = group
+            .filter(|(.., stores)| goes_on(*stores))
+            .unwrap_or((place, NONE, false));
+        match some(last) {
+            Some(last) => log[last].group = place,
+            None => log[place].begins_group = true,
+        }
+        groups.truncate(REACH);
+        groups.push((first, place, stores || one.act == Act::Store));
+    }
+}
+
+/// Whether the connection has read the key just before it writes it.
+fn read_last(log: &Log, write: u32) -> bool {
+    log.before(write)
+        .next()
+        .is_some_and(|one| log[one].key == log[write].key)
+}
+
+/// A collection counts as written anew by a group that creates it, or that has at least half the bytes of its largest group.
+fn mark_whole_groups(log: &mut Log) {
+    let stores = |log: &Log, first| {
+        let stores = log.group(first).filter(|one| log[*one].act == Act::Store);
+        stores.fold((0, false), |(bytes, replaces), one| {
+            let is_new = !log[one].is_stored || log.kind(one).command.has(Flag::WholeValue);
+            (bytes + u64::from(log[one].size), replaces || is_new)
+        })
+    };
+    let (mut largest, mut latest) = (log.for_keys(1), log.for_keys(NONE));
+    for place in log.places().filter(|one| log[*one].begins_group) {
+        let largest = &mut largest[log[place].key as usize];
+        *largest = stores(log, place).0.max(*largest);
+    }
+    for place in log.places() {
+        let key = log[place].key as usize;
+        if log[place].reads() {
+            log[place].group = latest[key];
+        } else if log[place].begins_group
+            && let (bytes, replaces) = stores(log, place)
+            && (replaces || 2 * bytes >= largest[key])
+        {
+            (log[place].is_whole, latest[key]) = (true, place);
+        }
+    }
+}
+
+/// Gives each of the `groups` the lookup that it most likely answers, if there is one.
+fn answer(log: &mut Log, groups: &[u32], is_answered: &mut [bool]) {
+    let (mut of_key, mut of_reader) = (log.for_keys(NONE), HashMap::new());
+    // For each lookup, the previous one of its key.
+    let mut previous = Vec::new();
+    for &write in groups {
+        for place in previous.len() as u32..write {
+            previous.push(of_key[log[place].key as usize]);
+            if log[place].reads() {
+                of_key[log[place].key as usize] = place;
+                of_reader.insert(reader(log, place), place);
+            }
+        }
+        let key = log[write].key;
+        let is_open = |one: &u32| !is_answered[*one as usize];
+        let awaited = of_reader.get(&reader(log, write)).copied().filter(|one| {
+            let wait_ns = if log[*one].is_likely_miss() {
+                LONG_WAIT_NS
+            } else {
+                WAIT_NS
+            };
+            log[*one].key == key && is_open(one) && log.delay_ns(*one, write) <= wait_ns
+        });
+        let recent = successors(some(of_key[key as usize]), |one| {
+            some(previous[*one as usize])
+        })
+        .take(REACH)
+        .take_while(|one| log.delay_ns(*one, write) <= WAIT_NS);
+        // Of several misses, the first has asked the database first.
+        let likelihood = |one: &u32| {
+            let (is_miss, is_own) = (
+                log[*one].is_likely_miss(),
+                log[*one].connection == log[write].connection,
+            );
+            let is_near = is_miss || log.delay_ns(*one, write) <= AT_ONCE_NS;
+            (
+                is_miss,
+                is_own && is_near,
+                if log[*one].is_sure_miss() {
+                    !*one
+                } else {
+                    *one
+                },
+            )
+        };
+        if let Some(lookup) = awaited.or_else(|| recent.filter(is_open).max_by_key(likelihood)) {
+            is_answered[lookup as usize] = true;
+            log.attach(write, lookup);
+        }
+    }
+}
+
+fn find_kinds_by_field(log: &mut Log) {
+    for (kind, lookups) in log.lookups().into_iter().enumerate() {
+        let stores = |lacks_field: bool| {
+            let found = lookups.iter().filter(|one| {
+                let one = &log[**one];
+                one.is_stored && one.lacks_field == lacks_field && one.replied != Some(lacks_field)
+            });
+            Share::of(found.map(|one| log.reaction(*one).any(|write| log[write].act == Act::Store)))
+        };
+        let is_by_field = stores(false).all > 0 && stores(true).is_clearly_above(stores(false));
+        log.kinds[kind].is_by_field = is_by_field;
+        for place in lookups {
+            let one = &mut log[place];
+            match (std::mem::take(&mut one.lacks_field), is_by_field) {
+                (true, true) => (one.is_stored, one.is_known) = (false, false),
+                (true, false) => one.replied = one.replied.filter(|is_hit| *is_hit),
+                (false, _) => {}
+            }
+        }
+    }
+    log.link();
+}
+
+/// An application may read a key again before it refills it, as after taking a lock. Then only the first read is a lookup.
+fn join_repeats(log: &mut Log) {
+    let first_read = |log: &Log, again: u32| {
+        let mut before = log.before(again).take(REACH);
+        let first = before
+            .find(|one| log.kind(*one).pattern == log.kind(again).pattern && log[*one].reads())?;
+        let is_alike = log[first].key == log[again].key
+            && log[first].is_likely_miss() == log[again].is_likely_miss();
+        let is_open = log[first].act == Act::Lookup && log.reaction(first).next().is_none();
+        let is_earlier =
+            log[first].command < log[again].command && log.delay_ns(first, again) <= WAIT_NS;
+        (is_alike && is_open && is_earlier).then_some(first)
+    };
+    for lookups in log.lookups() {
+        let refilled = lookups.into_iter().filter(|one| log[*one].refills());
+        let pairs: Vec<_> = refilled.map(|one| (first_read(log, one), one)).collect();
+        if Share::of(pairs.iter().map(|(first, _)| first.is_some())).is_most() {
+            for (first, again) in pairs {
+                first.into_iter().for_each(|first| log.repeat(first, again));
+            }
+        }
+    }
+    log.link();
+}
+
+/// Frees the writes that only happen to follow a hit: those that come much later than the refills after misses do, or unlike them on
+/// another connection.
+pub(super) fn release_coincidences(log: &mut Log) {
+    for lookups in log.lookups() {
+        let refilled = lookups
+            .into_iter()
+            .filter_map(|one| Some((one, log.refill(one)?)));
+        let (sure, others): (Vec<_>, Vec<_>) = refilled
+            .filter(|(one, _)| log[*one].state != State::Stale)
+            .partition(|(one, _)| log[*one].is_likely_miss() && log[*one].state == State::Missing);
+        let Some(delay_ns) = longest_usual(
+            sure.iter()
+                .map(|(one, write)| log.delay_ns(*one, *write))
+                .collect(),
+        ) else {
+            continue;
+        };
+        let is_own =
+            |log: &Log, (one, write): (u32, u32)| log[one].connection == log[write].connection;
+        let keeps_connection = sure.iter().all(|pair| is_own(log, *pair));
+        for (one, write) in others {
+            if log.delay_ns(one, write) > 2 * delay_ns
+                || keeps_connection && !is_own(log, (one, write))
+            {
+                log.attach(write, NONE);
+            }
+        }
+    }
+    log.link();
+}

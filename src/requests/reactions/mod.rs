@@ -1,0 +1,92 @@
+//! Learns from a log of commands what its application sends after a lookup, by the state in which it finds the key.
+//!
+//! A recorded write after a miss is that key's refill. A replay in another cache must leave it out where the lookup hits, and add it
+//! where the lookup misses. The steps are these, and `docs/replay.md` has their limits:
+//!
+//! 1. [`uses`] reads the log, and follows its keys in a server without a limit.
+//! 2. [`join`] gives each lookup the writes of its key that answer it, and [`other_keys`] the commands for other keys.
+//! 3. [`states`] finds what each lookup has found, also without replies.
+//! 4. [`table`] counts the reactions in each state, and chooses one for a state that was not recorded.
+//! 5. [`Script`] turns the log into commands with conditions, and the [`Outcomes`] of each cache decide which of them it gets.
+
+mod choice;
+mod forms;
+mod join;
+mod other_keys;
+mod outcomes;
+mod renaming;
+mod script;
+mod shares;
+mod states;
+mod summary;
+mod table;
+mod uses;
+
+pub(crate) use outcomes::{Cue, Look, Outcomes, Verdict};
+pub(crate) use script::Script;
+
+use super::trace::Trace;
+use states::Inferred;
+use table::Table;
+use uses::Log;
+
+/// What a lookup finds.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord)]
+enum State {
+    Missing,
+    #[default]
+    Fresh,
+    /// The key is there, but older than the application accepts.
+    Stale,
+}
+
+impl State {
+    const ALL: [Self; 3] = [Self::Missing, Self::Fresh, Self::Stale];
+
+    fn bit(self) -> u8 {
+        1 << self as u8
+    }
+}
+
+/// What a reaction amounts to.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord)]
+enum Shape {
+    #[default]
+    Nothing,
+    /// It renews the TTL, changes a part of the key, or reads on.
+    Other,
+    /// It writes the whole key.
+    Refill,
+}
+
+impl Shape {
+    const ALL: [Self; 3] = [Self::Nothing, Self::Other, Self::Refill];
+}
+
+/// All that a log shows about the reactions of its application.
+#[derive(Debug, Default)]
+pub(crate) struct Reactions {
+    log: Log,
+    inferred: Inferred,
+    /// One for each kind of use.
+    tables: Vec<Table>,
+}
+
+impl Reactions {
+    /// Learns from the first `commands` of a log. A damaged log counts up to the damage, which its replay reports.
+    pub(crate) fn learn(trace: Trace, commands: u64) -> Self {
+        let mut log = Log::read(trace, commands);
+        join::own_keys(&mut log);
+        // Which commands depend on a miss shows only once the misses are roughly known.
+        states::infer(&mut log);
+        join::release_coincidences(&mut log);
+        other_keys::after_misses(&mut log);
+        other_keys::after_hits(&mut log);
+        let inferred = states::infer(&mut log);
+        Self {
+            tables: Table::all(&log),
+            inferred,
+            log,
+        }
+    }
+}

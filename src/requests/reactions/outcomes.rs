@@ -1,0 +1,147 @@
+//! What the lookups of a replay have found in one cache, and which commands that cache gets for it.
+
+use super::State;
+use crate::model::recording::counts::Refills;
+
+/// The outcome of a lookup is kept until so many later numbers were given.
+const KEPT: u64 = 1 << 26;
+/// Outcomes besides the bits of the states. After a lookup that has failed or was left out, the log is sent as it was recorded.
+const UNKNOWN: u8 = 0;
+const IN_FLIGHT: u8 = 1 << 6;
+const SKIPPED: u8 = 1 << 7;
+
+/// When a command is sent, and what depends on it.
+#[derive(Debug, Default)]
+pub(crate) struct Cue {
+    /// Whether the log has no such command in this place.
+    pub(crate) is_added: bool,
+    /// Whether it counts towards the `limit` of its phase.
+    pub(crate) is_counted: bool,
+    /// Whether the size of its value is that of the workload's `values`.
+    pub(crate) has_default_size: bool,
+    pub(crate) looks: Vec<Look>,
+    /// The number of the lookup on which it depends, and the bits of the states in which it is sent.
+    pub(super) when: Option<(u64, u8)>,
+    /// What it counts as, if it begins a refill.
+    pub(super) refill: Option<Origin>,
+    /// The keys that it writes and that can turn stale, each with the time.
+    pub(super) renews: Vec<(u32, u64)>,
+}
+
+/// Where a refill comes from. See [`Refills`].
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Origin {
+    Recorded,
+    Moved,
+    MadeUp,
+}
+
+impl Cue {
+    /// The number of the lookup on which the command depends.
+    pub(crate) fn lookup(&self) -> Option<u64> {
+        self.when.map(|(lookup, _)| lookup)
+    }
+
+    /// Whether [`Outcomes::note`] must see the command.
+    pub(crate) fn needs_note(&self) -> bool {
+        self.when.is_some() || self.refill.is_some() || !self.renews.is_empty()
+    }
+}
+
+/// A lookup on which commands depend.
+#[derive(Debug, Clone, Copy, Default)]
+pub(crate) struct Look {
+    pub(crate) number: u64,
+    /// The index of its key among those that the command looks up.
+    pub(crate) index: usize,
+    /// Whether commands are added for it in some state.
+    pub(crate) adds: bool,
+
+    /// Whether a missing field or member is a miss.
+    pub(crate) is_by_field: bool,
+    /// The key, and the time before which its last write makes it stale.
+    pub(super) stale: Option<(u32, u64)>,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Verdict {
+    Send,
+    Skip,
+    /// The lookup has no reply yet.
+    Wait,
+}
+
+#[derive(Debug, Default)]
+pub(crate) struct Outcomes {
+    of_lookups: Vec<u8>,
+    /// For each key that can turn stale, when it was last written.
+    written_ns: Vec<u64>,
+    pub(crate) refills: Refills,
+}
+
+impl Outcomes {
+    #[inline]
+    pub(crate) fn verdict(&self, cue: &Cue) -> Verdict {
+        let Some((lookup, states)) = cue.when else {
+            return Verdict::Send;
+        };
+        match self
+            .of_lookups
+            .get((lookup % KEPT) as usize)
+            .copied()
+            .unwrap_or(UNKNOWN)
+        {
+            IN_FLIGHT => Verdict::Wait,
+            UNKNOWN if !cue.is_added => Verdict::Send,
+            state if state & states != 0 => Verdict::Send,
+            _ => Verdict::Skip,
+        }
+    }
+
+    /// Notes that a command is sent, or skipped.
+    pub(crate) fn note(&mut self, cue: &Cue, is_sent: bool) {
+        match (cue.refill, is_sent) {
+            (Some(Origin::Recorded), true) => self.refills.recorded += 1,
+            (Some(Origin::Recorded), false) => self.refills.dropped += 1,
+            (Some(Origin::Moved), true) => self.refills.moved += 1,
+            (Some(Origin::MadeUp), true) => self.refills.made_up += 1,
+            _ => {}
+        }
+        if !is_sent {
+            return cue.looks.iter().for_each(|look| self.set(look, SKIPPED));
+        }
+        for &(key, at_ns) in &cue.renews {
+            self.written_ns
+                .resize(self.written_ns.len().max(key as usize + 1), u64::MAX);
+            self.written_ns[key as usize] = at_ns;
+        }
+    }
+
+    /// Lets the commands that depend on a lookup wait until it is [settled](Self::settle).
+    pub(crate) fn expect(&mut self, look: &Look) {
+        self.set(look, IN_FLIGHT);
+    }
+
+    /// Notes whether a lookup has found what it asks for; none if it has failed.
+    pub(crate) fn settle(&mut self, look: &Look, is_found: Option<bool>) {
+        let is_stale = |(key, before_ns): (u32, u64)| {
+            self.written_ns
+                .get(key as usize)
+                .is_some_and(|at_ns| *at_ns < before_ns)
+        };
+        let state = is_found.map(|is_found| match is_found {
+            false => State::Missing,
+            true if look.stale.is_some_and(is_stale) => State::Stale,
+            true => State::Fresh,
+        });
+        self.set(look, state.map_or(UNKNOWN, State::bit));
+    }
+
+    fn set(&mut self, look: &Look, outcome: u8) {
+        let place = (look.number % KEPT) as usize;
+        if place >= self.of_lookups.len() {
+            self.of_lookups.resize(place + 1, UNKNOWN);
+        }
+        self.of_lookups[place] = outcome;
+    }
+}

@@ -1,0 +1,490 @@
+//! Turns the commands of a log into those that any cache can get, each with the condition under which it is sent.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use super::choice::{Mode, Source};
+use super::forms;
+use super::outcomes::{Cue, Look, Origin};
+use super::renaming::renamed;
+use super::uses::{Act, some};
+use super::{Reactions, State};
+use crate::model::command_table::{Command, Flag};
+use crate::model::plan::{Load, Ttl};
+use crate::requests::key_uses::number;
+use crate::requests::trace::Exchange;
+use crate::requests::trace::replayed::Replayed;
+use crate::requests::traffic::ValueGenerator;
+
+/// An added lookup has added reactions itself, up to this depth.
+const DEPTH_MAX: u8 = 3;
+
+/// Receives a command, its cue, and the first key of the unconditional command from which it follows.
+type Send<'a> = dyn FnMut(&Replayed<'_>, Cue, Option<&[u8]>) + 'a;
+
+#[derive(Debug)]
+pub(crate) struct Script {
+    reactions: Arc<Reactions>,
+    mode: Mode,
+    /// For keys about which the log shows nothing, the values and the TTL in milliseconds, or 0.
+    values: ValueGenerator,
+    ttl_ms: u64,
+    /// For each pattern, whether its keys can turn stale.
+    can_be_stale: Vec<bool>,
+    /// The place of the first use that was not passed on yet.
+    next: u32,
+    now_ns: u64,
+    /// The added commands by their time and their order.
+    due: BTreeMap<(u64, u64), Added>,
+    /// Counts what is added. Lookups of the log have even numbers, and the others odd ones.
+    added: u64,
+    words: Vec<Vec<u8>>,
+}
+
+/// A lookup that is sent.
+#[derive(Debug, Clone, Copy)]
+struct Asked {
+    /// The place of the recorded lookup that it is or imitates.
+    like: u32,
+    key: u32,
+    number: u64,
+    /// The key that [`Send`] gets.
+    leader: u32,
+    /// 0 for a lookup in its recorded place.
+    depth: u8,
+}
+
+/// A command that is sent if a lookup finds its key in `state`.
+#[derive(Debug, Clone, Copy)]
+struct Added {
+    asked: Asked,
+    state: State,
+    /// The use that it imitates, and the lookup or the first write from which that has followed.
+    like: u32,
+    example: u32,
+    refill: Option<Origin>,
+}
+
+impl Script {
+    pub(crate) fn new(reactions: Arc<Reactions>, load: &Load, values: ValueGenerator) -> Self {
+        let mut can_be_stale = vec![false; reactions.log.patterns.len()];
+        for (kind, stale_ms) in reactions.log.kinds.iter().zip(&reactions.inferred.stale_ms) {
+            can_be_stale[kind.pattern] |= stale_ms.is_some();
+        }
+        Self {
+            reactions,
+            mode: Mode::of(load),
+            values,
+            ttl_ms: match load.ttl {
+                Ttl::After(time) => u64::try_from(time.as_millis()).unwrap_or(u64::MAX).max(1),
+                _ => 0,
+            },
+            can_be_stale,
+            next: 0,
+            now_ns: 0,
+            due: BTreeMap::new(),
+            added: 0,
+            words: Vec::new(),
+        }
+    }
+
+    /// Passes on the next command of the log, and the added ones up to its time.
+    pub(crate) fn accept(&mut self, one: &Replayed<'_>, send: &mut Send<'_>) {
+        self.send_due(one.at_ns, send);
+        self.now_ns = one.at_ns;
+        let reactions = Arc::clone(&self.reactions);
+        let log = &reactions.log;
+        let from = |start: u32, number: u64| {
+            (start..log.places().end)
+                .find(|place| u64::from(log[*place].command) >= number)
+                .unwrap_or(log.places().end)
+        };
+        let first = from(self.next, one.number);
+        self.next = from(first, one.number + 1);
+        let uses = first..self.next;
+        if one.command.split.is_some()
+            && uses
+                .clone()
+                .any(|place| log[place].cause != log[first].cause)
+        {
+            // Each key of an MSET can be the refill for another lookup.
+            for (place, key) in uses.zip(one.keys) {
+                let words: Vec<_> = forms::places(one, *key)
+                    .map(|word| one.words[word].clone())
+                    .collect();
+                let index = (place - first) as usize;
+                let exchange = Exchange {
+                    sizes: one.exchange.sizes.get(index..).unwrap_or_default(),
+                    ..one.exchange
+                };
+                let part = Replayed {
+                    words: &words,
+                    keys: &[1],
+                    exchange,
+                    ..*one
+                };
+                self.send_recorded(&part, place..place + 1, place == first, send);
+            }
+        } else {
+            self.send_recorded(one, uses, true, send);
+        }
+        self.send_due(one.at_ns, send);
+    }
+
+    /// Passes on the commands that are added after the end of the log, at the time of that end.
+    pub(crate) fn finish(&mut self, send: &mut Send<'_>) {
+        while let Some((_, added)) = self.due.pop_first() {
+            self.send_added(added, send);
+        }
+    }
+
+    fn send_due(&mut self, until_ns: u64, send: &mut Send<'_>) {
+        while let Some(first) = self
+            .due
+            .first_entry()
+            .filter(|first| first.key().0 <= until_ns)
+        {
+            self.now_ns = first.key().0;
+            let added = first.remove();
+            self.send_added(added, send);
+        }
+    }
+
+    fn send_recorded(
+        &mut self,
+        one: &Replayed<'_>,
+        uses: std::ops::Range<u32>,
+        is_counted: bool,
+        send: &mut Send<'_>,
+    ) {
+        let reactions = Arc::clone(&self.reactions);
+        let log = &reactions.log;
+        let (mut cue, mut fills) = (
+            Cue {
+                is_counted,
+                ..Cue::default()
+            },
+            Vec::new(),
+        );
+        let leader = (!uses.is_empty()).then(|| self.leader(uses.start));
+        if let Some(cause) = uses.clone().next().and_then(|first| some(log[first].cause)) {
+            cue.when = self
+                .kept(cause)
+                .map(|states| (2 * u64::from(cause), states));
+            let is_refill =
+                log[cause].state != State::Fresh && log.refill(cause) == Some(uses.start);
+            cue.refill = is_refill.then_some(Origin::Recorded);
+        }
+        for (index, like) in uses.enumerate() {
+            let key = log[like].key;
+            cue.renews.extend(self.renewal(like, key));
+            if log[like].act == Act::Lookup {
+                let asked = Asked {
+                    like,
+                    key,
+                    number: 2 * u64::from(like),
+                    leader: leader.unwrap_or(key),
+                    depth: 0,
+                };
+                let look = self.look(asked, index, &mut fills);
+                cue.looks
+                    .extend((look.adds || log.reaction(like).next().is_some()).then_some(look));
+            }
+        }
+        if one.number >= log.commands && self.mode.puts_back() {
+            for index in (0..one.looked_up().count()).filter(|index| one.fill(*index).is_some()) {
+                let number = self.next_number();
+                cue.looks.push(Look {
+                    number,
+                    index,
+                    adds: true,
+                    ..Look::default()
+                });
+                fills.push((number, index));
+            }
+        }
+        let own = one.keys.first().map(|place| one.words[*place].as_slice());
+        let leader = leader.map(|key| log.keys.name(key)).or(own);
+        send(one, cue, leader);
+        self.send_fills(one, &fills, leader, send);
+    }
+
+    /// The bits of the states in which the recorded reaction to a lookup is sent; none if it is always sent.
+    fn kept(&self, lookup: u32) -> Option<u8> {
+        let (one, all) = (&self.reactions.log[lookup], self.reactions.states(lookup));
+        let kept = all.iter().filter(|state| {
+            self.reactions
+                .choose((lookup, one.key), **state, self.mode)
+                .keeps
+        });
+        let states: u8 = kept.map(|state| state.bit()).sum();
+        (states.count_ones() as usize != all.len() || some(one.cause).is_some()).then_some(states)
+    }
+
+    /// The first key of the unconditional command from which the command that begins at `place` follows.
+    fn leader(&self, mut place: u32) -> u32 {
+        let log = &self.reactions.log;
+        while let Some(cause) = some(log[place].cause) {
+            let same_command = (0..=cause)
+                .rev()
+                .take_while(|one| log[*one].command == log[cause].command);
+            place = same_command.last().unwrap_or(cause);
+        }
+        log[place].key
+    }
+
+    fn renewal(&self, like: u32, key: u32) -> Option<(u32, u64)> {
+        let log = &self.reactions.log;
+        (log[like].act == Act::Store && self.can_be_stale[log.kind(like).pattern])
+            .then_some((key, self.now_ns))
+    }
+
+    fn next_number(&mut self) -> u64 {
+        self.added += 1;
+        2 * self.added + 1
+    }
+
+    /// Schedules what is added for a lookup in each state. If that is a [`Source::Fill`], its number and `index` go into `fills`.
+    fn look(&mut self, asked: Asked, index: usize, fills: &mut Vec<(u64, usize)>) -> Look {
+        let reactions = Arc::clone(&self.reactions);
+        let log = &reactions.log;
+        let stale_ms = reactions.inferred.stale_ms[log[asked.like].kind as usize];
+        let mut look = Look {
+            number: asked.number,
+            index,
+            is_by_field: log.kind(asked.like).is_by_field,
+            stale: stale_ms.map(|ms| {
+                (
+                    asked.key,
+                    (self.now_ns + 1).saturating_sub((u64::from(ms) + 1) * 1_000_000),
+                )
+            }),
+            ..Look::default()
+        };
+        for &state in reactions.states(asked.like) {
+            let choice = reactions.choose((asked.like, asked.key), state, self.mode);
+
+            let own = (choice.keeps && asked.depth > 0).then_some(Source::Reaction(asked.like));
+            for source in choice.adds.into_iter().chain(own) {
+                look.adds = true;
+                let mut schedule =
+                    |like: u32, example: u32, delay_ns: u64, refill: Option<Origin>| {
+                        self.added += 1;
+                        self.due.insert(
+                            (self.now_ns.saturating_add(delay_ns), self.added),
+                            Added {
+                                asked,
+                                state,
+                                like,
+                                example,
+                                refill,
+                            },
+                        );
+                    };
+                match source {
+                    Source::Fill => fills.push((asked.number, index)),
+                    Source::Write(first) => log.group(first).for_each(|one| {
+                        schedule(one, first, 0, (one == first).then_some(Origin::MadeUp))
+                    }),
+                    Source::Reaction(example) => {
+                        let refill = log.refill(example).filter(|_| state != State::Fresh);
+                        let origin = if log[example].key == asked.key {
+                            Origin::Moved
+                        } else {
+                            Origin::MadeUp
+                        };
+                        let is_command = |one: &u32| {
+                            log.kind(*one).command.split.is_some()
+                                || log[*one - 1].command != log[*one].command
+                        };
+                        for one in log.reaction(example).filter(is_command) {
+                            schedule(
+                                one,
+                                example,
+                                log.delay_ns(example, one),
+                                (Some(one) == refill).then_some(origin),
+                            );
+                        }
+                    }
+                }
+            }
+        }
+        look
+    }
+
+    fn send_added(&mut self, added: Added, send: &mut Send<'_>) {
+        let reactions = Arc::clone(&self.reactions);
+        let (log, Added { asked, like, .. }) = (&reactions.log, added);
+        let (mut words, mut keys, mut fills) =
+            (std::mem::take(&mut self.words), Vec::new(), Vec::new());
+        let key = self.imitate(added, &mut words, &mut keys);
+        let mut cue = Cue {
+            is_added: true,
+            when: Some((asked.number, added.state.bit())),
+            refill: added.refill,
+            renews: Vec::from_iter(key.and_then(|key| self.renewal(like, key))),
+            ..Cue::default()
+        };
+        if let Some(key) = key.filter(|_| log[like].act == Act::Lookup && asked.depth < DEPTH_MAX) {
+            let asked = Asked {
+                like,
+                key,
+                number: self.next_number(),
+                depth: asked.depth + 1,
+                ..asked
+            };
+            cue.looks.push(self.look(asked, 0, &mut fills));
+        }
+        let one = Replayed {
+            number: log[like].command.into(),
+            at_ns: self.now_ns,
+            database: log.keys.database(key.unwrap_or(log[like].key)),
+            words: &words,
+            command: log.kind(like).command,
+            keys: &keys,
+            exchange: Exchange::default(),
+        };
+        let leader = Some(log.keys.name(asked.leader));
+        send(&one, cue, leader);
+        self.send_fills(&one, &fills, leader, send);
+        self.words = words;
+    }
+
+    /// Writes an added command into `words`, and the places of its keys into `keys`. Returns its key, unless the log lacks that.
+    fn imitate(
+        &self,
+        Added {
+            asked,
+            like,
+            example,
+            ..
+        }: Added,
+        words: &mut Vec<Vec<u8>>,
+        keys: &mut Vec<usize>,
+    ) -> Option<u32> {
+        let log = &self.reactions.log;
+        let (command, lookup) = (log.kind(like).command, &log[asked.like]);
+        let (is_own, is_borrowed) = (
+            log[like].key == log[example].key,
+            log[example].key != asked.key,
+        );
+        let rename = |name: &[u8]| {
+            is_borrowed
+                .then(|| {
+                    renamed(
+                        name,
+                        log.keys.name(log[example].key),
+                        log.keys.name(asked.key),
+                    )
+                })
+                .flatten()
+        };
+        let (mut key, mut name) = (Some(asked.key), None);
+        if !is_own {
+            name = rename(log.keys.name(log[like].key));
+            // The recorded reaction of this lookup may name the key of that pattern which belongs to it.
+            let companion = log
+                .reaction(asked.like)
+                .find(|one| is_borrowed && log.kind(*one).pattern == log.kind(like).pattern);
+            key = match &name {
+                Some(name) => log.keys.find(log.keys.database(log[like].key), name),
+                None => Some(log[companion.unwrap_or(like)].key),
+            };
+        }
+        let name = key.map_or(name.as_deref().unwrap_or_default(), |key| {
+            log.keys.name(key)
+        });
+        let place = log.forms.write(log[like].form, name, words);
+        command.find_keys(words, keys);
+        let names_keys = |other: &usize| {
+            *other != place && (keys.contains(other) || !is_own && command.has(Flag::Elements))
+        };
+        for other in (1..words.len()).filter(names_keys) {
+            rename(&words[other])
+                .into_iter()
+                .for_each(|word| words[other] = word);
+        }
+        if is_own
+            && lookup.key == asked.key
+            && let Some((length, value)) = some(lookup.size).zip(
+                command
+                    .value_after(place)
+                    .and_then(|value| words.get_mut(value)),
+            )
+        {
+            forms::resize(value, length as usize);
+        }
+        if is_own
+            && log.kind(asked.like).is_by_field
+            && log[example].reads()
+            && log[example].form != lookup.form
+        {
+            let [mut theirs, mut own] = [Vec::new(), Vec::new()];
+            log.forms.write(log[example].form, b"", &mut theirs);
+            log.forms.write(lookup.form, b"", &mut own);
+            for word in words
+                .iter_mut()
+                .skip(2)
+                .filter(|_| command.has(Flag::Elements))
+            {
+                let field = theirs
+                    .iter()
+                    .zip(&own)
+                    .skip(2)
+                    .find(|(theirs, _)| *theirs == word);
+                field.into_iter().for_each(|(_, own)| word.clone_from(own));
+            }
+        }
+        key
+    }
+
+    fn send_fills(
+        &self,
+        one: &Replayed<'_>,
+        fills: &[(u64, usize)],
+        leader: Option<&[u8]>,
+        send: &mut Send<'_>,
+    ) {
+        let names: Vec<_> = one.looked_up().filter(|_| !fills.is_empty()).collect();
+        for &(lookup, index) in fills {
+            let (Some(fill), Some(name)) = (one.fill(index), names.get(index)) else {
+                continue;
+            };
+            let value = |length| {
+                let mut value = Vec::with_capacity(length);
+                self.values
+                    .append_of_length(number(name), length, &mut value);
+                value
+            };
+            let mut refill = Some(Origin::MadeUp);
+            fill.commands(
+                name,
+                (self.values.length(number(name)), self.ttl_ms),
+                value,
+                &mut |words| {
+                    let words: Vec<_> = words.iter().map(|word| word.to_vec()).collect();
+                    let cue = Cue {
+                        is_added: true,
+                        has_default_size: !fill.has_size(),
+                        when: Some((lookup, State::Missing.bit())),
+                        refill: refill.take(),
+                        ..Cue::default()
+                    };
+                    if let Some(command) = Command::of(&words) {
+                        send(
+                            &Replayed {
+                                words: &words,
+                                command,
+                                keys: &[1],
+                                exchange: Exchange::default(),
+                                ..*one
+                            },
+                            cue,
+                            leader,
+                        );
+                    }
+                },
+            );
+        }
+    }
+}

@@ -1,0 +1,219 @@
+//! Finds the state in which each lookup of a log has found its key.
+//!
+//! Without replies, a key that the log has deleted or let expire is missing. One that it has written may have been evicted, which
+//! shows as refills that become more frequent with the idle time. Refills that follow the age of a value instead show stale hits.
+
+use super::State;
+use super::shares::{Draw, ENOUGH, Rise, Share};
+use super::uses::{Act, Log, NONE, Use, some};
+use crate::model::command_table::KeyType;
+
+/// For a key that is read once after its write, age and idle time are the same. Eviction is the more common cause, so the age must
+/// explain the refills better by this factor.
+const AGE_MARGIN: f64 = 1.1;
+
+/// What was concluded about a whole log.
+#[derive(Debug, Default)]
+pub(super) struct Inferred {
+    /// For each kind, the age in milliseconds above which a hit is stale.
+    pub(super) stale_ms: Vec<Option<u32>>,
+    /// For each kind, the lookups of values about which the log shows nothing, by whether they are taken for hits.
+    pub(super) assumed_hits: Vec<Share>,
+}
+
+/// The past of a key at a lookup.
+#[derive(Debug, Clone, Copy, Default)]
+struct Past {
+    /// How many uses of other keys came since its last one, which says more about eviction than the time does.
+    idle: u32,
+    age_ms: u32,
+}
+
+/// What the lookups of one kind show.
+struct Evidence {
+    /// Up to this idle time, no key was evicted.
+    idle_max: u32,
+    stale_ms: Option<u32>,
+    /// The refills after fresh hits, after lookups of keys that were idle for longer, and after sure misses.
+    fresh: Share,
+    idle: Share,
+    missed: Share,
+    /// The refills after the first lookup of a key, and whether they become more frequent in the course of the log.
+    first: Share,
+    is_rising: bool,
+}
+
+pub(super) fn infer(log: &mut Log) -> Inferred {
+    let pasts = pasts(log);
+    let lookups = log.lookups();
+    let evidence: Vec<_> = lookups
+        .iter()
+        .map(|own| Evidence::of(log, own, &pasts))
+        .collect();
+    // A server that has keys has the popular ones, which are the first that a log shows.
+    let refilling = || {
+        evidence
+            .iter()
+            .filter(|one| one.refills() && one.first.some >= ENOUGH)
+    };
+    let began_empty = refilling().any(|one| one.fresh.all >= ENOUGH)
+        && refilling().all(|one| one.first.is_most() && !one.is_rising);
+    let has_writes = log.uses.iter().any(|one| one.act == Act::Store);
+    let mut assumed_hits = vec![Share::default(); evidence.len()];
+    let mut last_states = log.for_keys(State::Fresh);
+    for place in log.places() {
+        let (one, past) = (log[place], pasts[place as usize]);
+        if one.act != Act::Lookup {
+            continue;
+        }
+        let own = &evidence[one.kind as usize];
+        let is_stale = one.is_stored && own.stale_ms.is_some_and(|stale_ms| past.age_ms > stale_ms);
+        let is_excess =
+            |among: Share| one.refills() && Draw::State.at(place) >= own.hits_among(among);
+        let is_hit = match one.replied {
+            Some(is_hit) => is_hit,
+            None if one.is_sure_miss() => false,
+            None if one.overlaps && last_states[one.key as usize] == State::Missing => false,
+            None if one.is_stored => is_stale || past.idle <= own.idle_max || !is_excess(own.idle),
+            None if log.has_replies => false,
+            None if own.refills() => !began_empty && !is_excess(own.first),
+            None => {
+                let value_type = log.kind(place).value_type().filter(|_| !one.is_in_script);
+                // An empty collection is no key, so its absence is an ordinary answer.
+                let is_value =
+                    |asked| matches!(asked, KeyType::String | KeyType::Hash) || !has_writes;
+                let is_hit =
+                    !began_empty && own.missed.all == 0 && value_type.is_some_and(is_value);
+                if value_type.is_some() && !one.refills() {
+                    assumed_hits[one.kind as usize].add(is_hit);
+                }
+                is_hit
+            }
+        };
+        log[place].state = match (is_hit, is_stale) {
+            (false, _) => State::Missing,
+            (true, false) => State::Fresh,
+            (true, true) => State::Stale,
+        };
+        last_states[one.key as usize] = log[place].state;
+    }
+    Inferred {
+        stale_ms: evidence.iter().map(|one| one.stale_ms).collect(),
+        assumed_hits,
+    }
+}
+
+/// Also marks the lookups that overlap a refill.
+fn pasts(log: &mut Log) -> Vec<Past> {
+    // For each key, its last use, its last write, and the refill that is under way.
+    let (mut keys, places) = (log.for_keys([NONE; 3]), log.places());
+    let past = |place: u32| {
+        let [used, stored, refill] = &mut keys[log[place].key as usize];
+        let age_ns = some(*stored).map_or(0, |stored| log.delay_ns(stored, place));
+        let past = Past {
+            idle: some(*used).map_or(NONE, |used| place - used),
+            age_ms: u32::try_from(age_ns / 1_000_000).unwrap_or(u32::MAX),
+        };
+        *used = place;
+        log[place].overlaps = *refill != NONE && place < *refill && !log.kind(place).is_by_field;
+        if log[place].act == Act::Store {
+            (*stored, *refill) = (place, NONE);
+        } else if log[place].refills() {
+            *refill = log.refill(place).unwrap_or(NONE);
+        }
+        past
+    };
+    places.map(past).collect()
+}
+
+impl Evidence {
+    fn of(log: &Log, lookups: &[u32], pasts: &[Past]) -> Self {
+        let all = lookups
+            .iter()
+            .map(|one| (*one, &log[*one], pasts[*one as usize]))
+            .filter(|(_, one, _)| !one.overlaps);
+        let stored = all
+            .clone()
+            .filter(|(_, one, _)| one.is_stored && !one.is_sure_miss());
+        let sample = |(_, one, past): (u32, &Use, Past)| {
+            let idle = if one.replied.is_some() { 0 } else { past.idle };
+            (Past { idle, ..past }, one.refills())
+        };
+        let stored: Vec<_> = stored.map(sample).collect();
+        let (idle_max, stale_ms) = limits(&stored);
+        let refills = |is_idle: bool| {
+            let own = stored.iter().filter(|(past, _)| {
+                (past.idle > idle_max) == is_idle && past.age_ms <= stale_ms.unwrap_or(u32::MAX)
+            });
+            Share::of(own.map(|(_, refills)| *refills))
+        };
+        let first = all.clone().filter(|(place, one, past)| {
+            one.replied.is_none()
+                && !one.is_known
+                && (past.idle == NONE || log.kind(*place).is_by_field)
+        });
+        let first = first.map(|(place, one, _)| (place, one.refills()));
+        Self {
+            idle_max,
+            stale_ms,
+            fresh: refills(false),
+            idle: refills(true),
+            missed: Share::of(
+                all.filter(|(_, one, _)| one.is_sure_miss())
+                    .map(|(_, one, _)| one.refills()),
+            ),
+            first: Share::of(first.clone().map(|(_, refills)| refills)),
+            is_rising: Rise::among(first).is_some(),
+        }
+    }
+
+    /// Whether a write after a lookup is a sign of a miss.
+    fn refills(&self) -> bool {
+        let is_shown = self.first.is_nearly_all() || self.first.is_clearly_above(self.fresh);
+        self.missed.is_most() || self.missed.all < ENOUGH && is_shown
+    }
+
+    /// The share of the refills `among` some lookups that follow hits, if all lookups without a refill are hits.
+    fn hits_among(&self, among: Share) -> f64 {
+        let hits = f64::from(among.all - among.some) / (1.0 - self.fresh.value()).max(f64::EPSILON);
+        hits * self.fresh.value() / f64::from(among.some.max(1))
+    }
+}
+
+/// Returns the idle time up to which no key was evicted, and the age above which a key is stale. Both grow together, so the one that
+/// explains more refills is taken first, and then the rest is examined.
+fn limits(stored: &[(Past, bool)]) -> (u32, Option<u32>) {
+    let within = |idle_max: u32, age_max: u32| {
+        stored
+            .iter()
+            .filter(move |(past, _)| past.idle <= idle_max && past.age_ms <= age_max)
+    };
+    let by_age = |idle_max| {
+        let rise =
+            Rise::among(within(idle_max, u32::MAX).map(|(past, refills)| (past.age_ms, *refills)));
+        rise.filter(|rise| rise.is_clear)
+    };
+    let (mut idle_max, mut stale_ms) = (u32::MAX, None);
+    loop {
+        let fresh = within(idle_max, stale_ms.unwrap_or(u32::MAX));
+        let by_idle = Rise::among(fresh.map(|(past, refills)| (past.idle, *refills)));
+        let explains_more =
+            |rise: &Rise| by_idle.is_none_or(|idle| rise.gain > AGE_MARGIN * idle.gain);
+        match (
+            stale_ms
+                .is_none()
+                .then(|| by_age(idle_max).filter(explains_more))
+                .flatten(),
+            by_idle,
+        ) {
+            (Some(rise), _) => stale_ms = Some(rise.above),
+            (None, Some(rise)) => idle_max = rise.above,
+            (None, None) => {
+                return (
+                    idle_max,
+                    stale_ms.map(|rough| by_age(idle_max).map_or(rough, |rise| rise.above)),
+                );
+            }
+        }
+    }
+}
