@@ -377,3 +377,23 @@ phases: [ save: {{}}, mix: {{ operations: {{ many: {{ send: 'MGET {{keys:100}}' 
         );
     }
 }
+
+#[test]
+fn lazy_freeing_is_named_if_valkey_evicts_large_collections() {
+    let members: String = (0..200).map(|member| format!(" m{member}")).collect();
+    let place = with_log(
+        REPLAY,
+        (0..200).map(|key| format!("0 0 SADD s:{key}{members}")),
+    );
+    for (server, is_named) in [("valkey-9.1", true), ("redis-7.4", false)] {
+        reads(
+            &place,
+            "simulate",
+            &format!("--capacity 1400kb --policy allkeys-lru --server {server}"),
+        );
+        assert_eq!(
+            place.text("out/recording.json").contains("lazy freeing"),
+            is_named
+        );
+    }
+}

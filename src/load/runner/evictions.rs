@@ -86,3 +86,11 @@ pub(super) fn lazy_freeing(
         )
     })
 }
+
+/// Returns a warning if the server has evicted keys from one database that stands for several of a log.
+pub(super) fn of_merged_databases(repetition: &Repetition) -> Option<String> {
+    let (first, last) = (repetition.samples.first()?, repetition.samples.last()?);
+    let text = "the databases of the log were replayed in one, which changes what is evicted: a server takes keys from each database \
+                in turn. The embedded server, a spawned one and `cachebench simulate` keep them apart";
+    (last.evicted_keys > first.evicted_keys).then(|| text.to_owned())
+}

@@ -1,5 +1,6 @@
 //! Runs a plan in caches that execute its commands. A server cannot move between threads, so each thread keeps its caches.
 
+use std::collections::BTreeSet;
 use std::sync::mpsc::{Receiver, Sender, channel};
 use std::sync::{PoisonError, RwLock};
 use std::thread::{self, available_parallelism};
@@ -16,6 +17,9 @@ use crate::model::plan::Plan;
 use crate::model::server_memory::ServerMemory;
 use crate::support::words;
 
+const UNKNOWN_KEYS: &str = "scripts wrote keys that their calls do not name, and no cache counted or evicted these keys; pass every key to \
+    its script as one of KEYS";
+
 /// What a thread is to do next.
 #[derive(Clone, Copy)]
 enum Task {
@@ -31,7 +35,7 @@ struct Done {
     counts: Vec<Counts>,
     used_bytes: u64,
     is_stuck: bool,
-    has_unknown_keys: bool,
+    warnings: BTreeSet<&'static str>,
 }
 
 /// Runs all phases of `plan`. There are `settings` settings of caches.
@@ -47,7 +51,7 @@ pub(super) fn run(
     let mut reader = PlanSteps::new(plan, sizes);
     let threads = available_parallelism().map_or(1, usize::from);
     let each = caches.len().div_ceil(threads).max(1);
-    let (mut turns, mut has_unknown_keys) = (Vec::new(), false);
+    let (mut turns, mut warnings) = (Vec::new(), BTreeSet::new());
     let memory_bytes = host::machine().memory_bytes;
     thread::scope(|scope| {
         let workers = caches.chunks_mut(each).map(|caches| {
@@ -60,7 +64,7 @@ pub(super) fn run(
         while let Some(phase) = reader.next_turn()? {
             while reader.read(&mut write())? {
                 let done = ask(&workers, Task::RunSteps);
-                has_unknown_keys = done.has_unknown_keys;
+                warnings.clone_from(&done.warnings);
                 check(&done, memory_bytes)?;
             }
             turns.push(Turn {
@@ -71,8 +75,6 @@ pub(super) fn run(
         }
         Ok::<_, SimulateError>(())
     })?;
-    let unknown = "scripts wrote keys that their calls do not name, and no cache counted or evicted these keys; pass every key to its \
-                   script as one of KEYS";
     let keys = write().sampled_keys();
     Ok(Processed {
         turns,
@@ -80,10 +82,7 @@ pub(super) fn run(
         end_ms: reader.end_ms(),
         sizes: reader.defaults.sizes,
         coverage: reader.coverage,
-        warnings: has_unknown_keys
-            .then(|| unknown.to_owned())
-            .into_iter()
-            .collect(),
+        warnings: warnings.into_iter().map(str::to_owned).collect(),
     })
 }
 
@@ -106,7 +105,7 @@ fn ask(workers: &[(Sender<Task>, Receiver<Done>)], task: Task) -> Done {
         }
         all.used_bytes += done.used_bytes;
         all.is_stuck |= done.is_stuck;
-        all.has_unknown_keys |= done.has_unknown_keys;
+        all.warnings.extend(done.warnings);
     }
     all
 }
@@ -148,7 +147,15 @@ fn work(
     for task in tasks {
         let mut result = Done::default();
         match task {
-            Task::EndTurn(phase) => result.counts = end_turn(caches, settings, phase),
+            Task::EndTurn(phase) => {
+                result.counts = end_turn(caches, settings, phase);
+                for (cache, executor) in caches.iter().zip(&executors) {
+                    if let Simulated::One(index, _) = cache {
+                        result.counts[*index].refills =
+                            executor.of_logs.get(phase).map(|log| log.refills);
+                    }
+                }
+            }
             Task::RunSteps => {
                 let steps = steps.read().unwrap_or_else(PoisonError::into_inner);
                 let histograms = server.map_or(0, |server| {
@@ -169,7 +176,10 @@ fn work(
                     }
                     result.used_bytes += executor.store.used_bytes();
                     result.is_stuck |= executor.store.is_stuck();
-                    result.has_unknown_keys |= executor.has_unknown_keys;
+                    result
+                        .warnings
+                        .extend(executor.has_unknown_keys.then_some(UNKNOWN_KEYS));
+                    result.warnings.extend(executor.lazy_freeing.warning());
                 }
             }
         }
