@@ -8,8 +8,10 @@ use eviction::alloc_size::{heap_bytes, memory_of_string};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-/// The number of different commands that a server gets in a usual run. It keeps a latency histogram for each of them.
+/// The number of different commands that a server usually gets. It keeps a latency histogram for each of them.
 const USUAL_COMMANDS: u64 = 6;
+/// The same for a run with GET and SET, to which cachebench adds three commands of its own.
+const COMMANDS_OF_RUN: u64 = 5;
 
 /// A server version, which determines how much memory a key needs.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
@@ -142,6 +144,13 @@ impl ServerMemory {
     #[must_use]
     pub fn without_keys_bytes(self, clients: u64) -> u64 {
         (self.model()).map_or(30_000, |model| model.empty_bytes(clients, USUAL_COMMANDS))
+    }
+
+    /// Like [`without_keys_bytes`](Self::without_keys_bytes), for a server that gets only the commands of a run.
+    pub(crate) fn empty_bytes_in_run(self, clients: u64) -> u64 {
+        (self.model()).map_or(self.without_keys_bytes(clients), |model| {
+            model.empty_bytes(clients, COMMANDS_OF_RUN)
+        })
     }
 
     /// Returns the memory in bytes that a server needs besides [`without_keys_bytes`](Self::without_keys_bytes) if a workload sends

@@ -244,6 +244,7 @@ impl From<&own::Repetition> for Repetition {
             survival,
             read_back,
             journal,
+            has_shared_rss: _,
         } = other;
         let mut phases: Vec<PhaseRecord> = converted(phases);
         if let (Some(first), Some(journal)) = (phases.first_mut(), journal) {
@@ -299,6 +300,7 @@ impl From<&Repetition> for own::Repetition {
             survival: survival.clone(),
             read_back: read_back.clone(),
             journal,
+            has_shared_rss: false,
         }
     }
 }

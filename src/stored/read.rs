@@ -169,32 +169,9 @@ fn parse_all(text: &[u8], path: &Path) -> Result<(Recording, Provenance), ReadEr
         branch: serde_json::from_value(head.branch).ok(),
     };
     Ok((
-        without_own_process(Recording::from(recording?).without_passwords()),
+        Recording::from(recording?).without_passwords(),
         provenance.checked(),
     ))
-}
-
-/// Earlier releases stored the resident memory of cachebench itself as that of an embedded server.
-fn without_own_process(mut recording: Recording) -> Recording {
-    let is_embedded = |label| recording.server_of(label).target.starts_with("embedded");
-    let embedded: Vec<bool> = recording
-        .variants
-        .iter()
-        .map(|one| is_embedded(&one.label))
-        .collect();
-    for (variant, _) in recording
-        .variants
-        .iter_mut()
-        .zip(embedded)
-        .filter(|(_, is)| *is)
-    {
-        let samples = variant
-            .repetitions
-            .iter_mut()
-            .flat_map(|one| &mut one.samples);
-        samples.for_each(|sample| sample.rss_bytes = 0);
-    }
-    recording
 }
 
 fn load(path: &Path) -> Result<Vec<u8>, ReadError> {

@@ -143,7 +143,7 @@ impl From<StoredRecording<'_>> for Recording {
         phases(&mut variants).for_each(entries::take_all);
         let servers = take_servers(&mut plan.notes);
         let labels: Vec<&str> = variants.iter().map(|one| one.label.as_str()).collect();
-        Self {
+        mark_shared_processes(Self {
             plan: (&plan).into(),
             servers,
             warnings: warnings::read(&warnings, &doubts, warning_details, &labels),
@@ -158,7 +158,26 @@ impl From<StoredRecording<'_>> for Recording {
             merged,
             variants,
             expectations,
+        })
+    }
+}
+
+/// Earlier releases stored the resident memory of cachebench itself as that of an embedded server.
+fn mark_shared_processes(mut recording: Recording) -> Recording {
+    let mut variants = std::mem::take(&mut recording.variants);
+    for variant in &mut variants {
+        let is_embedded = recording
+            .server_of(&variant.label)
+            .target
+            .starts_with("embedded");
+        for repetition in &mut variant.repetitions {
+            repetition.has_shared_rss =
+                is_embedded && repetition.samples.iter().any(|sample| sample.rss_bytes > 0);
         }
+    }
+    Recording {
+        variants,
+        ..recording
     }
 }
 

@@ -1,12 +1,14 @@
 //! Explains evictions that the writes of a workload do not, and tells if a flood has caused none.
 
-use super::warnings::OFF;
 use crate::load::targets::Info;
 use crate::model::plan::{Directive, Phase, Plan};
 use crate::model::recording::records::Repetition;
 use crate::model::recording::warning::Warning;
 use crate::model::stats::format;
 use crate::support::words::counted;
+
+/// The share of the keys that reads may evict without an explanation. Each new connection evicts a few from a full server.
+const REMARKABLE: f64 = 0.01;
 
 /// Returns a remark if a flood has evicted nothing.
 pub(super) fn look_at(plan: &Plan, repetition: &Repetition) -> Option<Warning> {
@@ -53,7 +55,7 @@ pub(super) fn by_reads(
     } else {
         ""
     };
-    (evicted as f64 > OFF * keys as f64).then(|| {
+    (evicted as f64 > REMARKABLE * keys as f64).then(|| {
         format!(
             "the server evicted {} of {} keys, although the phase only reads. The buffers of clients count against `maxmemory`, \
              with the replies that are not sent yet: here {} with up to {} in flight.{others} To keep the keys, leave more memory free, \

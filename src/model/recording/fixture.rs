@@ -104,6 +104,7 @@ pub(crate) fn zipf_read() -> Recording {
         survival: None,
         read_back: None,
         journal: None,
+        has_shared_rss: false,
     };
     let variants = vec![VariantRecord {
         label: "run".to_owned(),
@@ -589,6 +590,7 @@ fn flood_repetition(dice: &mut Dice, label: &str, fate: Fate, number: u64) -> Re
         survival,
         read_back: None,
         journal: None,
+        has_shared_rss: false,
     }
 }
 

@@ -67,6 +67,7 @@ fn messages_of_repetition(repetition: &mut Repetition) -> impl Iterator<Item = &
     let Repetition {
         phases, events,
         started_s: _, maxmemory_bytes: _, capacity_keys: _, timeline: _, cluster: _, samples: _, survival: _, read_back: _, journal: _,
+        has_shared_rss: _,
     } = repetition;
     let failures = events.iter_mut().filter_map(|event| event.failure.as_mut());
     failures.chain(phases.iter_mut().filter_map(message_of_phase))

@@ -366,12 +366,13 @@ fn of_run(measure: RunMeasure, repetition: &Repetition) -> Option<f64> {
         }
         RunMeasure::ResidentMemory => known(
             repetition
-                .samples
-                .iter()
-                .map(|sample| sample.rss_bytes)
+                .resident_samples()
+                .map(|one| one.rss_bytes)
                 .max()?,
         ),
-        RunMeasure::Fragmentation => last?.fragmentation(),
+        RunMeasure::Fragmentation => {
+            Some(repetition.resident_samples().next_back()?.fragmentation())
+        }
         RunMeasure::FinalMemory => known(last?.used_memory_bytes),
         RunMeasure::BytesPerKey => {
             let last = last.filter(|last| last.keys > 0)?;

@@ -207,6 +207,9 @@ pub(crate) struct Repetition {
     pub(crate) cluster: Option<ClusterLoad>,
     /// Samples of the server's INFO in time order.
     pub(crate) samples: Vec<Sample>,
+    /// Whether `rss_bytes` of the samples includes the load generator.
+    #[serde(skip)]
+    pub(crate) has_shared_rss: bool,
     /// The keys that were present after the last phase; absent if they were not looked up.
     pub(crate) survival: Option<SurvivalRecord>,
     /// The result of reading back all acknowledged writes at the end of the repetition; absent if this was not
@@ -247,6 +250,13 @@ impl Recording {
 }
 
 impl Repetition {
+    /// The samples that tell the resident memory of the server alone.
+    pub(crate) fn resident_samples(&self) -> impl DoubleEndedIterator<Item = &Sample> {
+        self.samples.iter().filter(|sample| {
+            sample.rss_bytes > 0 && sample.used_memory_bytes > 0 && !self.has_shared_rss
+        })
+    }
+
     /// Returns the longest recovery from the events during `phase`: 0 if no event interrupted the requests. `None` without events, if an
     /// event stopped a master to which the phase sent no requests, and for published messages, which belong to no hash slot and therefore
     /// to no master.
@@ -909,9 +919,8 @@ pub struct Sample {
 }
 
 impl Sample {
-    pub(crate) fn fragmentation(&self) -> Option<f64> {
-        (self.rss_bytes > 0 && self.used_memory_bytes > 0)
-            .then(|| self.rss_bytes as f64 / self.used_memory_bytes as f64)
+    pub(crate) fn fragmentation(&self) -> f64 {
+        self.rss_bytes as f64 / self.used_memory_bytes as f64
     }
 }
 

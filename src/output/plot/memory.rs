@@ -4,7 +4,7 @@ use super::canvas::PlotError;
 use super::svg::Svg;
 use super::time_axis::LoadTime;
 use super::time_rows;
-use super::time_rows::{Period, Range, Row, Subject, between, short};
+use super::time_rows::{Period, PeriodsFn, Range, Row, Subject, between, short};
 use crate::model::recording::records::{Recording, Repetition, Sample, VariantRecord};
 use crate::model::stats::format;
 
@@ -38,20 +38,25 @@ pub(crate) fn draw(recording: &Recording) -> Result<Option<Svg>, PlotError> {
 
 /// Returns `None` if the resident memory of no server is known.
 pub(super) fn draw_resident(recording: &Recording) -> Result<Option<Svg>, PlotError> {
-    let resident = |sample: &Sample| (sample.rss_bytes > 0).then_some(sample.rss_bytes as f64);
+    let periods = |value: fn(&Sample) -> f64| -> PeriodsFn {
+        Box::new(move |repetition, time| {
+            let point = |sample: &Sample| (time.at(repetition, sample.at_s), value(sample));
+            between(&repetition.resident_samples().map(point).collect::<Vec<_>>())
+        })
+    };
     let rows = vec![
         Row {
             name: "resident memory".to_owned(),
             label: format::bytes,
             range: Range::Bytes,
-            periods: Box::new(move |repetition, time| sampled(repetition, time, resident)),
+            periods: periods(|sample| sample.rss_bytes as f64),
             limit: Box::new(maxmemory),
         },
         Row {
             name: "fragmentation ratio".to_owned(),
             label: |ratio| format!("{ratio:.2}"),
             range: Range::Number,
-            periods: Box::new(|repetition, time| sampled(repetition, time, Sample::fragmentation)),
+            periods: periods(Sample::fragmentation),
             limit: Box::new(|_| None),
         },
     ];
@@ -86,26 +91,14 @@ fn maxmemory(variant: &VariantRecord) -> Option<(f64, String)> {
 }
 
 fn used_memory(repetition: &Repetition, time: &LoadTime) -> Vec<Period> {
-    sampled(repetition, time, |sample| {
-        Some(sample.used_memory_bytes as f64)
-    })
+    sampled(repetition, time, |sample| sample.used_memory_bytes)
 }
 
 fn keys(repetition: &Repetition, time: &LoadTime) -> Vec<Period> {
-    sampled(repetition, time, |sample| Some(sample.keys as f64))
+    sampled(repetition, time, |sample| sample.keys)
 }
 
-fn sampled(
-    repetition: &Repetition,
-    time: &LoadTime,
-    value: fn(&Sample) -> Option<f64>,
-) -> Vec<Period> {
-    let point = |sample: &Sample| Some((time.at(repetition, sample.at_s), value(sample)?));
-    between(
-        &repetition
-            .samples
-            .iter()
-            .filter_map(point)
-            .collect::<Vec<_>>(),
-    )
+fn sampled(repetition: &Repetition, time: &LoadTime, value: fn(&Sample) -> u64) -> Vec<Period> {
+    let point = |sample: &Sample| (time.at(repetition, sample.at_s), value(sample) as f64);
+    between(&repetition.samples.iter().map(point).collect::<Vec<_>>())
 }

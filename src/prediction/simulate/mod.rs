@@ -63,8 +63,8 @@ use value_sizes::ValueSizes;
 /// Maximum number of keys in a workload. Each of them takes up to 16 bytes in every cache, and more if the cache contains the key.
 const KEYS_MAX: u64 = 1 << 28;
 
-/// Number of connections that a run keeps busy besides those of the workload's clients.
-const OWN_CLIENTS: u64 = 1;
+/// Number of connections that a run keeps open besides those of the workload's clients.
+const OWN_CLIENTS: u64 = 2;
 
 /// What is known after the caches have processed all phases.
 struct Processed {
@@ -307,7 +307,7 @@ fn room_for_keys(plan: &Plan, servers: u64, setting: CacheSetting) -> CacheSetti
             server: Some(server),
         } => CacheSize::Bytes {
             bytes: bytes.saturating_sub(
-                servers * server.without_keys_bytes(plan.max_clients() + OWN_CLIENTS),
+                servers * server.empty_bytes_in_run(plan.max_clients() + OWN_CLIENTS),
             ),
             server: Some(server),
         },

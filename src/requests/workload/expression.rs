@@ -647,7 +647,7 @@ survival: { groups: { read: 0..5, unread: 5..10 } }
         (
             "server.memory > 1mb",
             "memory",
-            "unknown metric of `server`: `memory`; known: evicted_keys, used_memory",
+            "unknown metric of `server`: `memory`; known: evicted_keys, used_memory, resident_memory, fragmentation",
         ),
         (
             "mix.latency.p101 < 1s",

@@ -89,7 +89,24 @@ expect: [ server.resident_memory > 10mb, server.fragmentation > 0.5 ]
             .contains("Resident memory")
     };
     let place = Place::with(workload);
-    run(&place, 3, "").must_be(3, &["not measured", "process"]);
+    assert!(
+        run(&place, 3, "")
+            .stdout
+            .contains("not measured, because resident")
+    );
+    assert!(!has_plot(&place));
+    // Earlier releases have stored that of the shared process.
+    let file = place.out().join("recording.json");
+    let mut old = place.json("out/recording.json");
+    for sample in old["cells"][0]["repetitions"][0]["samples"]
+        .as_array_mut()
+        .unwrap()
+    {
+        sample["rss_bytes"] = 50_000_000.into();
+    }
+    std::fs::write(file, old.to_string()).unwrap();
+    std::fs::remove_file(place.out().join("report.html")).unwrap();
+    place.must_end(0, "report out");
     assert!(!has_plot(&place));
     if let Some(options) = redis() {
         let place = Place::with(workload);

@@ -46,6 +46,7 @@ pub(crate) fn add_repetition(
         phases, cluster: their_cluster, timeline: _,
         // The first part of a run has these for all. For separate runs, `add_recording` decides.
         started_s: _, maxmemory_bytes: _, capacity_keys: _, events: _, samples: _, survival: _, read_back: _, journal: _,
+        has_shared_rss: _,
     } = other;
     let began =
         [&*whole, other].map(|one| one.phases.iter().map(|phase| phase.started_s).collect());
