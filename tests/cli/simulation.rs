@@ -397,3 +397,24 @@ fn lazy_freeing_is_named_if_valkey_evicts_large_collections() {
         );
     }
 }
+
+#[test]
+fn a_key_that_prevents_a_write_was_accessed() {
+    for write in ["2 0 SET a v NX", "2 0 SETNX a v", "2 0 MSETNX a v"] {
+        let place = with_log(
+            REPLAY,
+            [
+                "0 0 SET a v",
+                "1 0 SET b v",
+                write,
+                "3 0 SET c v",
+                "4 0 GET a",
+            ],
+        );
+        assert_eq!(
+            reads(&place, "simulate", "--capacity 2"),
+            [(1, 0)],
+            "{write}"
+        );
+    }
+}

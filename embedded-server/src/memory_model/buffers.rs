@@ -11,6 +11,9 @@ const OWN_BYTES: (u64, u64) = (1 << 10, 16 << 10);
 const BLOCK_BYTES: u64 = 20 << 10;
 /// For how long a reply buffer keeps the size for its longest batch.
 const PEAK_MS: i64 = 5000;
+/// Arguments decide which writes a full server still accepts. Shorter commands, as most reads are, take less than any key does.
+const COUNTED_COMMAND_BYTES: u64 = 64;
+
 /// An argument of this length becomes the query buffer, and the client gets another one of the same size.
 const LONG_ARGUMENT_BYTES: u64 = 32 << 10;
 /// Redis 8.8 and Valkey 9.1 send a string value of this length from where it is stored.
@@ -75,7 +78,7 @@ impl Buffers {
             };
             self.query = (model.string_bytes(longest_argument) - usual, now_ms);
         }
-        if command_bytes >= LONG_ARGUMENT_BYTES {
+        if command_bytes >= COUNTED_COMMAND_BYTES {
             command_bytes
         } else {
             0

@@ -219,3 +219,16 @@ phases:
     let read_once = read_twice.replace("0..500, count: 1000", "0..500");
     assert_eq!(hit_percent(&place, "once", "simulate", &read_once), 0.0);
 }
+
+/// Its memory therefore goes to small values over time. Redis 7.0 has 49.5% hits, and a server that refuses all writes alike 21%.
+#[test]
+fn a_full_server_accepts_small_values_while_it_refuses_large_ones() {
+    let workload = "target: { embedded: { memory-like: redis-7.0, maxmemory: 3mb, clock: virtual } }
+keys: { count: 3000 }
+values: { histogram: [ { size: 300b, weight: 70% }, { size: 8kb, weight: 30% } ] }
+phases: [ mix: { name: last, operations: { get: 80%, del: 20% }, keys: uniform, on_miss: set, count: 30k } ]";
+    for command in ["run", "simulate"] {
+        let percent = hit_percent(&Place::with(""), command, command, workload);
+        assert!((percent - 49.5).abs() <= POINTS_MAX, "{command}: {percent}");
+    }
+}

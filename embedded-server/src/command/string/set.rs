@@ -172,8 +172,9 @@ fn holds(
 ) -> Result<bool, Refusal> {
     Ok(match condition {
         None => true,
-        Some(Condition::Missing) => !exists(context, key),
-        Some(Condition::Present) => exists(context, key),
+        // A key that prevents the write was accessed too.
+        Some(Condition::Missing) => !exists(context, key, Access::Write),
+        Some(Condition::Present) => exists(context, key, Access::Silent),
         Some(Condition::Equal(value)) => equals(context, key, value)?,
     })
 }
@@ -192,13 +193,9 @@ pub(super) fn delifeq(context: &mut Context<'_>, arguments: &Arguments<'_>) -> O
     Ok(())
 }
 
-fn exists(context: &mut Context<'_>, key: &[u8]) -> bool {
+fn exists(context: &mut Context<'_>, key: &[u8], access: Access) -> bool {
     let db = context.db();
-    context
-        .server
-        .keyspace
-        .lookup(db, key, Access::Silent)
-        .is_some()
+    context.server.keyspace.lookup(db, key, access).is_some()
 }
 
 /// Stores a string under a key and publishes the keyspace events for that.
@@ -215,7 +212,7 @@ fn put(context: &mut Context<'_>, key: &[u8], value: &[u8], expiry: Expiry) {
 }
 
 pub(super) fn setnx(context: &mut Context<'_>, arguments: &Arguments<'_>) -> Outcome {
-    let vacant = !exists(context, &arguments[1]);
+    let vacant = !exists(context, &arguments[1], Access::Write);
     if vacant {
         put(context, &arguments[1], &arguments[2], Expiry::Never);
     }
@@ -266,7 +263,7 @@ pub(super) fn msetnx(context: &mut Context<'_>, arguments: &Arguments<'_>) -> Ou
         .from(1)
         .iter()
         .step_by(2)
-        .any(|key| exists(context, key));
+        .any(|key| exists(context, key, Access::Write));
     if vacant {
         put_pairs(context, arguments, "msetnx")?;
     }
