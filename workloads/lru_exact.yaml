@@ -27,7 +27,7 @@ survival:
   groups: { read: 0..1000, unread: 1000..5000, flooded: 5000..10000 }
 
 compare:
-  # Exact LRU needs more memory per key. It comes first, because capacity is calibrated with the first variant.
+  # Exact LRU needs more memory per key. Each variant gets the maxmemory that fits 6,000 keys.
   maxmemory-policy: [allkeys-lru-exact, allkeys-lru]
 repeat: 3
 

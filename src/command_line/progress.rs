@@ -259,13 +259,15 @@ impl Observer for Progress {
                 format::count(keys)
             )),
             Event::Calibrated {
+                label,
                 maxmemory_bytes,
                 fitting_keys,
             } => {
                 self.print_line(&format!(
-                    "maxmemory: {} bytes, with room for {} keys",
+                    "maxmemory: {} bytes, with room for {} keys{}",
                     format::count(maxmemory_bytes),
-                    format::count(fitting_keys)
+                    format::count(fitting_keys),
+                    label.map(|label| format!(" ({label})")).unwrap_or_default()
                 ));
             }
             Event::StartingDatabase => self.on_step("filling the database"),

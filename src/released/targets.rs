@@ -110,7 +110,14 @@ pub mod calibrate_maxmemory {
                 open: &open,
             }
         });
-        crate::load::targets::calibrate_maxmemory::calibrate(&plan.into(), wanted, own, interrupt)
+        let plan: crate::model::plan::Plan = plan.into();
+        crate::load::targets::calibrate_maxmemory::calibrate(
+            &plan,
+            plan.variants.first(),
+            wanted,
+            own,
+            interrupt,
+        )
     }
 
     #[must_use]

@@ -3,14 +3,15 @@
 use std::collections::{BTreeMap, HashMap};
 use std::fs::{self, File};
 use std::io::{self, Read, Seek as _, Write as _};
-use std::ops::{ControlFlow, Range};
+use std::ops::ControlFlow;
 use std::path::{Path, PathBuf};
-use std::sync::{Mutex, PoisonError};
+use std::sync::{Arc, Mutex, PoisonError};
 use std::time::SystemTime;
 
 use crate::model::plan::{RecordedTrace, TraceFormat};
 use crate::requests::key_uses::key_uses;
-use crate::requests::trace::{LOGS_MAX, Trace, TraceError, monitor_logs};
+use crate::requests::trace::survey::{SORTED_BYTES_MAX, Survey};
+use crate::requests::trace::{LOGS_MAX, Trace};
 use crate::requests::traffic::belady::Use;
 use crate::requests::workload::examples;
 use crate::support::input::{self, is_stdin};
@@ -18,72 +19,81 @@ use crate::support::input::{self, is_stdin};
 /// Maximum number of requests to read in search of a timestamp that differs from the first.
 const TIMES_LOOKED_AT: u32 = 1 << 20;
 
-/// A file with its size and the time of its last change.
-type FileVersion = (PathBuf, Option<(u64, Option<SystemTime>)>);
+/// A file with its format, its size and the time of its last change.
+type FileVersion = (PathBuf, String, Option<(u64, Option<SystemTime>)>);
 
-/// The logs of MONITOR in each file. Finding them reads the whole file, and a run opens its trace many times.
-static LOGS: Mutex<BTreeMap<FileVersion, Vec<Range<u64>>>> = Mutex::new(BTreeMap::new());
+/// A survey reads the whole file, and a run opens its trace many times.
+static SURVEYS: Mutex<BTreeMap<FileVersion, Arc<Survey>>> = Mutex::new(BTreeMap::new());
 
-/// Opens the trace that a phase replays.
+/// Opens the trace that a phase replays, with its requests in the order of their times.
 pub(crate) fn open(recorded: &RecordedTrace) -> Result<Trace, String> {
-    let name = recorded.name();
-    let trace = match &parts(recorded)?[..] {
-        [(path, _)] => Trace::of_format(&name, bytes(path)?, &recorded.format),
-        logs => {
-            let open = |(path, part): &(&Path, Range<u64>)| Ok((bytes(path)?, part.clone()));
-            Trace::of_logs(&name, logs.iter().map(open).collect::<Result<_, String>>()?)
+    let (name, surveys) = (recorded.name(), surveys(recorded)?);
+    let mut logs = Vec::new();
+    for (path, survey) in recorded.files.iter().zip(&surveys) {
+        for part in &survey.parts {
+            let bytes: Box<dyn Read + Send> = match &survey.sorted {
+                Some(text) => Box::new(io::Cursor::new(Arc::clone(text))),
+                None => bytes(path)?,
+            };
+            logs.push((bytes, part.clone()));
         }
+    }
+    let trace = match <[_; 1]>::try_from(logs) {
+        Ok([(bytes, _)]) => Trace::of_format(&name, bytes, &recorded.format),
+        Err(logs) => Trace::of_logs(&name, logs),
     };
-    trace.map_err(|error: TraceError| error.to_string())
+    let mut trace = trace.map_err(|error| error.to_string())?;
+    surveys.iter().for_each(|survey| trace.note(survey));
+    Ok(trace)
 }
 
 /// Whether a trace is read from the start of [one file](file) to its end.
 pub(crate) fn is_one_file(recorded: &RecordedTrace) -> bool {
-    matches!(parts(recorded).as_deref(), Ok([(path, _)]) if !is_stdin(path))
+    !recorded.files.iter().any(|path| is_stdin(path))
+        && matches!(surveys(recorded).as_deref(), Ok([one]) if one.parts.len() == 1 && one.sorted.is_none())
 }
 
-/// Returns the byte range of each node's log in the files of a trace. The logs cover the same time, so they are merged by it.
-fn parts(recorded: &RecordedTrace) -> Result<Vec<(&Path, Range<u64>)>, String> {
-    let (paths, mut parts) = (
-        recorded
-            .files
-            .iter()
-            .map(PathBuf::as_path)
-            .collect::<Vec<_>>(),
-        Vec::new(),
-    );
-    for path in &paths {
-        match recorded.format {
-            TraceFormat::Monitor => parts.extend(logs(path)?.into_iter().map(|log| (*path, log))),
-            _ if paths.len() == 1 => parts.push((*path, 0..u64::MAX)),
-            _ => {
-                bytes(path)?;
-                return Err(format!(
-                    "{}: only logs of MONITOR can be merged; join other traces to one file that is sorted by time",
-                    recorded.name()
-                ));
-            }
+/// Returns the survey of each file of a trace.
+fn surveys(recorded: &RecordedTrace) -> Result<Vec<Arc<Survey>>, String> {
+    let mut surveys = Vec::new();
+    for path in &recorded.files {
+        bytes(path)?;
+        if recorded.format != TraceFormat::Monitor && recorded.files.len() > 1 {
+            return Err(format!(
+                "{}: only logs of MONITOR can be merged; join other traces to one file that is sorted by time",
+                recorded.name()
+            ));
         }
-        if parts.len() > LOGS_MAX {
+        surveys.push(survey(path, &recorded.format)?);
+        if surveys.iter().map(|one| one.parts.len()).sum::<usize>() > LOGS_MAX {
             return Err(format!(
                 "the trace has more than {LOGS_MAX} logs; merge them with `sort -s -n -k 1,1`, and give that file"
             ));
         }
     }
-    Ok(parts)
+    Ok(surveys)
 }
 
-fn logs(path: &Path) -> Result<Vec<Range<u64>>, String> {
+fn survey(path: &Path, format: &TraceFormat) -> Result<Arc<Survey>, String> {
     let state = fs::metadata(path).map(|file| (file.len(), file.modified().ok()));
-    let version = (path.to_owned(), state.ok());
-    let known = || LOGS.lock().unwrap_or_else(PoisonError::into_inner);
-    if let Some(logs) = known().get(&version) {
-        return Ok(logs.clone());
+    let version = (path.to_owned(), format!("{format:?}"), state.ok());
+    let known = || SURVEYS.lock().unwrap_or_else(PoisonError::into_inner);
+    if let Some(survey) = known().get(&version) {
+        return Ok(Arc::clone(survey));
     }
-    let logs = monitor_logs(&path.display().to_string(), bytes(path)?);
-    let logs = logs.map_err(|error| error.to_string())?;
-    known().insert(version, logs.clone());
-    Ok(logs)
+    let survey = Survey::of(
+        &path.display().to_string(),
+        &|| bytes(path).map_err(io::Error::other),
+        format,
+    );
+    let survey = Arc::new(survey.map_err(|error| error.to_string())?);
+    let mut known = known();
+    let texts = known.values().filter_map(|one| one.sorted.as_ref());
+    if texts.map(|text| text.len() as u64).sum::<u64>() > 2 * SORTED_BYTES_MAX {
+        known.clear();
+    }
+    known.insert(version, Arc::clone(&survey));
+    Ok(survey)
 }
 
 /// Opens one of the files of a trace, which may be compressed.
@@ -173,17 +183,18 @@ pub(crate) fn has_times(recorded: &RecordedTrace) -> bool {
     false
 }
 
-/// The requests of a trace, with keys numbered in the order of their first appearance.
-pub(crate) struct TraceRequests {
-    pub(crate) list: Vec<(u32, Option<Use>)>,
-    pub(crate) keys: usize,
-}
-
-/// Reads the first `requests` requests of a trace. Returns `None` if the file can no longer be
-/// opened.
-pub(crate) fn uses(recorded: &RecordedTrace, requests: u64) -> Option<TraceRequests> {
+/// Reads the first `requests` requests of a trace. New keys get the next of the `numbers`. Returns `None` if the file can no longer
+/// be opened.
+pub(crate) fn uses(
+    recorded: &RecordedTrace,
+    requests: u64,
+    numbers: &mut HashMap<u64, u32>,
+) -> Option<Vec<(u32, Option<Use>)>> {
     let mut trace = open(recorded).ok()?;
-    let (mut numbers, mut list) = (HashMap::new(), Vec::new());
+    let (prefix, mut list) = (
+        xxhash_rust::xxh3::xxh3_64(recorded.prefix.as_bytes()),
+        Vec::new(),
+    );
     let mut sent = 0;
     // If the trace is damaged, the run has said so, and has sent the requests before that.
     let _ = trace.for_each_replayed(|request| {
@@ -193,10 +204,9 @@ pub(crate) fn uses(recorded: &RecordedTrace, requests: u64) -> Option<TraceReque
         sent += 1;
         key_uses(request, &mut |one| {
             let fresh = u32::try_from(numbers.len()).unwrap_or(u32::MAX);
-            list.push((*numbers.entry(one.id).or_insert(fresh), one.used));
+            list.push((*numbers.entry(one.id ^ prefix).or_insert(fresh), one.used));
         });
         ControlFlow::Continue(())
     });
-    let keys = numbers.len();
-    Some(TraceRequests { list, keys })
+    Some(list)
 }

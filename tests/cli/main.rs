@@ -22,6 +22,7 @@ mod compared_loads;
 mod endings;
 mod example;
 mod examples;
+mod exported_tables;
 mod gate_files;
 mod highest_rate;
 mod history;

@@ -231,24 +231,46 @@ repeat: 2
     }
 }
 
-/// The limit is calibrated with the first variant. LFU keeps the small values that were read, so it has more keys.
+/// The limit is calibrated with the start of the trace, whose values are small.
 #[test]
 fn a_variant_that_keeps_another_number_of_keys_than_wanted_causes_a_warning() {
+    let folder = tempfile::tempdir().expect("a temporary folder");
+    let trace = folder.path().join("trace");
+    let rows = (0..900).map(|key| format!("k{key},{}\n", if key < 600 { 1000 } else { 3000 }));
+    fs::write(&trace, rows.collect::<String>()).expect("room");
+    let yaml = format!(
+        "
+capacity: {{ keys: 300 }}
+phases: [ replay: {{ file: {trace:?}, format: csv, columns: {{ key: 1, size: 2 }}, on_miss: set }} ]
+compare: {{ maxmemory-policy: [noeviction, allkeys-lru] }}
+"
+    );
+    let recording = run(&workload::parse(&yaml).expect("a workload"), |_| ()).expect("a recording");
+    let told: Vec<_> = recording
+        .warnings
+        .iter()
+        .filter(|text| text.contains("but `capacity` asks for"))
+        .collect();
+    assert!(
+        told.len() == 1 && told[0].starts_with("`allkeys-lru`"),
+        "{told:?}"
+    );
+}
+
+/// LFU keeps the small values that were read, and exact LRU needs more memory for each key.
+#[test]
+fn every_variant_has_room_for_the_wanted_keys() {
     let yaml = "
 keys: { small: { count: 1000, values: { fixed: 20b } }, large: { count: 4000, values: { fixed: 1kb } } }
 capacity: { keys: 1000 }
 phases: [ save: { keys: small, pipeline: 16 }, read: { keys: small, pipeline: 16 }, flood: { keys: large, pipeline: 16 } ]
-compare: { maxmemory-policy: [allkeys-lru, allkeys-lfu] }
+compare: { maxmemory-policy: [allkeys-lru-exact, allkeys-lfu, allkeys-lru] }
 ";
     let recording = run(&workload::parse(yaml).expect("a workload"), |_| ()).expect("a recording");
-    let told = recording.warnings.iter();
-    let told: Vec<_> = told
-        .filter(|text| text.contains("but `capacity` asks for"))
-        .collect();
-    assert!(
-        told.len() == 1 && told[0].starts_with("`allkeys-lfu`"),
-        "{told:?}"
-    );
+    for variant in &recording.variants {
+        let kept = variant.repetitions[0].samples.last().expect("sampled").keys;
+        assert!(kept.abs_diff(1000) <= 50, "{}: {kept}", variant.label);
+    }
 }
 
 #[test]

@@ -203,3 +203,55 @@ phases:
         Some((None, 0.0))
     );
 }
+
+/// Returns the optimum of each of the `phases`, in a cache for about 100 of 400 keys.
+fn optima(phases_in_yaml: &str) -> Vec<Option<(u64, f64)>> {
+    let recording = recorded(&format!(
+        "
+target: {{ embedded: {{ maxmemory-policy: allkeys-lru }} }}
+keys: {{ count: 400 }}
+values: {{ fixed: 4kb }}
+capacity: {{ bytes: 500kb }}
+phases: [{phases_in_yaml}]"
+    ));
+    let ideals = phases(&recording).iter().map(|phase| drawn(phase).ideal);
+    ideals
+        .map(|ideal| ideal.map(|ideal| (ideal.room_keys, ideal.hit_ratio)))
+        .collect()
+}
+
+#[test]
+fn parallel_phases_leave_only_the_keys_that_they_wrote() {
+    let found = optima(
+        "parallel: [read: { name: a, keys: 0..150, on_miss: set }, save: { keys: 150..300 }], read: { keys: 280..380 }",
+    );
+    let ratios: Vec<_> = found
+        .iter()
+        .map(|one| one.map(|(_, ratio)| ratio))
+        .collect();
+    assert_eq!(ratios, [None, None, Some(0.2)]);
+}
+
+#[test]
+fn a_read_without_a_write_brings_no_key_back() {
+    let (room, ratio) = optima("save: {}, mix: { operations: get, keys: sequential, count: 1200 }")
+        [1]
+    .expect("known");
+    assert_eq!(ratio, room as f64 / 400.0);
+    let (room, ratio) =
+        optima("save: {}, mix: { operations: get, keys: uniform, count: 8000, pipeline: 16 }")[1]
+            .expect("known");
+    // The keys that are drawn most often get 25 requests on average, and all keys 20.
+    assert!(
+        (ratio / (room as f64 / 400.0) - 1.27).abs() < 0.1,
+        "{room} {ratio}"
+    );
+}
+
+#[test]
+fn reads_in_flight_together_miss_in_every_cache() {
+    let found = optima(
+        "save: { keys: 1..400 }, mix: { operations: mget, keys: { uniform: { range: 0..1 } }, count: 4, on_miss: set }",
+    );
+    assert_eq!(found[1].map(|(_, ratio)| ratio), Some(0.75));
+}

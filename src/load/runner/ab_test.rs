@@ -324,8 +324,8 @@ impl<'a> AbRun<'a> {
             together,
             runs,
             sides: [
-                Side::calibrated(contest.baseline, interrupt)?,
-                Side::calibrated(contest.candidate, interrupt)?,
+                Side::calibrated(contest.baseline, contest.variant, interrupt)?,
+                Side::calibrated(contest.candidate, contest.variant, interrupt)?,
             ],
             slice: contest.timing.slice,
             slice_requests: 0.0,

@@ -3,12 +3,12 @@
 use std::collections::HashSet;
 use std::ops::ControlFlow;
 
-use super::{repetition, warnings};
+use super::{Event, Run, RunEnd, repetition, warnings};
 use crate::load::loadgen::StopFlag;
 use crate::load::targets::TargetError;
 use crate::load::targets::calibrate_maxmemory;
 use crate::load::targets::calibrate_maxmemory::{Calibration, TraceKeys};
-use crate::model::plan::{Action, Load, Plan};
+use crate::model::plan::{Action, Capacity, Load, Plan, Servers, Variant};
 use crate::requests::key_uses::key_uses;
 use crate::requests::traces;
 use crate::requests::traffic::belady::Use;
@@ -16,14 +16,74 @@ use crate::requests::traffic::belady::Use;
 /// Maximum number of requests that are read from a trace to find its keys. This takes up to 150 MiB of memory.
 const SCANNED_MAX: u64 = 1 << 23;
 
+impl Run<'_> {
+    /// Finds the limit of each variant, because policies and other directives change the memory that a key needs.
+    pub(super) fn set_memory_limits(&mut self) -> Result<(), RunEnd> {
+        let mut known = Vec::new();
+        for index in 0..self.plan.variants.len() {
+            self.use_plan_of(index);
+            let variant = self.plan.variants.get(index);
+            let server = (
+                std::ptr::from_ref(self.plan),
+                self.plan.target_of(variant),
+                variant.map(|one| &one.directives),
+            );
+            let limit = match known.iter().find(|(other, _)| *other == server) {
+                Some((_, limit)) => *limit,
+                None => self.memory_limit(index)?,
+            };
+            known.push((server, limit));
+            self.maxmemory_bytes
+                .extend(limit.map(|bytes| (index, bytes)));
+        }
+        self.use_plan_of(0);
+        Ok(())
+    }
+
+    /// Returns the `maxmemory` setting that gives a variant the capacity of the current plan.
+    pub(super) fn memory_limit(&mut self, variant: usize) -> Result<Option<u64>, RunEnd> {
+        // Sharded servers divide the capacity evenly.
+        let is_sharded = matches!(self.plan.deployment().servers, Servers::Sharded(_));
+        let one = is_sharded.then(|| self.plan.on_one_server(self.plan.single_target()));
+        let plan = one.as_ref().unwrap_or(self.plan);
+        let keys = match plan.capacity {
+            Capacity::AsConfigured => return Ok(None),
+            Capacity::Bytes(bytes) => return Ok(Some(bytes)),
+            Capacity::Keys(keys) => keys,
+        };
+        let variant = plan.variants.get(variant);
+        let label = variant
+            .filter(|_| plan.variants.len() > 1)
+            .map(|one| one.label.as_str());
+        let labelled = |text: String| match label {
+            Some(label) => format!("`{label}`: {text}"),
+            None => text,
+        };
+        self.observer.on(Event::Calibrating { keys });
+        let found =
+            calibrate(plan, variant, keys, self.interrupt).map_err(|error| match error {
+                TargetError::Capacity(why) => self.stop(TargetError::Capacity(labelled(why))),
+                other => self.stop(other),
+            })?;
+        self.observer.on(Event::Calibrated {
+            label,
+            maxmemory_bytes: found.maxmemory_bytes,
+            fitting_keys: found.fitting_keys,
+        });
+        self.warn(warnings::calibration(self.plan, keys, found).map(labelled));
+        Ok(Some(found.maxmemory_bytes))
+    }
+}
+
 /// Finds the `maxmemory` setting with which `wanted` keys fit. If the plan replays a trace that writes keys, the keys
 /// of the trace are used.
 ///
 /// # Errors
 ///
 /// When a server cannot be started, or when the best limit differs from `wanted` by more than the plan allows.
-pub(super) fn calibrate(
+fn calibrate(
     plan: &Plan,
+    variant: Option<&Variant>,
     wanted: u64,
     interrupt: &StopFlag,
 ) -> Result<Calibration, TargetError> {
@@ -40,7 +100,7 @@ pub(super) fn calibrate(
             open: &repetition::jobs::replaying,
         })
     });
-    let found = calibrate_maxmemory::calibrate(plan, wanted, trace, interrupt)?;
+    let found = calibrate_maxmemory::calibrate(plan, variant, wanted, trace, interrupt)?;
     allowed(wanted, found, plan.capacity_tolerance, explanation(plan))
 }
 

@@ -19,6 +19,7 @@ mod moved_keys;
 pub(crate) mod needs;
 mod node_figures;
 mod observer;
+mod optimum;
 mod own_count;
 pub(crate) mod own_data;
 mod own_plans;
@@ -40,6 +41,7 @@ mod written_keys;
 use crate::model::host;
 use crate::model::plan::modes::Mode;
 use crate::requests::check_traces::{Look, look};
+use std::collections::BTreeMap;
 use std::time::Instant;
 
 pub(crate) use crate::load::loadgen::latency_buckets::LatencyBuckets;
@@ -52,11 +54,11 @@ use crate::load::origin::Origin;
 use crate::load::parts::Meeting;
 use crate::load::targets;
 use crate::load::targets::{Reservation, TargetError};
-use crate::model::plan::{Capacity, Plan};
+use crate::model::plan::Plan;
 use crate::model::recording::records::{
     Outcome, Recording, Repetition, SCHEMA, Server, VariantRecord,
 };
-use crate::model::recording::warning::Warning;
+use crate::model::recording::warning::{Kind, Warning};
 use crate::requests::workload;
 use crate::verdicts::gate::expectations;
 use own_plans::OwnPlans;
@@ -216,8 +218,8 @@ struct Run<'a> {
     origin: Option<Origin>,
     /// The name, version and configuration of the first server of the current target.
     server: Option<Server>,
-    /// The `maxmemory` setting for all variants of the current plan in bytes; `None` if the plan sets no capacity.
-    maxmemory_bytes: Option<u64>,
+    /// The `maxmemory` setting in bytes, by the index of each variant whose plan sets a capacity.
+    maxmemory_bytes: BTreeMap<usize, u64>,
     variants: Vec<VariantRecord>,
     warnings: Vec<Warning>,
     pages: pages::PageLog,
@@ -240,7 +242,7 @@ impl<'a> Run<'a> {
             begun: 0,
             origin: None,
             server: None,
-            maxmemory_bytes: None,
+            maxmemory_bytes: BTreeMap::new(),
             variants: variants.collect(),
             warnings: Vec::new(),
             pages: pages::PageLog::default(),
@@ -303,39 +305,12 @@ impl<'a> Run<'a> {
                     .into_iter()
                     .map(warnings::of_plan),
             );
-            run.set_memory_limit()
+            Ok::<_, RunEnd>(())
         })?;
+        self.set_memory_limits()?;
         self.start_origin()?;
         self.warm_up()?;
         Ok(reservation)
-    }
-
-    /// Determines the `maxmemory` setting for the capacity of the plan.
-    fn set_memory_limit(&mut self) -> Result<(), RunEnd> {
-        // Sharded servers divide the capacity evenly.
-        let is_sharded = matches!(
-            self.plan.deployment().servers,
-            crate::model::plan::Servers::Sharded(_)
-        );
-        let one = is_sharded.then(|| self.plan.on_one_server(self.plan.single_target()));
-        let plan = one.as_ref().unwrap_or(self.plan);
-        self.maxmemory_bytes = match plan.capacity {
-            Capacity::AsConfigured => None,
-            Capacity::Bytes(bytes) => Some(bytes),
-            Capacity::Keys(keys) => {
-                self.observer.on(Event::Calibrating { keys });
-                let found = maxmemory::calibrate(plan, keys, self.interrupt)
-                    .map_err(|error| self.stop(error))?;
-                let (maxmemory_bytes, fitting_keys) = (found.maxmemory_bytes, found.fitting_keys);
-                self.observer.on(Event::Calibrated {
-                    maxmemory_bytes,
-                    fitting_keys,
-                });
-                self.warn(warnings::calibration(self.plan, keys, found));
-                Some(maxmemory_bytes)
-            }
-        };
-        Ok(())
     }
 
     /// Runs one repetition of a variant. If it fails, its results until then are kept.
@@ -370,6 +345,10 @@ impl<'a> Run<'a> {
             });
             let kept = &mut self.warnings[index];
             kept.add_concerns(&warning);
+            // What the check before the run has said as advice can turn out to void the run.
+            if kept.kind == Kind::Other {
+                kept.kind = warning.kind;
+            }
             // Other parts send all their warnings so far after each repetition.
             let begun = self.begun.checked_sub(1).filter(|_| self.parts.is_none());
             let repetition = begun.map(|begun| begun as usize / self.plan.variants.len().max(1));

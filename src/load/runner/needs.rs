@@ -208,7 +208,7 @@ fn analysis_bytes(plan: &Plan, keys: Keys) -> f64 {
         None if plan.keys.count > KEYS_MAX => 0.0,
         None => {
             let foreseen = requests(load).min(FORESEEN_MAX as f64);
-            4.0 * (keys.all + different_keys(load) + foreseen)
+            4.0 * (keys.all + different_keys(load)) + 13.0 * foreseen
         }
     };
     plan.loads().map(of_phase).fold(0.0, f64::max)

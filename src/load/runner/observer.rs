@@ -37,6 +37,8 @@ pub(crate) enum Event<'a> {
     },
     /// The calibration of the memory limit has finished.
     Calibrated {
+        /// The variant, if there are several.
+        label: Option<&'a str>,
         /// The `maxmemory` setting that the calibration has found, in bytes.
         maxmemory_bytes: u64,
         /// Number of keys that fit into the server with the calibrated `maxmemory` setting.

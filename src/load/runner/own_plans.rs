@@ -14,8 +14,6 @@ pub(super) struct OwnPlans<'a> {
     current: usize,
     /// By the index of the target.
     servers: Vec<Option<Server>>,
-    /// By the index of the plan.
-    maxmemory_bytes: Vec<Option<u64>>,
 }
 
 impl<'a> OwnPlans<'a> {
@@ -25,7 +23,6 @@ impl<'a> OwnPlans<'a> {
             matrix,
             current: 0,
             servers: vec![None; plans.len()],
-            maxmemory_bytes: vec![None; plans.len()],
         }
     }
 
@@ -45,9 +42,7 @@ impl<'a> Run<'a> {
         else {
             return;
         };
-        own.maxmemory_bytes[before.0] = self.maxmemory_bytes;
         own.servers[before.1] = self.server.take();
-        self.maxmemory_bytes = own.maxmemory_bytes[plan];
         self.server = own.servers[target].clone();
         self.plan = &own.plans[plan];
         own.current = variant;

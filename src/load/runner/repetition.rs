@@ -126,7 +126,7 @@ impl Run<'_> {
             return Err(RunEnd::Interrupted);
         }
         let mut directives = directives(self.plan, self.plan.variants.get(variant));
-        if let Some(bytes) = self.maxmemory_bytes {
+        if let Some(bytes) = self.maxmemory_bytes.get(&variant) {
             directives.push(Directive {
                 name: "maxmemory".to_owned(),
                 value: bytes.to_string(),

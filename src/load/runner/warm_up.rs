@@ -45,7 +45,7 @@ impl Run<'_> {
                 }
                 enough.pull();
             });
-            drive(&plan, self.maxmemory_bytes, enough, done)
+            drive(&plan, self.maxmemory_bytes.get(&0).copied(), enough, done)
         });
         match stopped {
             _ if self.interrupt.is_stopped() => Err(RunEnd::Interrupted),
@@ -66,7 +66,8 @@ fn drive(
     while !enough.is_stopped() {
         let mut silent = NoObserver;
         let mut run = Run::new(plan, &mut silent, enough);
-        run.maxmemory_bytes = maxmemory_bytes;
+        run.maxmemory_bytes
+            .extend(maxmemory_bytes.map(|bytes| (0, bytes)));
         let End { stop, .. } = run.repetition(0, 0);
         if stop.is_some() {
             return stop;

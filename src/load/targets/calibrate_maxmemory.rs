@@ -99,12 +99,14 @@ pub(crate) struct TraceKeys<'a> {
 /// When a server cannot be started or written to, or when the user stops the run.
 pub(crate) fn calibrate(
     plan: &Plan,
+    variant: Option<&Variant>,
     wanted: u64,
     trace: Option<TraceKeys<'_>>,
     interrupt: &StopFlag,
 ) -> Result<Calibration, TargetError> {
     let trial = Trial {
         plan,
+        variant,
         keys: &plan.keys,
         trace,
         interrupt,
@@ -229,6 +231,7 @@ impl Search {
 
 struct Trial<'a> {
     plan: &'a Plan,
+    variant: Option<&'a Variant>,
     keys: &'a KeySpace,
     trace: Option<TraceKeys<'a>>,
     interrupt: &'a StopFlag,
@@ -267,15 +270,15 @@ impl Trial<'_> {
         })
     }
 
-    /// Starts a server with the directives of the workload's first variant and the given `maxmemory` setting.
+    /// Starts a server with the directives of the variant and the given `maxmemory` setting.
     fn start(&self, maxmemory: &str) -> Result<RunningTarget, TargetError> {
         let limit = Directive {
             name: "maxmemory".to_owned(),
             value: maxmemory.to_owned(),
         };
-        let mut directives = directives(self.plan, self.plan.variants.first());
+        let mut directives = directives(self.plan, self.variant);
         directives.push(limit);
-        let target = self.plan.target_of(self.plan.variants.first());
+        let target = self.plan.target_of(self.variant);
         let seed = self.plan.seed;
         let server = RunningTarget::launch(self.plan, &target, &directives, seed, self.interrupt)?;
         if !target.is_embedded() {

@@ -44,6 +44,16 @@ pub(super) fn draw(recording: &Recording) -> Result<Option<Svg>, PlotError> {
     let [is_in_keys] = units[..] else {
         return Ok(None);
     };
+    // Limits that were calibrated for the same number of keys are one size.
+    if !is_in_keys
+        && !crate::verdicts::gate::exact::is_simulated(recording)
+        && matches!(
+            recording.plan.capacity,
+            crate::model::plan::Capacity::Keys(_)
+        )
+    {
+        return Ok(None);
+    }
     let (lines, left_out) = lines(recording);
     let most = lines.iter().map(|line| line.points.len()).max();
     if most.is_none_or(|most| most < SIZES_MIN) {

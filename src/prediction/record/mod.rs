@@ -299,10 +299,11 @@ pub fn trace_of<'a>(
         ..Header::default()
     };
     let (mut file, mut packer, mut last) = (header.lines(), Packer::new()?, Block::default());
-    last.end(&journal.totals.end);
-    for block in journal.take_blocks().chain([last]) {
+    for block in journal.take_blocks() {
         packer.pack(&block, &mut file)?;
     }
+    last.end(&journal.totals.end, packer.chain);
+    packer.pack(&last, &mut file)?;
     Ok(file)
 }
 

@@ -270,8 +270,13 @@ impl Disk {
                 }
                 Task::End(end, dropped) => {
                     let mut block = Block::default();
-                    block.end(&end);
-                    return self.append(&block, dropped);
+                    // A block of its own for the gap would not be among those that the last record lists.
+                    let missing = std::mem::take(&mut self.missing) + dropped;
+                    if missing > 0 {
+                        block.gap(missing);
+                    }
+                    block.end(&end, self.packer.chain);
+                    return self.append(&block, 0);
                 }
             };
             self.progress.backlog_bytes.fetch_sub(bytes as u64, Relaxed);
@@ -282,6 +287,7 @@ impl Disk {
     /// Appends a block, or counts its commands as missing. Each block is tried, because space may have become free.
     fn append(&mut self, block: &Block, dropped: u64) -> bool {
         self.missing += dropped;
+        let chain = self.packer.chain;
         let is_broken = self.has_failed && !self.output.is_regular;
         let is_written = !is_broken && {
             let written = self.write(block);
@@ -293,6 +299,7 @@ impl Disk {
             (self.progress.file_bytes).fetch_add(self.packed.len() as u64, Relaxed);
         } else {
             self.missing += block.commands();
+            self.packer.chain = chain;
         }
         is_written
     }

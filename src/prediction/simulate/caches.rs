@@ -74,10 +74,10 @@ pub(super) fn caches(
     }
     if !optimal.is_empty() {
         let (indices, sizes): (Vec<_>, Vec<_>) = optimal.into_iter().unzip();
-        caches.push(Simulated::Optimal(
-            indices,
-            Box::new(OptimalCaches::new(&sizes)),
-        ));
+        let mut optimal = Box::new(OptimalCaches::new(&sizes));
+        optimal.has_late_writes = has_late_writes;
+        optimal.lacks_fills = executes && plan.loads().any(plan_requests::fills);
+        caches.push(Simulated::Optimal(indices, optimal));
     }
     caches.extend(all.into_iter().map(|(index, policy, size)| {
         let parameters = settings
@@ -186,12 +186,13 @@ pub(super) fn end_turn(caches: &mut [Simulated], settings: usize, phase: usize) 
 }
 
 /// Adds the counts of optimal caches to those of each turn.
-pub(super) fn add_optimal(caches: &[Simulated], turns: &mut [Turn]) {
+pub(super) fn add_optimal(caches: &[Simulated], turns: &mut [Turn], warnings: &mut Vec<String>) {
     for cache in caches {
         let Simulated::Optimal(indices, caches) = cache else {
             continue;
         };
-        for (index, counts) in indices.iter().zip(caches.counts()) {
+        for (index, (counts, warning)) in indices.iter().zip(caches.counts()) {
+            warnings.extend(warning.filter(|text| !warnings.contains(text)));
             for (turn, counts) in turns.iter_mut().zip(counts) {
                 if let Some(place) = turn.counts.get_mut(*index) {
                     *place = counts;

@@ -160,7 +160,7 @@ pub(crate) fn simulate(
         &[]
     };
     let (caches, mut processed) = process(plan, &miniatures, spaces, sampling)?;
-    add_optimal(&caches, &mut processed.turns);
+    add_optimal(&caches, &mut processed.turns, &mut processed.warnings);
     let phases = by_phase(&processed.turns, plan.phases.len(), settings.len());
     if processed.sizes.are_missing() {
         return Err(SimulateError::NoSizes);

@@ -2,21 +2,23 @@
 
 use super::counts::Counts;
 use super::request::{Kind, Request};
-use crate::requests::traffic::belady::{Cache, ExistingKeys, Use, for_each_optimal_read};
+use crate::requests::traffic::belady::Use;
+use crate::requests::traffic::optimum::{Requests, Step};
 
-/// Collects the requests of all phases, because the optimal choice depends on the future. This needs 8 bytes per request.
+/// Collects the requests of all phases, because the optimal choice depends on the future.
 pub(super) struct OptimalCaches {
     /// The number of keys that fit into each cache.
     sizes: Vec<usize>,
-    /// All requests except reads that miss in every cache.
-    requests: Vec<(u32, Use)>,
-    keys: usize,
-    existing: ExistingKeys,
-    /// The hits, misses and writes of an unlimited cache. The first read of a key counts as a hit if the client writes the key
-    /// after a miss: [`Self::counts`] adds such misses.
-    most: Counts,
-    /// The hits, misses and writes in `most` at the end of each phase.
-    ends: Vec<Counts>,
+    requests: Requests,
+    /// Whether reads can be in flight together.
+    pub(super) has_late_writes: bool,
+    /// Whether the requests are those of an unlimited cache, which lack the writes that follow the misses of a smaller one.
+    pub(super) lacks_fills: bool,
+    /// The batch of the last read.
+    batch: u8,
+    writes: u64,
+    /// At the end of each phase, the position in `requests` and the counts of a cache without hits.
+    ends: Vec<(usize, Counts)>,
 }
 
 impl OptimalCaches {
@@ -24,10 +26,11 @@ impl OptimalCaches {
         let room = |size: &u64| usize::try_from(*size).unwrap_or(usize::MAX);
         Self {
             sizes: sizes.iter().map(room).collect(),
-            requests: Vec::new(),
-            keys: 0,
-            existing: ExistingKeys::none(0),
-            most: Counts::default(),
+            requests: Requests::new(0),
+            has_late_writes: false,
+            lacks_fills: false,
+            batch: 0,
+            writes: 0,
             ends: Vec::new(),
         }
     }
@@ -37,57 +40,38 @@ impl OptimalCaches {
             let Some(used) = request.kind.used() else {
                 continue;
             };
-            self.keys = self.keys.max(request.key as usize + 1);
-            self.existing.grow(self.keys);
-            if matches!(request.kind, Kind::Read | Kind::Peek) && !self.existing.has(request.key) {
-                self.most.misses += 1;
-                continue;
+            if used == Use::Read
+                && (std::mem::replace(&mut self.batch, request.batch) != request.batch
+                    || !self.has_late_writes)
+            {
+                self.requests.end_batch();
             }
-            self.most.hits += u64::from(used == Use::Read);
-            self.most.writes += u64::from(used == Use::Write);
-            self.existing.set(request.key, used != Use::Delete);
-            self.requests.push((request.key, used));
+            let fills = request.kind == Kind::ReadAndFill
+                || self.lacks_fills && self.requests.has(request.key);
+            self.writes += u64::from(used == Use::Write);
+            self.requests.push(request.key, Step::of(used, fills));
         }
     }
 
     pub(super) fn end_phase(&mut self) {
-        self.ends.push(self.most);
+        let counts = Counts {
+            misses: self.requests.reads(),
+            writes: self.writes,
+            ..Counts::default()
+        };
+        self.ends.push((self.requests.end_batch(), counts));
     }
 
-    /// Returns for each cache its counts at the end of each phase.
-    pub(super) fn counts(&self) -> impl Iterator<Item = Vec<Counts>> {
-        self.sizes.iter().map(|room| self.counts_of(*room))
-    }
-
-    fn counts_of(&self, room: usize) -> Vec<Counts> {
-        let cache = Cache { room, fills: true };
-        let mut misses = vec![0; self.ends.len()];
-        let (mut reads, mut phase) = (0, 0);
-        for_each_optimal_read(
-            || self.requests.iter().copied(),
-            self.keys,
-            cache,
-            &mut ExistingKeys::none(self.keys),
-            |is_hit| {
-                while self.ends.get(phase).is_some_and(|end| end.hits <= reads) {
-                    phase += 1;
-                }
-                reads += 1;
-                if let Some(misses) = misses.get_mut(phase) {
-                    *misses += u64::from(!is_hit);
-                }
-            },
-        );
-        let mut missed = 0;
-        let counts = self.ends.iter().zip(misses).map(|(end, misses)| {
-            missed += misses;
-            Counts {
-                hits: end.hits - missed,
-                misses: end.misses + missed,
-                ..*end
-            }
-        });
-        counts.collect()
+    /// Returns for each cache its counts at the end of each phase, and a warning if they are only a bound.
+    pub(super) fn counts(&self) -> impl Iterator<Item = (Vec<Counts>, Option<String>)> {
+        let positions: Vec<usize> = self.ends.iter().map(|(position, _)| *position).collect();
+        self.sizes.iter().map(move |room| {
+let best = self.requests.hits(*room, &positions);
+let counts = self.ends.iter().zip(best.until).map(|((_, end), hits)| Counts { hits, misses: end.misses - hits, ..*end });
+let warning = "the hit ratio of belady is only an upper bound: without a write after each miss, the best choice for so many \
+                           requests takes too long to find; simulate fewer with `limit` or --sample, or use `on_miss: set`";
+(counts.collect(), (!best.is_reachable).then(|| warning.to_owned()))
+})
     }
 }
 
@@ -126,7 +110,7 @@ mod tests {
         };
         caches.run(&[missing, missing]);
         caches.end_phase();
-        let hits = caches.counts().map(|counts| {
+        let hits = caches.counts().map(|(counts, _)| {
             counts
                 .iter()
                 .map(|one| (one.hits, one.misses))

@@ -102,6 +102,7 @@ impl own::Observer for Forward<'_> {
             own::Event::Connected { server } => Event::Connected { server },
             own::Event::Calibrating { keys } => Event::Calibrating { keys },
             own::Event::Calibrated {
+                label: _,
                 maxmemory_bytes,
                 fitting_keys,
             } => Event::Calibrated {

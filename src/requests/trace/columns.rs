@@ -2,8 +2,10 @@
 
 use std::time::Duration;
 
+use csv::ByteRecord;
+
 use super::csv_layout::{SEPARATORS, is_figure, rows, texts};
-use super::{Columns, time_unit};
+use super::{Columns, clock_column};
 use crate::requests::workload::{bytes, duration};
 use crate::support::input::heading::{self, no_unit};
 use crate::support::input::table::ROWS_TO_HEADINGS_MAX;
@@ -20,19 +22,6 @@ const KEY: [&str; 11] = [
     "object",
     "url",
     "id",
-];
-const TIME: [&str; 11] = [
-    "time",
-    "timestamp",
-    "time stamp",
-    "ts",
-    "datetime",
-    "date time",
-    "elapsed",
-    "elapsed time",
-    "request time",
-    "op time",
-    "date",
 ];
 const SIZE: [&str; 7] = [
     "value size",
@@ -52,9 +41,16 @@ pub(super) fn in_headings(sample: &[u8]) -> Option<Columns> {
         let mut pairs = rows
             .iter()
             .zip(rows.iter().skip(1))
+            .zip(1..)
             .take(ROWS_TO_HEADINGS_MAX);
-        let width = rows.get(rows.len() / 2)?.len();
-        pairs.find_map(|(row, next)| {
+        let mut widths: Vec<usize> = rows
+            .iter()
+            .skip(rows.len() / 2)
+            .map(ByteRecord::len)
+            .collect();
+        widths.sort_unstable();
+        let width = *widths.get(widths.len() / 2)?;
+        pairs.find_map(|((row, next), below)| {
             // A title may contain the word `key`, and a list of keys the key `id`.
             let fits = match width {
                 1 => {
@@ -65,30 +61,27 @@ pub(super) fn in_headings(sample: &[u8]) -> Option<Columns> {
                 _ => row.len() >= width || row.len() > 1 && row.len() == next.len(),
             };
             let are_names = fits && !row.iter().any(is_figure);
-            Some((row.len(), are_names.then(|| of(&texts(row)))??))
+            let columns = are_names.then(|| of(&texts(row), rows.get(below..)?))??;
+            // Spaces also stand around other separators, and within headings.
+            Some(((row.len() > 1 && *separator != b' ', row.len()), columns))
         })
     });
     found
-        .max_by_key(|(width, _)| *width)
+        .max_by_key(|(rating, _)| *rating)
         .map(|(_, columns)| columns)
 }
 
-fn of(headings: &[String]) -> Option<Columns> {
+fn of(headings: &[String], rows: &[ByteRecord]) -> Option<Columns> {
     let column = |names: &[&str], is_unit: fn(&str) -> bool| {
         let unit = |words: &str| no_unit(words).or(is_unit(words).then_some(()));
         let (place, ()) = heading::find(headings, names, unit)?;
         headings.get(place).cloned()
     };
-    let is_time_unit = |words: &str| {
-        let is_known = |word| {
-            time_unit::named(word).is_some()
-                || ["utc", "ticks", "unix", "epoch", "since", "start"].contains(&word)
-        };
-        words.split(' ').all(is_known)
-    };
+    let key = column(&KEY, |_| false)?;
+    let time = clock_column::find(headings, rows).and_then(|place| headings.get(place));
     Some(Columns {
-        key: column(&KEY, |_| false)?,
-        time: column(&TIME, is_time_unit),
+        time: time.filter(|time| **time != key).cloned(),
+        key,
         size: column(&SIZE, |unit| bytes_per(unit).is_some()),
         operation: column(&OPERATION, |_| false),
         ttl: column(&["ttl"], |unit| time_per(unit).is_some()),

@@ -3,15 +3,18 @@
 use csv::ByteRecord;
 
 use super::amounts::{Amounts, whole};
-use super::csv_layout::{Layout, is_empty, reader, without_gaps};
+use super::csv_layout::{Layout, is_empty, reader, trim};
 use super::decompress::{Gap, Limited};
-use super::operation::{Dialect, named};
+use super::operation::{Dialect, named, of_command};
+use super::survey::Row;
 use super::text::Text;
 use super::time::Times;
 use super::time_unit::{self, Found};
 use super::{
-    Access, Action, Columns, Fault, Key, Kind, Reader, Request, checked, quoted_start, shown,
+    Access, Action, Columns, Fault, Key, Kind, Reader, Request, checked, clock_column,
+    quoted_start, shown,
 };
+use crate::model::command_table::Command;
 use crate::model::plan::TimeNotation;
 
 /// Maximum length in bytes to which keys are extended, which is memcached's limit for keys. Some traces contain
@@ -86,7 +89,8 @@ impl Records {
         let (heading, cells) = column(layout.places.ttl);
         records.ttls = Amounts::ttls(heading, &cells);
         records.meanings.clone_from(&columns.operations);
-        let remark = found.remark.or_else(|| layout.remark(&headings));
+        let remark = clock_column::remark(&headings, &requests, layout.places.time);
+        let remark = remark.or(found.remark).or_else(|| layout.remark(&headings));
         records.headings = headings;
         Ok((records, remark))
     }
@@ -163,7 +167,7 @@ impl Records {
     fn read_row(&mut self) -> Result<bool, Fault> {
         let mut gap = Gap::default();
         while self.read_any_row()? {
-            if !is_empty(&self.row) {
+            if !is_empty(&self.row, self.layout.separator) && !self.continues_a_cell() {
                 if self.row.len() == 1 || self.row.as_slice() != self.header.as_slice() {
                     return Ok(true);
                 }
@@ -174,6 +178,16 @@ impl Records {
         Ok(false)
     }
 
+    /// Whether a line of a drawn table has only the rest of a cell with a line break.
+    fn continues_a_cell(&self) -> bool {
+        self.layout.separator == b'|'
+            && !self.header.is_empty()
+            && self.used().count() > 1
+            && self
+                .used()
+                .all(|(_, place)| self.row.get(place).is_some_and(<[u8]>::is_empty))
+    }
+
     fn read_any_row(&mut self) -> Result<bool, Fault> {
         self.rows.get_mut().begin_line();
         let is_one = self
@@ -181,17 +195,77 @@ impl Records {
             .read_byte_record(&mut self.row)
             .map_err(csv_fault)?;
         self.offset = self.row.position().map_or(0, csv::Position::byte);
-        if self.row.as_slice().contains(&b'\n') {
-            let what =
-                "a quoted cell continues in the next line; check for a missing closing quote";
-            return Err(Fault::malformed(self.offset, what.to_owned()));
+        if self.layout.separator == b'\t' {
+            self.close_quote()?;
         }
-        self.row = without_gaps(std::mem::take(&mut self.row), self.layout.separator);
+        trim(&mut self.row, self.layout.separator);
+        if self.row.as_slice().contains(&b'\n') {
+            let mut second_lines = self
+                .row
+                .iter()
+                .filter_map(|cell| cell.split(|byte| *byte == b'\n').nth(1));
+            if second_lines.any(|line| self.layout.is_row(line, self.header.len())) {
+                let what = "a quoted cell continues in the next line, which looks like a row; check for a missing closing quote";
+                return Err(Fault::malformed(self.offset, what.to_owned()));
+            }
+        }
         Ok(is_one)
     }
 
-    /// Reads the time of the current row. Returns how many equal requests the row stands for.
-    fn begin_row(&mut self) -> Result<u32, String> {
+    /// Adds the next lines to a row that ends within quotes. Between tabs the reader ignores quotes, because keys may have them.
+    fn close_quote(&mut self) -> Result<(), Fault> {
+        let is_odd = |text: &[u8]| memchr::memchr_iter(b'"', text).count() % 2 == 1;
+        let last = self.row.iter().next_back().unwrap_or_default();
+        if !last.starts_with(b"\"") || !is_odd(last) || self.row.len() == self.layout.places.key + 1
+        {
+            return Ok(());
+        }
+        let (mut open, mut line) = (last.to_vec(), ByteRecord::new());
+        self.row.truncate(self.row.len() - 1);
+        while self.rows.read_byte_record(&mut line).map_err(csv_fault)? {
+            let closing = line.iter().position(is_odd);
+            let inside: Vec<_> = line
+                .iter()
+                .take(closing.map_or(line.len(), |place| place + 1))
+                .collect();
+            open.push(b'\n');
+            open.extend(inside.join(&b'\t'));
+            if closing.is_some() {
+                self.row.push_field(&open);
+                self.row.extend(line.iter().skip(inside.len()));
+                return Ok(());
+            }
+        }
+        Err(Fault::malformed(
+            self.offset,
+            "a quoted cell does not end; add the closing quote".to_owned(),
+        ))
+    }
+
+    /// Returns the time and the place of the next row, or `None` if the table has no times. A row that is `to_sort` is checked in full.
+    pub(super) fn next_row(&mut self, to_sort: bool) -> Result<Option<Row>, Fault> {
+        if self.layout.places.time.is_none() || !self.read_row()? {
+            return Ok(None);
+        }
+        let bytes = self.offset..self.rows.position().byte();
+        let malformed = |what| Fault::malformed(bytes.start, what);
+        let time_ns = self
+            .times
+            .in_any_order(cell(&self.row, self.layout.places.time))
+            .map_err(malformed)?;
+        if to_sort && self.times.may_pass_midnight {
+            return Err(malformed(
+                "the time of day may have passed midnight; add the date to the times".to_owned(),
+            ));
+        }
+        if to_sort && self.kind_of_whole_row().map_err(malformed)?.is_some() {
+            self.access().map_err(malformed)?;
+        }
+        Ok(Some(Row { time_ns, bytes }))
+    }
+
+    /// Like [`kind`](Self::kind), with an error if the row lacks a column.
+    fn kind_of_whole_row(&self) -> Result<Option<Kind>, String> {
         let places = self.layout.places;
         let kind = self.kind()?;
         let (found, wanted) = (self.row.len(), places.columns(kind == Some(Kind::Delete)));
@@ -201,6 +275,12 @@ impl Records {
                  truncated"
             ));
         }
+        Ok(kind)
+    }
+
+    /// Reads the time of the current row. Returns how many equal requests the row stands for.
+    fn begin_row(&mut self) -> Result<u32, String> {
+        let (places, kind) = (self.layout.places, self.kind_of_whole_row()?);
         self.at_ns = match cell(&self.row, places.time) {
             Some(time) => self.times.at(time)?,
             None => self.times.latest_ns(),
@@ -218,8 +298,7 @@ impl Records {
         let kind = self.kind()?.unwrap_or(Kind::Get);
         let size = self.sizes.of(cell(&self.row, places.size))?;
         let size = size.map(checked).transpose()?;
-        let ttl_s = self.ttls.of(cell(&self.row, places.ttl))?;
-        let ttl_s = small(ttl_s, "time to live")?.filter(|ttl_s| *ttl_s > 0);
+        let ttl_s = self.ttl_s()?;
         if kind == Kind::Expire && ttl_s.is_none() {
             let name = cell(&self.row, places.operation).unwrap_or_default();
             let word = String::from_utf8_lossy(name);
@@ -257,6 +336,27 @@ impl Records {
         })
     }
 
+    fn ttl_s(&self) -> Result<Option<u32>, String> {
+        let ttl = cell(&self.row, self.layout.places.ttl);
+        // The command TTL answers -1 for a key that does not expire, and -2 for a missing one.
+        let negated = ttl.and_then(|ttl| {
+            ttl.strip_prefix(b"-")
+                .or_else(|| ttl.strip_prefix("−".as_bytes()))
+        });
+        if negated.is_some() && self.ttls.of(negated).is_ok() {
+            return Ok(None);
+        }
+        Ok(small(self.ttls.of(ttl)?, "time to live")?.filter(|ttl_s| *ttl_s > 0))
+    }
+
+    /// Like [`of_command`]. The effect is also unknown if the cell of the key may list several.
+    fn kind_of_command(&self, name: &[u8]) -> Option<Option<Kind>> {
+        let command = Command::named(name).filter(|_| self.dialect == Dialect::Redis)?;
+        let key = self.row.get(self.layout.places.key).unwrap_or_default();
+        let is_list = command.split.is_some() && key.iter().any(|byte| b" ,".contains(byte));
+        of_command(command, matches!(self.ttl_s(), Ok(Some(_)))).filter(|_| !is_list)
+    }
+
     /// Returns the operation of the current row, or `None` if the row must be skipped.
     fn kind(&self) -> Result<Option<Kind>, String> {
         let Some(name) = cell(&self.row, self.layout.places.operation) else {
@@ -267,7 +367,7 @@ impl Records {
             return Ok(*meaning);
         }
         let kind = named(name, self.dialect);
-        kind.map(Some).ok_or_else(|| {
+        kind.map(Some).or_else(|| self.kind_of_command(name)).ok_or_else(|| {
             let word = crate::support::mask::ids_in(&String::from_utf8_lossy(name));
             format!(
                 "the operation {} is unknown; with format: csv you can define it, for example with operations: \
@@ -309,7 +409,7 @@ fn csv_fault(error: csv::Error) -> Fault {
 }
 
 /// Returns the cell of a row in the column with the index `place`, or `None` if the cell is empty.
-fn cell(row: &ByteRecord, place: Option<usize>) -> Option<&[u8]> {
+pub(super) fn cell(row: &ByteRecord, place: Option<usize>) -> Option<&[u8]> {
     let cell = bare(row.get(place?)?);
     Some(cell).filter(|cell| !cell.is_empty())
 }

@@ -2,6 +2,7 @@
 
 use csv::ByteRecord;
 
+use super::drawn_table::{is_footer, is_rule};
 use super::operation::{Dialect, named};
 use super::time::{instant, is_time};
 use super::{Columns, Fault, shown};
@@ -81,6 +82,14 @@ impl Layout {
     /// Whether cells may be in quotes. If the separator is a tab or a space, a quote is more likely a part of a key.
     pub(super) fn is_quoted(&self) -> bool {
         is_quoted(self.separator)
+    }
+
+    /// Whether a line within quotes is rather a row of its own, in a table with `width` columns.
+    pub(super) fn is_row(&self, line: &[u8], width: usize) -> bool {
+        let row = rows(line, self.separator).pop();
+        row.is_some_and(|row| {
+            row.len() >= width.max(self.places.columns(false)) && has_figures(&row, &self.places)
+        })
     }
 
     /// Returns the layout of one of Twitter's traces.
@@ -222,29 +231,35 @@ pub(super) fn reader<R: std::io::Read>(bytes: R, separator: u8) -> csv::Reader<R
         .quoting(is_quoted(separator))
         .has_headers(false)
         .flexible(true)
-        .trim(csv::Trim::All)
         .from_reader(bytes)
 }
 
-/// Removes empty cells if the separator is a space, because there may be several spaces between two columns.
-pub(super) fn without_gaps(row: ByteRecord, separator: u8) -> ByteRecord {
-    if separator != b' ' || row.iter().all(|cell| !cell.is_empty()) {
-        return row;
+/// Removes the spaces around cells, and the empty cells that several spaces between two columns give.
+pub(super) fn trim(row: &mut ByteRecord, separator: u8) {
+    // Trimming copies the row, and few need it.
+    if row.iter().any(|cell| cell.trim_ascii().len() < cell.len()) {
+        row.trim();
     }
-    row.iter().filter(|cell| !cell.is_empty()).collect()
+    if separator == b' ' && row.iter().any(<[u8]>::is_empty) {
+        *row = row.iter().filter(|cell| !cell.is_empty()).collect();
+    }
 }
 
 pub(super) fn rows(sample: &[u8], separator: u8) -> Vec<ByteRecord> {
     let rows = reader(sample, separator).into_byte_records();
     rows.map_while(Result::ok)
-        .map(|row| without_gaps(row, separator))
-        .filter(|row| !is_empty(row))
+        .map(|mut row| {
+            trim(&mut row, separator);
+            row
+        })
+        .filter(|row| !is_empty(row, separator))
         .collect()
 }
 
 /// Whether a row has no content. Spreadsheets write rows of separators below and between tables.
-pub(super) fn is_empty(row: &ByteRecord) -> bool {
-    row.as_slice().is_empty() || is_fence(row.as_slice())
+pub(super) fn is_empty(row: &ByteRecord, separator: u8) -> bool {
+    let text = row.as_slice();
+    text.is_empty() || is_fence(text) || is_rule(text) || is_footer(row, separator)
 }
 
 pub(super) fn texts(row: &ByteRecord) -> Vec<String> {
@@ -257,11 +272,18 @@ pub(super) fn texts(row: &ByteRecord) -> Vec<String> {
     row.iter().map(text).collect()
 }
 
-/// Whether the row below the headings contains units, such as `ms,,bytes`.
+/// Whether the row below the headings contains units, such as `ms,,bytes`, or types, such as `DateTime,String,UInt32`.
 fn is_units(row: &ByteRecord, places: &Places) -> bool {
     let is_word = |place| row.get(place).is_some_and(|cell| !is_blank(cell));
     let has_key = is_word(places.key);
-    are_units(row.as_slice()) && !has_key && places.figures().iter().any(Option::is_some)
+    let key = heading::words(&String::from_utf8_lossy(
+        row.get(places.key).unwrap_or_default(),
+    ));
+    let are_types = matches!(key.rsplit(' ').next(), Some("string" | "varchar" | "text"))
+        && !row.iter().any(is_figure)
+        && !has_figures(row, places);
+    (are_types || are_units(row.as_slice()) && !has_key)
+        && places.figures().iter().any(Option::is_some)
 }
 
 /// Parses the position of a column, which workloads count from 1. Returns `None` for a name.

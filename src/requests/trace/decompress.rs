@@ -425,6 +425,10 @@ impl Lines {
         })
     }
 
+    pub(super) fn next_offset(&self) -> u64 {
+        self.next_offset
+    }
+
     /// Whether the last line ended without a line break, so that its end may be missing.
     pub(super) fn is_unfinished(&self) -> bool {
         !self.line.ends_with(b"\n") && (self.line.len() as u64) < LONGEST_LINE

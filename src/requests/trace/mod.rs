@@ -1,14 +1,17 @@
-//! Reads traces, which are files with recorded traffic, one request at a time and with constant memory.
+//! Reads traces, which are files with recorded traffic, one request at a time and with constant memory,
+//! unless [`survey`] has to sort them.
 //!
 //! There is one file per trace format. [`csv_layout`] detects the layout of tables, [`time`] parses times in any unit,
 //! and [`decompress`] detects compression. An invalid record is an error that names the file, the record number and the
 //! byte offset. Lines that are no requests, such as the messages of redis-cli in a MONITOR log, are skipped and counted.
 
 mod amounts;
+mod clock_column;
 mod columns;
 mod csv;
 mod csv_layout;
 mod decompress;
+mod drawn_table;
 #[allow(dead_code)]
 mod exchange;
 mod key_list;
@@ -19,6 +22,7 @@ mod oracle_general;
 mod recognize;
 pub(crate) mod recorded;
 pub(crate) mod replayed;
+pub(crate) mod survey;
 mod text;
 mod time;
 mod time_unit;
@@ -216,6 +220,8 @@ pub struct Trace {
     records: Records,
     read: u64,
     remark: Option<String>,
+    /// If the rows were sorted, the number of other lines that this has dropped.
+    dropped_lines: Option<u64>,
 }
 
 impl Trace {
@@ -235,11 +241,12 @@ impl Trace {
             file: file.to_owned(),
             records,
             read: 0,
+            dropped_lines: None,
             remark: remark.map(|remark| format!("{file}: {remark}")),
         })
     }
 
-    /// Opens several logs of MONITOR, whose commands are merged by time. Each is a part of a file, as [`monitor_logs`] finds them.
+    /// Opens several logs of MONITOR, whose commands are merged by time. Each is a part of a file, as [`survey`] finds them.
     pub(crate) fn of_logs(
         file: &str,
         logs: Vec<(impl Read + Send + 'static, Range<u64>)>,
@@ -258,20 +265,43 @@ impl Trace {
             file: file.to_owned(),
             records: Records::Monitor(monitor::Records::new(logs)),
             read: 0,
+            dropped_lines: None,
             remark: None,
         })
     }
 
+    /// Adds what is known about one of the files as a whole.
+    pub(crate) fn note(&mut self, survey: &survey::Survey) {
+        if survey.sorted.is_some() {
+            *self.dropped_lines.get_or_insert(0) += survey.dropped_lines;
+        }
+        if let Some(remark) = &survey.remark {
+            let before = self
+                .remark
+                .take()
+                .map(|before| before + ". ")
+                .unwrap_or_default();
+            self.remark = Some(format!("{before}{}: {remark}", self.file));
+        }
+        if let Records::Recorded(records) = &mut self.records {
+            records.note_block_fault(survey.block_fault.clone());
+        }
+    }
+
     /// Says how the requests so far were read, beyond the name of the format.
     pub(crate) fn description(&self) -> Option<String> {
-        match &self.records {
+        let own = match &self.records {
             Records::Columns(records) => Some(records.description()),
             Records::Recorded(records) => Some(records.description()),
             Records::Monitor(records) if records.logs() > 1 => {
                 Some(format!("{} logs, merged by time", records.logs()))
             }
             _ => None,
-        }
+        };
+        let order = self.dropped_lines.map(|_| "sorted by time".to_owned());
+        own.into_iter()
+            .chain(order)
+            .reduce(|own, order| format!("{own}, {order}"))
     }
 
     /// Whether `cachebench record` has written the trace.
@@ -321,11 +351,12 @@ impl Trace {
 
     /// Returns the number of lines so far that were neither empty nor requests.
     pub(crate) fn skipped_lines(&self) -> u64 {
-        match &self.records {
-            Records::Columns(records) => records.skipped_lines(),
-            Records::Monitor(records) => records.skipped_lines(),
-            _ => 0,
-        }
+        self.dropped_lines.unwrap_or(0)
+            + match &self.records {
+                Records::Columns(records) => records.skipped_lines(),
+                Records::Monitor(records) => records.skipped_lines(),
+                _ => 0,
+            }
     }
 
     /// Returns a note for the user if the trace may have been read differently than intended.
@@ -394,20 +425,6 @@ impl Trace {
         };
         result.map_err(|fault| located(&self.file, self.read, fault))
     }
-}
-
-/// Reads a whole file with the output of MONITOR, and returns its parts that are logs of their own.
-pub(crate) fn monitor_logs(
-    file: &str,
-    bytes: impl Read + Send + 'static,
-) -> Result<Vec<Range<u64>>, TraceError> {
-    let logs = decompress::unpacked(bytes).and_then(|mut bytes| {
-        Ok(match recorded::is_trace(bytes.fill_buf()?) {
-            true => std::iter::once(0..u64::MAX).collect(),
-            false => monitor::logs_in(text::text(bytes)?),
-        })
-    });
-    logs.map_err(|fault| located(file, 0, fault))
 }
 
 fn for_each(

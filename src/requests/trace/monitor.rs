@@ -4,6 +4,7 @@ use std::borrow::Cow;
 use std::ops::Range;
 
 use super::decompress::{Gap, Lines};
+use super::survey::{Row, Steps};
 use super::text::{Text, lines};
 use super::time::seconds_to_ns;
 use super::{Action, Exchange, Fault, Reader, Request, SinceFirst, shown};
@@ -12,12 +13,15 @@ use crate::support::input::BYTE_ORDER_MARK;
 use crate::support::input::table::is_fence;
 
 /// Maximum number of lines before the first command, such as a prompt, the reply to HELLO, or half a command.
-const INTRODUCTION_LINES_MAX: usize = 100;
-/// Where the time goes back by more than this, the log of another server begins. Less can be a correction of the clock.
+const INTRODUCTION_LINES_MAX: usize = 1000;
+/// Where the time goes back by more than this, the log of another server begins. Less can be a correction of the clock,
+/// unless it is most of the time that the log has covered.
 const STEP_BACK_MAX_NS: u128 = 100_000_000;
 /// Maximum number of logs that are merged. Each is an open file with a buffer.
 pub(crate) const LOGS_MAX: usize = 256;
 
+/// Maximum number of brackets in a line that are tried as those of the database and the client.
+const BRACKETS_MAX: usize = 16;
 /// The buffer of a larger word is freed, and not reused.
 const REUSED_BYTES_MAX: usize = 16 << 10;
 
@@ -36,6 +40,8 @@ pub(super) struct Log {
     skipped: u64,
     /// The connection of the last command that no script executed.
     connection: u64,
+    /// Whether a command had a prefix. Programs that add one also mix in their own lines, and those of other programs.
+    is_mixed: bool,
     state: State,
     arguments: Arguments,
 }
@@ -65,6 +71,19 @@ impl Records {
 
     pub(super) fn logs(&self) -> usize {
         self.logs.len()
+    }
+
+    /// Returns the time and the place of the next command of the first log.
+    pub(super) fn next_row(&mut self) -> Result<Option<Row>, Fault> {
+        let Some(log) = self.logs.first_mut() else {
+            return Ok(None);
+        };
+        let next = log.peek()?;
+        log.state = State::Unread;
+        Ok(next.map(|(offset, head)| Row {
+            time_ns: head.time_ns.cast_signed(),
+            bytes: offset..log.lines.next_offset(),
+        }))
     }
 
     pub(super) fn skipped_lines(&self) -> u64 {
@@ -117,6 +136,7 @@ impl Log {
             introduction: introduction.unwrap_or(0),
             skipped: 0,
             connection: 0,
+            is_mixed: false,
             state: State::Unread,
             arguments: Arguments::default(),
         })
@@ -149,8 +169,11 @@ impl Log {
                 self.introduction -= 1;
             } else {
                 match command(&line, &mut self.arguments) {
-                    Ok(head) => return Ok(State::Ready(offset, head)),
-                    Err(_) if is_message(&line) => {}
+                    Ok(head) => {
+                        self.is_mixed |= head.has_prefix;
+                        return Ok(State::Ready(offset, head));
+                    }
+                    Err(_) if is_message(&line) || self.is_mixed && head(&line).is_none() => {}
                     Err(what) => return Err(Fault::malformed(offset, what)),
                 }
             }
@@ -175,9 +198,10 @@ fn command(line: &[u8], arguments: &mut Arguments) -> Result<Head, String> {
     Ok(head)
 }
 
-/// Returns the parts of `text` that are logs of their own, because they were joined with `cat`. A text with too many such parts is
-/// not sorted, and counts as one. The last part includes all that cannot be read, so that its reader reports it.
-pub(super) fn logs_in(text: Text) -> Vec<Range<u64>> {
+/// Returns the parts of `text` that are logs of their own, because they were joined with `cat`. Returns `None` if its lines must
+/// be sorted instead. The last part includes all that cannot be read, so that its reader reports it.
+pub(super) fn logs_in(text: Text) -> Option<Vec<Range<u64>>> {
+    let (mut steps, mut first_ns, mut has_own_starts) = (Steps::default(), None, true);
     let (mut lines, mut starts) = (Lines::new(text.bytes), vec![0]);
     let (mut latest_ns, mut gap, mut follows_message) = (0, Gap::default(), false);
     while let Ok(Some((offset, line))) = lines.next() {
@@ -188,20 +212,27 @@ pub(super) fn logs_in(text: Text) -> Vec<Range<u64>> {
                 Err(_) => break,
             }
         };
-        let allowed_ns = if follows_message { 0 } else { STEP_BACK_MAX_NS };
+        steps.add(head.time_ns.cast_signed());
+        let covered_ns = u128::saturating_sub(latest_ns, *first_ns.get_or_insert(head.time_ns));
+        let allowed_ns = if follows_message {
+            0
+        } else {
+            STEP_BACK_MAX_NS.min(covered_ns / 2)
+        };
+        has_own_starts &= follows_message || head.time_ns >= latest_ns;
         if head.time_ns + allowed_ns < latest_ns {
             starts.push(offset);
-            latest_ns = 0;
+            (first_ns, latest_ns) = (Some(head.time_ns), 0);
         }
         if starts.len() > LOGS_MAX {
-            starts.truncate(1);
-            break;
+            return None;
         }
         (latest_ns, gap, follows_message) = (latest_ns.max(head.time_ns), Gap::default(), false);
     }
     let ends = starts.iter().skip(1).chain([&u64::MAX]);
     let parts = starts.iter().zip(ends);
-    parts.map(|(start, end)| *start..*end).collect()
+    (has_own_starts || !steps.are_newest_first())
+        .then(|| parts.map(|(start, end)| *start..*end).collect())
 }
 
 /// Returns the number of lines before the first command, or `None` if the start of a file has no command.
@@ -217,7 +248,7 @@ pub(super) fn introduction(begin: &[u8]) -> Option<usize> {
     Some(first + usize::from(is_cut))
 }
 
-/// Whether a line that is no command comes from redis-cli or a terminal. If a log ends within a line, the first line of the next log
+/// Whether a line that is no command comes from redis-cli, grep or a terminal. If a log ends within a line, the first line of the next log
 /// follows in the same line.
 fn is_message(line: &[u8]) -> bool {
     let line = String::from_utf8_lossy(line);
@@ -227,6 +258,7 @@ fn is_message(line: &[u8]) -> bool {
         "Reading messages",
         "Could not connect",
         "^C",
+        "--",
     ];
     // After Ctrl-C, redis-cli says how long the command took.
     let is_duration = line.starts_with('(') && line.ends_with("s)");
@@ -266,6 +298,8 @@ struct Head {
     database: u32,
     /// A hash of the client's address; `None` for a command of a script.
     client: Option<u64>,
+    /// Whether text precedes the time, such as the name of a container or the number of a line.
+    has_prefix: bool,
 }
 
 /// Splits a line from MONITOR into the time with the brackets, and the command. The address in the brackets may be the
@@ -295,6 +329,7 @@ fn usual_head(head: &[u8]) -> Option<Head> {
         time_ns: u128::from(number(seconds)? * 1_000_000 + number(micros)?) * 1000,
         database: char::from(*database).to_digit(10)?,
         client: client_number(client),
+        has_prefix: false,
     })
 }
 
@@ -303,14 +338,22 @@ fn client_number(address: &[u8]) -> Option<u64> {
 }
 
 fn any_head(head: &[u8]) -> Option<Head> {
-    let head = std::str::from_utf8(head).ok()?;
-    let (time, place) = head.trim_start_matches('+').split_once(" [")?;
-    let (database, client) = place.trim_end().strip_suffix(']')?.split_once(' ')?;
-    Some(Head {
-        time_ns: seconds_to_ns(time)?,
-        database: database.parse().ok()?,
-        client: client_number(client.as_bytes()),
-    })
+    let head = String::from_utf8_lossy(head);
+    let head = head.trim_start_matches('+').trim_end().strip_suffix(']')?;
+    head.match_indices(" [")
+        .take(BRACKETS_MAX)
+        .find_map(|(bracket, _)| {
+            let before = head.get(..bracket)?;
+            let prefix = before.trim_end_matches(|one: char| one.is_ascii_digit() || one == '.');
+            let time = before.get(prefix.len()..).filter(|time| time.contains('.'));
+            let (database, client) = head.get(bracket + 2..)?.split_once(' ')?;
+            Some(Head {
+                time_ns: seconds_to_ns(time.unwrap_or(before))?,
+                database: database.parse().ok()?,
+                client: client_number(client.as_bytes()),
+                has_prefix: time.is_some() && !prefix.is_empty(),
+            })
+        })
 }
 
 /// Replaces an absolute expire time in a recorded command by a relative one, because the absolute time would have

@@ -1,5 +1,7 @@
 //! Maps the names of operations in traces, such as `get`, to the operations that are replayed.
 
+use crate::model::command_table::{Command, Flag};
+use crate::model::plan::Effect;
 pub use crate::model::plan::TraceOperation as Kind;
 
 /// The kind of cache whose requests were recorded. Some operations have different effects in Redis
@@ -34,4 +36,33 @@ pub(super) fn named(name: &[u8], dialect: Dialect) -> Option<Kind> {
         b"expire" | b"touch" => Kind::Expire,
         _ => return None,
     })
+}
+
+/// Returns what a command of Redis does to its key as a whole, because a table has no fields or members. The inner `None` is for a
+/// command without an effect on keys, and the outer one if the name does not tell the effect, as with EVAL.
+pub(super) fn of_command(command: &Command, has_ttl: bool) -> Option<Option<Kind>> {
+    let writes = command.has(Flag::Write);
+    if !command.has_keys() {
+        return (!writes).then_some(None);
+    }
+    let grows = command.growth(|_| false).is_some();
+    let sets_ttls = command.in_ms.is_some() || command.date.is_some();
+    let creates =
+        command.effect == Some(Effect::Write) || grows && !sets_ttls && !command.keys.contains(' ');
+    Some(Some(match command.effect {
+        _ if command.has(Flag::Scripting) => return None,
+        Some(Effect::Read) => Kind::Get,
+        Some(Effect::Delete) => Kind::Delete,
+        _ if !writes => return command.has(Flag::Readonly).then_some(Some(Kind::Get)),
+        _ if command.in_ms == Some("PEXPIRE") => Kind::Expire,
+        _ if command.name == "persist" => Kind::Replace,
+        _ if command.has(Flag::IfAbsent) => Kind::Add,
+        _ if command.has(Flag::WholeValue) || creates && has_ttl => Kind::Set,
+        _ if creates => Kind::Append,
+        // A row has neither a second key nor a date.
+        _ if command.keys.contains(' ') || matches!(command.date, Some((_, "PEXPIRE"))) => {
+            return None;
+        }
+        _ => Kind::Update,
+    }))
 }

@@ -625,7 +625,8 @@ fn joined_logs_are_merged_by_time() {
     ];
     let text = [first.concat(), second.concat(), line("02.0", "c")].concat();
     let bytes = || std::io::Cursor::new(utf16(&text));
-    let logs = monitor_logs("t", bytes()).unwrap().into_iter();
+    let survey = survey::Survey::of("t", &|| Ok(Box::new(bytes())), &Format::Monitor);
+    let logs = survey.unwrap().parts.into_iter();
     let mut trace = Trace::of_logs("t", logs.map(|log| (bytes(), log)).collect()).unwrap();
     let requests: Vec<_> = std::iter::from_fn(|| trace.next().unwrap().map(told)).collect();
     let expected = [

@@ -35,7 +35,7 @@ pub(super) fn text(bytes: Bytes) -> Result<Text, Fault> {
                     files to CSV";
         return Err(Fault::malformed(0, what.to_owned()));
     }
-    Ok(Text { bytes, begin })
+    Ok(super::drawn_table::without_boxes(Text { bytes, begin }))
 }
 
 /// Returns the lines of `text` that are not blank, without spaces around them.

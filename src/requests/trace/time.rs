@@ -15,6 +15,9 @@ pub(super) struct Times {
     /// The first and the latest date in both orders of day and month, while both are possible.
     undecided: Option<[[u128; 2]; 2]>,
     since: SinceFirst,
+    previous_ns: i128,
+    /// Whether times of day without a date have jumped so far that the shorter way is over midnight.
+    pub(super) may_pass_midnight: bool,
 }
 
 impl Times {
@@ -28,6 +31,25 @@ impl Times {
 
     /// Parses the time in `cell`, and returns the nanoseconds between the first time of the trace and this time.
     pub(super) fn at(&mut self, cell: &[u8]) -> Result<u64, String> {
+        let time_ns = self.parse(cell)?;
+        self.since.at(time_ns)
+    }
+
+    /// Like [`at`](Self::at), for times in any order. A row without a time has that of the row before.
+    pub(super) fn in_any_order(&mut self, cell: Option<&[u8]>) -> Result<i128, String> {
+        if let Some(cell) = cell {
+            let time_ns = self.parse(cell)?;
+            let since_ns =
+                time_ns.cast_signed() - self.since.first_ns.get_or_insert(time_ns).cast_signed();
+            self.may_pass_midnight |= time_ns < NS_PER_DAY
+                && since_ns.abs_diff(self.previous_ns) > NS_PER_DAY / 2
+                && cell.contains(&b':');
+            self.previous_ns = since_ns;
+        }
+        Ok(self.previous_ns)
+    }
+
+    fn parse(&mut self, cell: &[u8]) -> Result<u128, String> {
         let text = std::str::from_utf8(cell).map_err(|_| unreadable(cell))?;
         if self.notation.is_none()
             && self.undecided.is_none()
@@ -40,11 +62,10 @@ impl Times {
                 )
             })?);
         }
-        let time_ns = match self.notation {
-            Some(notation) => in_notation(text, notation).ok_or_else(|| unreadable(cell))?,
-            None => self.date_in_either_order(text)?,
-        };
-        self.since.at(time_ns)
+        match self.notation {
+            Some(notation) => in_notation(text, notation).ok_or_else(|| unreadable(cell)),
+            None => self.date_in_either_order(text),
+        }
     }
 
     /// Reads a date while the order of day and month is unknown. The order does not matter within one day.

@@ -59,8 +59,9 @@ pub(super) fn find(heading: &str, times: &[&str]) -> Result<Found, String> {
     }
     let seconds = |time: &str| Some(in_notation(time, TimeNotation::S)? as f64 / 1e9);
     let values: Vec<f64> = times.iter().map_while(|time| seconds(time)).collect();
-    let length = values.last().unwrap_or(&0.0) - values.first().unwrap_or(&0.0);
-    let rate = values.len() as f64 / length.max(0.0);
+    let extreme = |pick: fn(f64, f64) -> f64| values.iter().copied().reduce(pick).unwrap_or(0.0);
+    let length = extreme(f64::max) - extreme(f64::min);
+    let rate = values.len() as f64 / length;
     if SPREADSHEET_DAYS.contains(&first) && are_days(times, &values, rate)? {
         return Ok(known(TimeNotation::Days));
     }

@@ -44,22 +44,6 @@ pub struct Ideal {
     pub hits: u64,
 }
 
-impl Ideal {
-    /// Counts the next request in a cache with room for all keys, which needs no knowledge of later requests.
-    #[inline]
-    pub(crate) fn count_without_eviction(
-        &mut self,
-        (key, what): (u32, Use),
-        fills: bool,
-        made: &mut ExistingKeys,
-    ) {
-        let (is_read, exists) = (what == Use::Read, made.has(key));
-        self.reads += u64::from(is_read);
-        self.hits += u64::from(is_read & exists);
-        made.set(key, (what == Use::Write) | (is_read & (exists | fills)));
-    }
-}
-
 /// The keys that have been written and not deleted since. The cache may contain all or some of them.
 #[derive(Debug, Clone)]
 pub struct ExistingKeys {

@@ -18,6 +18,7 @@ mod key_classes;
 pub(crate) mod key_frequency;
 pub(crate) mod key_names;
 pub(crate) mod number_text;
+pub(crate) mod optimum;
 pub(crate) mod rng;
 pub(crate) mod slot;
 mod texts;

@@ -276,7 +276,7 @@ settings! {
 
     /// A memory limit, in keys or in bytes.
     MemoryLimit "room", "a map with `keys` or `bytes`" {
-        /// The number of keys that fit into the server, such as `6000`. Before the first variant, cachebench finds the
+        /// The number of keys that fit into the server, such as `6000`. For each variant, cachebench finds the
         /// `maxmemory` at which this number of keys fits.
         keys: Count, in 1..=limits::KEYS;
         /// How much the number of keys that fit into the server may differ from `keys`, such as `5%`. If the difference

@@ -103,7 +103,20 @@ impl Row {
 }
 
 /// Words that tables contain instead of a missing number.
-const NO_NUMBER: [&str; 6] = ["nan", "null", "none", "na", "n/a", "-"];
+const NO_NUMBER: [&str; 12] = [
+    "\\N",
+    "ᴺᵁᴸᴸ",
+    "(null)",
+    "nil",
+    "(nil)",
+    "#n/a",
+    "nan",
+    "null",
+    "none",
+    "na",
+    "n/a",
+    "-",
+];
 
 /// Whether a cell is empty or contains a word for a missing number.
 pub(crate) fn is_blank(cell: &[u8]) -> bool {

@@ -50,6 +50,63 @@ fn a_cut_trace_is_read_and_a_damaged_or_newer_one_is_refused() {
 }
 
 #[test]
+fn a_lost_repeated_or_moved_block_is_told() {
+    let mut proxy = Proxy::start("");
+    for count in 1..=3 {
+        ask(&mut proxy.connect(), "GET a", "-1\r\n");
+        wait_until("the block is in the file", || {
+            lines(&proxy.place, "t.trace").len() == count
+        });
+    }
+    proxy.finish();
+    let place = &proxy.place;
+    assert_eq!(place.must_end(0, "record --show t.trace").stderr, "");
+    let file = fs::read(place.folder().join("t.trace")).unwrap();
+    let mut rest = file.splitn(3, |byte| *byte == b'\n').last().unwrap();
+    let mut parts = vec![&file[..file.len() - rest.len()]];
+    while let Some(length) = rest.first_chunk() {
+        parts.push(
+            rest.split_off(..8 + u32::from_le_bytes(*length) as usize)
+                .unwrap(),
+        );
+    }
+    let lacks = "it lacks 1 of its 4 blocks";
+    for (order, told) in [
+        (&[0, 1, 2, 2, 3, 4][..], "repeated"),
+        (&[0, 2, 1, 3, 4], "another order"),
+        (&[0, 2, 3, 4], lacks),
+        (&[0, 1, 3, 4], lacks),
+    ] {
+        let changed: Vec<_> = order.iter().map(|index| parts[*index]).collect();
+        fs::write(place.folder().join("bad.trace"), changed.concat()).unwrap();
+        place
+            .must_end(0, "record --show bad.trace")
+            .must_be(0, &[told]);
+    }
+    fs::write(
+        place.workload(),
+        "phases: [ replay: { file: bad.trace, format: monitor, limit: 1 } ]",
+    )
+    .unwrap();
+    for line in [
+        "check workload.yaml",
+        "run workload.yaml --out run",
+        "simulate workload.yaml --capacity 1 --out simulated",
+        "gate bad.trace --baseline t.trace",
+    ] {
+        let ending = Ending::of(&mut place.command(line));
+        let text = ending.stdout + &ending.stderr;
+        assert!(
+            text.split_whitespace()
+                .collect::<Vec<_>>()
+                .join(" ")
+                .contains(lacks),
+            "{line}: {text}"
+        );
+    }
+}
+
+#[test]
 fn a_killed_proxy_leaves_its_commands_and_no_file_is_lost() {
     let mut proxy = Proxy::start("");
     ask(&mut proxy.connect(), "GET first", "-1\r\n");

@@ -12,19 +12,25 @@ use crate::model::recording::records::Server;
 #[derive(Clone, Copy)]
 pub(super) struct Side<'a> {
     pub(super) plan: &'a Plan,
-    maxmemory_bytes: Option<u64>,
+    /// With the index of the timed variant.
+    maxmemory_bytes: Option<(usize, u64)>,
     interrupt: &'a StopFlag,
 }
 
 impl<'a> Side<'a> {
-    pub(super) fn calibrated(plan: &'a Plan, interrupt: &'a StopFlag) -> Result<Self, RunError> {
+    pub(super) fn calibrated(
+        plan: &'a Plan,
+        variant: usize,
+        interrupt: &'a StopFlag,
+    ) -> Result<Self, RunError> {
         let mut side = Self {
             plan,
             maxmemory_bytes: None,
             interrupt,
         };
-        side.maxmemory_bytes =
-            side.step(|run| run.set_memory_limit().map(|()| run.maxmemory_bytes))?;
+        side.maxmemory_bytes = side
+            .step(|run| run.memory_limit(variant))?
+            .map(|bytes| (variant, bytes));
         Ok(side)
     }
 
@@ -32,7 +38,7 @@ impl<'a> Side<'a> {
     fn step<T>(self, step: impl FnOnce(&mut Run<'_>) -> Result<T, RunEnd>) -> Result<T, RunError> {
         let mut silent = NoObserver;
         let mut run = Run::new(self.plan, &mut silent, self.interrupt);
-        run.maxmemory_bytes = self.maxmemory_bytes;
+        run.maxmemory_bytes.extend(self.maxmemory_bytes);
         step(&mut run).map_err(|end| match end {
             RunEnd::Interrupted => RunError::Interrupted,
             RunEnd::Failed(error) => error,

@@ -9,13 +9,11 @@ use crate::load::read_back::applied_writes;
 use crate::load::read_back::journal;
 use crate::load::read_back::lost_writes;
 use crate::load::read_back::possible::Circumstances;
-use crate::load::runner::key_statistics::{Held, RequestAnalysis, has_other_keys};
+use crate::load::runner::evictions;
+use crate::load::runner::key_statistics::{RequestAnalysis, UNKNOWN_KEYS, has_other_keys};
 use crate::load::runner::{Event, Run, RunEnd, warnings};
-use crate::load::runner::{evictions, key_statistics};
 use crate::load::targets::TargetError;
-use crate::model::plan::{
-    Action, Capacity, Client, CountingKey, KeySpace, Load, Operation, Phase, Plan,
-};
+use crate::model::plan::{Action, Capacity, Client, CountingKey, KeySpace, Operation, Phase, Plan};
 use crate::model::recording::records::{PhaseRecord, Repetition, Sample};
 use crate::requests::traffic::{KeyNames, slot};
 use crate::verdicts::survival::score;
@@ -182,49 +180,85 @@ impl Run<'_> {
         if !self.plan.key_statistics {
             return;
         }
-        let held = Held {
-            room: room(self.plan, &state.repetition),
-            before: state.had_keys,
-        };
-        let mut drawing = RequestAnalysis::new(held, self.plan.keys.count);
+        let mut analysis =
+            RequestAnalysis::new(room(self.plan, &state.repetition), self.plan.keys.count);
+        if state.had_keys {
+            analysis
+                .optimum
+                .lose_track("the server had keys before the run");
+        }
         for (index, phase) in self.plan.phases.iter().enumerate() {
-            // Only the requests of one trial are counted.
-            if self.plan.search(&phase.name).is_some() {
-                drawing.assume_all_present();
+            let load = phase
+                .load()
+                .filter(|load| load.fan_out.is_none() && !self.interrupt.is_stopped());
+            let Some(load) = load else { continue };
+            // A search counts the requests of one trial, and the keys of a sequence depend on more than its first command.
+            if self.plan.search(&phase.name).is_some()
+                || load.has_sequences()
+                || has_other_keys(load)
+            {
+                if !load.operations.iter().all(Operation::only_reads) {
+                    analysis.optimum.lose_track(UNKNOWN_KEYS);
+                }
                 continue;
             }
-            // The keys of a sequence depend on more than its first command, so they cannot be generated again.
-            let has_unknown_keys = phase.load().is_some_and(Load::has_sequences)
-                || phase.load().is_some_and(has_other_keys);
-            if phase.beside
-                || has_unknown_keys
+            let (Some(taken), Some(record)) =
+                (state.taken.get(index), state.repetition.phases.get(index))
+            else {
+                continue;
+            };
+            let is_parallel = phase.beside
                 || self
                     .plan
                     .phases
                     .get(index + 1)
-                    .is_some_and(|next| next.beside)
+                    .is_some_and(|next| next.beside);
+            analysis
+                .optimum
+                .begin_phase(load, record, taken.iter().sum(), is_parallel);
+            let mut drawn = analysis.phase(&job(self.plan, state, index, load).traffic, taken);
+            // An application has several caches, of which each gets a part of the requests.
+            if drawn.left_out.is_none()
+                && record.hits + record.misses > 0
+                && record.application.is_none()
             {
-                drawing.assume_all_present();
+                let ideal = only_evicts(&state.repetition, record).and_then(|()| {
+                    analysis.optimum.end_phase(
+                        load,
+                        record,
+                        analysis.keys,
+                        &state.repetition.samples,
+                    )
+                });
+                drawn.ideal = ideal.ok();
+                drawn.left_out = ideal
+                    .err()
+                    .map(|why| format!("the optimum is unknown, because {why}"));
             }
-            if let (Action::Load(load), Some(taken), false) = (
-                &phase.action,
-                state.taken.get(index),
-                self.interrupt.is_stopped(),
-            ) && load.fan_out.is_none()
-                && !has_unknown_keys
-            {
-                let drawn = drawing.phase(&job(self.plan, state, index, load).traffic, taken);
-                if let Some(key) = drawing.hottest() {
-                    add_hottest_key(&mut state.repetition, &self.plan.keys, index, key);
-                }
-                let samples = &state.repetition.samples;
-                if let Some(record) = state.repetition.phases.get_mut(index) {
-                    record.drawn = Some(drawn);
-                    let expired = expired_by(samples, record.started_s + record.elapsed_s);
-                    key_statistics::drop_invalid_optimum(record, load, expired);
-                }
+            if let Some(key) = analysis.hottest {
+                add_hottest_key(&mut state.repetition, &self.plan.keys, index, key);
             }
+            state.repetition.phases[index].drawn = Some(drawn);
         }
+    }
+}
+
+/// Returns why keys may have left the server, by the end of a phase, in a way that no eviction policy decides.
+fn only_evicts(repetition: &Repetition, phase: &PhaseRecord) -> Result<(), &'static str> {
+    let end_s = phase.started_s + phase.elapsed_s;
+    if expired_by(&repetition.samples, end_s) > 0 {
+        Err("keys expired")
+    } else if repetition.events.iter().any(|event| event.at_s <= end_s) {
+        Err("events changed the servers")
+    } else if phase.misses > 0
+        && repetition
+            .samples
+            .iter()
+            .all(|sample| sample.used_memory_bytes == 0)
+    {
+        Err("the server does not report its memory")
+    } else {
+        Ok(())
     }
 }
 

@@ -57,7 +57,10 @@ fn other_leader(run: &Run<'_>, last: &Subject<'_>, earlier: &[Subject<'_>]) -> O
         let (leader, value) = (entries.first()?, winner.value(subject.selector)?);
         let limit = |variant: Variant<'_>| {
             let first = variant.record.repetitions.first();
-            first.map(|one| (one.capacity_keys, one.maxmemory_bytes))
+            first.map(|one| match run.plan.of_label(variant.label).capacity {
+                crate::model::plan::Capacity::Keys(keys) if !run.is_simulated() => (Some(keys), 0),
+                _ => (one.capacity_keys, one.maxmemory_bytes),
+            })
         };
         (is_behind && limit(leader.variant) == limit(winner)).then(|| {
             format!(

@@ -89,6 +89,35 @@ pub(crate) struct End {
     pub(crate) unread_connections: u64,
     /// Number of messages that the server sent without a request, such as those of pub/sub.
     pub(crate) pushes: u64,
+    /// The blocks before that of this record. Earlier releases did not write it.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) blocks: Option<Chain>,
+}
+
+/// Stands for a sequence of blocks. Each block is valid alone, so only this shows that one was lost, repeated or moved.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct Chain {
+    count: u64,
+    xxh3: u64,
+}
+
+impl Chain {
+    fn add(&mut self, records: &[u8]) {
+        self.count += 1;
+        self.xxh3 = xxhash_rust::xxh3::xxh3_64_with_seed(records, self.xxh3);
+    }
+
+    /// Says how these blocks differ from those that were `written`.
+    fn fault(self, written: Self) -> Option<String> {
+        match written.count.saturating_sub(self.count) {
+            _ if self == written => None,
+            0 => Some("some of its blocks are repeated, replaced or in another order".to_owned()),
+            lost => Some(format!(
+                "it lacks {lost} of its {} blocks",
+                written.count.saturating_add(1)
+            )),
+        }
+    }
 }
 
 /// What the commands of one batch have in common.

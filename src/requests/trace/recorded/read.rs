@@ -6,8 +6,8 @@ use std::io::{BufRead as _, Read as _};
 
 use super::names::PatternWords;
 use super::{
-    BLOCK_BYTES_MAX, COMMAND_BYTES_MAX, Context, DISORDER_MAX_US, End, FILLER, HEADER_BYTES_MAX,
-    Header, NAME, VERSION, WORDS_MAX, form, is_trace, tag,
+    BLOCK_BYTES_MAX, COMMAND_BYTES_MAX, Chain, Context, DISORDER_MAX_US, End, FILLER,
+    HEADER_BYTES_MAX, Header, NAME, VERSION, WORDS_MAX, form, is_trace, tag,
 };
 use crate::requests::trace::decompress::{Bytes, fill};
 use crate::requests::trace::monitor::expire_after;
@@ -136,6 +136,10 @@ struct Blocks {
     /// Number of commands that the gaps so far stand for.
     missing: u64,
     end: Option<End>,
+    /// The blocks before this one, and those with it.
+    chains: (Chain, Chain),
+    /// How the blocks differ from those that were written.
+    fault: Option<String>,
     is_exhausted: bool,
 }
 
@@ -177,6 +181,8 @@ impl Blocks {
         (self.block).reserve_exact(size.ok_or_else(|| damaged(offset))? as usize);
         let unpacked = (self.decompressor).decompress_to_buffer(&self.frame, &mut self.block);
         unpacked.map_err(|_| damaged(offset))?;
+        self.chains.0 = self.chains.1;
+        self.chains.1.add(&self.block);
         self.offsets = (offset, offset + 8 + u64::from(length));
         (self.used, self.context) = (0, Context::default());
         Ok(true)
@@ -221,7 +227,9 @@ impl Blocks {
                 }
                 tag::GAP => self.missing = self.missing.saturating_add(cursor.number()?),
                 tag::END => {
-                    self.end = Some(serde_json::from_slice(cursor.bytes()?).map_err(|_| Invalid)?);
+                    let end: End = serde_json::from_slice(cursor.bytes()?).map_err(|_| Invalid)?;
+                    self.fault = end.blocks.and_then(|written| self.chains.0.fault(written));
+                    self.end = Some(end);
                 }
                 _ => return Err(Invalid),
             }
@@ -339,6 +347,8 @@ impl Records {
             context: Context::default(),
             missing: 0,
             end: None,
+            chains: Default::default(),
+            fault: None,
             is_exhausted: false,
         };
         Ok(Self {
@@ -380,11 +390,24 @@ impl Records {
         self.blocks.end.as_ref()?.exit_code
     }
 
+    /// Reads all blocks, and says how they differ from those that were written.
+    pub(in crate::requests::trace) fn find_block_fault(mut self) -> Option<String> {
+        // The reader of the commands reports a damaged block, if a phase gets that far.
+        while let Ok(true) = self.blocks.next(&mut self.batch, &mut self.sizes) {}
+        self.blocks.fault
+    }
+
+    /// Makes a fault known before the end, which a replay with a limit never reads.
+    pub(in crate::requests::trace) fn note_block_fault(&mut self, fault: Option<String>) {
+        self.blocks.fault = fault;
+    }
+
     /// Says what is missing in the part that has been read.
     pub(in crate::requests::trace) fn gaps(&self) -> Option<String> {
         let Blocks { missing, end, .. } = &self.blocks;
         let unread = end.as_ref().map_or(0, |end| end.unread_connections);
         let gaps = [
+            self.blocks.fault.clone(),
             (self.blocks.is_exhausted && end.is_none()).then(|| {
                 "it is cut off, as after a crash or while it is still being recorded".to_owned()
             }),

@@ -2,7 +2,7 @@
 
 use std::io;
 
-use super::{Context, End, HEADER_BYTES_MAX, Header, NAME, VERSION, form, tag};
+use super::{Chain, Context, End, HEADER_BYTES_MAX, Header, NAME, VERSION, form, tag};
 use crate::requests::trace::{ErrorCode, Outcome};
 
 /// Higher levels make the proxy slower, and save little.
@@ -185,7 +185,11 @@ impl Block {
         put(commands, &mut self.bytes);
     }
 
-    pub(crate) fn end(&mut self, end: &End) {
+    pub(crate) fn end(&mut self, end: &End, before: Chain) {
+        let end = &End {
+            blocks: Some(before),
+            ..end.clone()
+        };
         self.bytes.push(tag::END);
         put_bytes(
             &serde_json::to_vec(end).unwrap_or_default(),
@@ -198,6 +202,8 @@ impl Block {
 pub(crate) struct Packer {
     compressor: zstd::bulk::Compressor<'static>,
     frame: Vec<u8>,
+    /// The blocks that were packed so far.
+    pub(crate) chain: Chain,
 }
 
 impl Packer {
@@ -207,6 +213,7 @@ impl Packer {
         Ok(Self {
             compressor,
             frame: Vec::new(),
+            chain: Chain::default(),
         })
     }
 
@@ -219,6 +226,7 @@ impl Packer {
         out.extend_from_slice(&length.to_le_bytes());
         out.extend_from_slice(&(!length).to_le_bytes());
         out.extend_from_slice(&self.frame);
+        self.chain.add(&block.bytes);
         Ok(())
     }
 }
