@@ -113,7 +113,7 @@ pub mod calibrate_maxmemory {
         let plan: crate::model::plan::Plan = plan.into();
         crate::load::targets::calibrate_maxmemory::calibrate(
             &plan,
-            plan.variants.first(),
+            (plan.variants.first(), None),
             wanted,
             own,
             interrupt,

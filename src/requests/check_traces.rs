@@ -9,6 +9,7 @@ use xxhash_rust::xxh3::Xxh3;
 use super::traces::{self, open};
 use crate::model::limits;
 use crate::model::plan::{Action, Load, Plan, RecordedTrace, Speed, TraceContent};
+use crate::model::recording::warning::{Kind, Warning};
 use crate::requests::key_uses::KeyUse;
 use crate::requests::trace;
 use crate::support::words;
@@ -27,6 +28,8 @@ const HASHED: u64 = 1 << 30;
 pub struct Look {
     /// Notes for the user about how the traces are read, for example which columns of a table are used.
     pub remarks: Vec<String>,
+    /// Those of `remarks` which say that a trace is incomplete.
+    gaps: Vec<String>,
     /// Size and checksum of each trace, in the order of the phases that replay them.
     contents: Vec<TraceContent>,
     /// Whether a trace has no replies, and so lacks the sizes of values that are only read.
@@ -47,7 +50,7 @@ pub(crate) fn look(plan: &Plan) -> Result<Look, String> {
         let Some(recorded) = load.recorded.as_deref() else {
             continue;
         };
-        look.remarks.extend(read(recorded, load)?);
+        look.remarks.extend(read(recorded, load, &mut look.gaps)?);
         look.lacks_replies |= !open(recorded)?.is_recorded();
         let content = content(recorded);
         look.contents.push(content.map_err(|error| {
@@ -61,6 +64,15 @@ pub(crate) fn look(plan: &Plan) -> Result<Look, String> {
 }
 
 impl Look {
+    /// The remarks with their kinds, so that no gate passes an incomplete trace.
+    pub(crate) fn warnings(&self) -> Vec<Warning> {
+        let warning = |text: &String| match self.gaps.contains(text) {
+            true => Warning::new(Kind::TraceGaps, text.clone()),
+            false => text.clone().into(),
+        };
+        self.remarks.iter().map(warning).collect()
+    }
+
     /// Adds the size and checksum of each trace to the plan.
     #[must_use]
     pub(crate) fn add_to(self, mut plan: Plan) -> Plan {
@@ -76,7 +88,11 @@ impl Look {
 
 /// Reads the first requests of the trace that `load` replays. Returns notes for the user, for example if the trace may have been
 /// read differently than intended.
-fn read(recorded: &RecordedTrace, load: &Load) -> Result<Vec<String>, String> {
+fn read(
+    recorded: &RecordedTrace,
+    load: &Load,
+    gaps: &mut Vec<String>,
+) -> Result<Vec<String>, String> {
     let mut trace = open(recorded)?;
     let (mut requests, mut largest) = (0, 0);
     let (mut latest_ns, mut longest_wait) = (0, (0, 0));
@@ -117,6 +133,7 @@ fn read(recorded: &RecordedTrace, load: &Load) -> Result<Vec<String>, String> {
              the keys are not whole lines of a log, or numbers of rows. `columns` in a workload names the column of the keys"
         )
     });
+    gaps.extend(trace.gaps());
     let remarks = trace.remark().map(str::to_owned).into_iter();
     Ok(remarks
         .chain(trace.gaps())

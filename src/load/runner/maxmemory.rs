@@ -19,20 +19,25 @@ const SCANNED_MAX: u64 = 1 << 23;
 impl Run<'_> {
     /// Finds the limit of each variant, because policies and other directives change the memory that a key needs.
     pub(super) fn set_memory_limits(&mut self) -> Result<(), RunEnd> {
-        let mut known = Vec::new();
-        for index in 0..self.plan.variants.len() {
+        // Variants share a limit where they can. In the order of their labels, that does not depend on their order in the workload.
+        let mut order: Vec<_> = self.plan.variants.iter().enumerate().collect();
+        order.sort_by_key(|(_, variant)| &variant.label);
+        let mut known: Vec<(_, &Variant, Option<u64>)> = Vec::new();
+        for (index, variant) in order {
             self.use_plan_of(index);
-            let variant = self.plan.variants.get(index);
             let server = (
                 std::ptr::from_ref(self.plan),
-                self.plan.target_of(variant),
-                variant.map(|one| &one.directives),
+                self.plan.target_of(Some(variant)),
             );
-            let limit = match known.iter().find(|(other, _)| *other == server) {
-                Some((_, limit)) => *limit,
-                None => self.memory_limit(index)?,
+            let mut alike = known.iter().filter(|(other, ..)| *other == server);
+            let limit = match alike
+                .clone()
+                .find(|(_, other, _)| other.directives == variant.directives)
+            {
+                Some((.., limit)) => *limit,
+                None => self.memory_limit(index, alike.next().and_then(|(.., limit)| *limit))?,
             };
-            known.push((server, limit));
+            known.push((server, variant, limit));
             self.maxmemory_bytes
                 .extend(limit.map(|bytes| (index, bytes)));
         }
@@ -41,7 +46,11 @@ impl Run<'_> {
     }
 
     /// Returns the `maxmemory` setting that gives a variant the capacity of the current plan.
-    pub(super) fn memory_limit(&mut self, variant: usize) -> Result<Option<u64>, RunEnd> {
+    pub(super) fn memory_limit(
+        &mut self,
+        variant: usize,
+        shared: Option<u64>,
+    ) -> Result<Option<u64>, RunEnd> {
         // Sharded servers divide the capacity evenly.
         let is_sharded = matches!(self.plan.deployment().servers, Servers::Sharded(_));
         let one = is_sharded.then(|| self.plan.on_one_server(self.plan.single_target()));
@@ -61,10 +70,12 @@ impl Run<'_> {
         };
         self.observer.on(Event::Calibrating { keys });
         let found =
-            calibrate(plan, variant, keys, self.interrupt).map_err(|error| match error {
-                TargetError::Capacity(why) => self.stop(TargetError::Capacity(labelled(why))),
-                other => self.stop(other),
-            })?;
+            calibrate(plan, (variant, shared), keys, self.interrupt).map_err(
+                |error| match error {
+                    TargetError::Capacity(why) => self.stop(TargetError::Capacity(labelled(why))),
+                    other => self.stop(other),
+                },
+            )?;
         self.observer.on(Event::Calibrated {
             label,
             maxmemory_bytes: found.maxmemory_bytes,
@@ -83,7 +94,7 @@ impl Run<'_> {
 /// When a server cannot be started, or when the best limit differs from `wanted` by more than the plan allows.
 fn calibrate(
     plan: &Plan,
-    variant: Option<&Variant>,
+    (variant, shared): (Option<&Variant>, Option<u64>),
     wanted: u64,
     interrupt: &StopFlag,
 ) -> Result<Calibration, TargetError> {
@@ -100,7 +111,7 @@ fn calibrate(
             open: &repetition::jobs::replaying,
         })
     });
-    let found = calibrate_maxmemory::calibrate(plan, variant, wanted, trace, interrupt)?;
+    let found = calibrate_maxmemory::calibrate(plan, (variant, shared), wanted, trace, interrupt)?;
     allowed(wanted, found, plan.capacity_tolerance, explanation(plan))
 }
 

@@ -58,7 +58,7 @@ use crate::model::plan::Plan;
 use crate::model::recording::records::{
     Outcome, Recording, Repetition, SCHEMA, Server, VariantRecord,
 };
-use crate::model::recording::warning::{Kind, Warning};
+use crate::model::recording::warning::Warning;
 use crate::requests::workload;
 use crate::verdicts::gate::expectations;
 use own_plans::OwnPlans;
@@ -129,7 +129,7 @@ pub(crate) fn run_part(
     let mut run = Run::new(plan, observer, interrupt);
     run.own_plans = OwnPlans::new(plan.matrix().clone(), plan.own_plans());
     run.parts = parts;
-    run.warn(look.remarks);
+    run.warn(look.warnings());
     run.warn(scaled.iter().map(|text| Warning::remark(text)));
     let outcome = run.run_all_variants();
     run.warn(targets::take_unrestored());
@@ -345,10 +345,6 @@ impl<'a> Run<'a> {
             });
             let kept = &mut self.warnings[index];
             kept.add_concerns(&warning);
-            // What the check before the run has said as advice can turn out to void the run.
-            if kept.kind == Kind::Other {
-                kept.kind = warning.kind;
-            }
             // Other parts send all their warnings so far after each repetition.
             let begun = self.begun.checked_sub(1).filter(|_| self.parts.is_none());
             let repetition = begun.map(|begun| begun as usize / self.plan.variants.len().max(1));

@@ -92,14 +92,14 @@ pub(crate) struct TraceKeys<'a> {
 }
 
 /// Finds the `maxmemory` setting with which `wanted` keys fit. The keys are those of `trace` if there is one, and
-/// otherwise those of `plan`.
+/// otherwise those of `plan`. The `shared` limit of another variant is kept if it fits as well.
 ///
 /// # Errors
 ///
 /// When a server cannot be started or written to, or when the user stops the run.
 pub(crate) fn calibrate(
     plan: &Plan,
-    variant: Option<&Variant>,
+    (variant, shared): (Option<&Variant>, Option<u64>),
     wanted: u64,
     trace: Option<TraceKeys<'_>>,
     interrupt: &StopFlag,
@@ -117,6 +117,15 @@ pub(crate) fn calibrate(
     }
     if trace.is_none() && own_phases::are_needed(plan) {
         return trial.calibrate_with_phases(wanted);
+    }
+    if let Some(limit) = shared.filter(|_| wanted < count && !own_phases::may_be_needed(plan)) {
+        let found = trial.count_remaining_keys(limit, wanted)?;
+        // A server checks its limit before a write, so one that does not evict ends with one key more.
+        if found.is_full
+            && found.off(wanted) as f64 <= (plan.capacity_tolerance * wanted as f64).min(1.0)
+        {
+            return Ok(found);
+        }
     }
     let present = wanted.min(count);
     let (limit, key_bytes) = trial.guess(present)?;

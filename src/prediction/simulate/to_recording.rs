@@ -33,7 +33,7 @@ pub(super) fn recording(
     look: Look,
     command: Vec<String>,
 ) -> Recording {
-    let mut warnings = look.remarks.clone();
+    let (remarks, mut warnings) = (look.warnings(), Vec::new());
     let mut plan = look.add_to(plan.clone());
     warnings.extend(Mode::Simulate.warnings(&plan));
     warnings.extend(left_out(&plan, bytes_of(settings).1));
@@ -85,7 +85,7 @@ pub(super) fn recording(
         expectations,
         plan,
         variants,
-        warnings: warnings.into_iter().map(Into::into).collect(),
+        warnings: [remarks, warnings.into_iter().map(Into::into).collect()].concat(),
         servers: Vec::new(),
         merged: Vec::new(),
         parts: Vec::new(),

@@ -5,7 +5,7 @@ use std::ops::Range;
 
 use xz4rust::{XzDecoder, XzError};
 
-use super::Fault;
+use super::fault::Fault;
 
 /// Maximum length in bytes of a line in a trace. The longest valid lines are MONITOR commands with large values.
 const LONGEST_LINE: u64 = 64 << 20;

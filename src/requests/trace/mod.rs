@@ -14,6 +14,7 @@ mod decompress;
 mod drawn_table;
 #[allow(dead_code)]
 mod exchange;
+mod fault;
 mod key_list;
 mod lcs;
 mod monitor;
@@ -37,6 +38,7 @@ use thiserror::Error;
 pub(crate) use crate::model::plan::{TraceColumns as Columns, TraceFormat as Format};
 pub use decompress::{decompressed, is_compressed};
 pub(crate) use exchange::{ErrorCode, Exchange, Outcome, Reply};
+use fault::Fault;
 pub(crate) use monitor::LOGS_MAX;
 pub use monitor::ttl_option;
 pub use operation::Kind;
@@ -153,24 +155,6 @@ fn too_large(size: u64) -> String {
         "the size of {size} bytes exceeds the limit of servers ({SIZE_MAX}); check that the trace format is right, or end the \
          file before this record (in a workload, `limit: REQUESTS` does the same)"
     )
-}
-
-/// An error in a trace, to which the file name and the record number are added later.
-enum Fault {
-    Io(std::io::Error),
-    Malformed { offset: u64, what: String },
-}
-
-impl Fault {
-    fn malformed(offset: u64, what: String) -> Self {
-        Self::Malformed { offset, what }
-    }
-}
-
-impl From<std::io::Error> for Fault {
-    fn from(error: std::io::Error) -> Self {
-        Self::Io(error)
-    }
 }
 
 /// Processes the requests of a trace, see [`Trace::for_each`].

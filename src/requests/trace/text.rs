@@ -1,7 +1,7 @@
 //! Opens traces in text formats and returns an error for binary files.
 
-use super::Fault;
 use super::decompress::Bytes;
+use super::fault::Fault;
 use crate::support::input::{BYTE_ORDER_MARK, decoded};
 
 /// Number of bytes at the start of a text file that are read for detecting its format.

@@ -85,7 +85,7 @@ fn a_lost_repeated_or_moved_block_is_told() {
     }
     fs::write(
         place.workload(),
-        "phases: [ replay: { file: bad.trace, format: monitor, limit: 1 } ]",
+        "phases: [ replay: { file: bad.trace, format: monitor, limit: 1, speed: as_fast_as_possible } ]",
     )
     .unwrap();
     for line in [
@@ -93,8 +93,11 @@ fn a_lost_repeated_or_moved_block_is_told() {
         "run workload.yaml --out run",
         "simulate workload.yaml --capacity 1 --out simulated",
         "gate bad.trace --baseline t.trace",
+        "gate run --baseline run",
+        "gate simulated --baseline simulated",
     ] {
         let ending = Ending::of(&mut place.command(line));
+        assert_eq!(ending.code == Some(0), !line.starts_with("gate"), "{line}");
         let text = ending.stdout + &ending.stderr;
         assert!(
             text.split_whitespace()

@@ -29,7 +29,7 @@ impl<'a> Side<'a> {
             interrupt,
         };
         side.maxmemory_bytes = side
-            .step(|run| run.memory_limit(variant))?
+            .step(|run| run.memory_limit(variant, None))?
             .map(|bytes| (variant, bytes));
         Ok(side)
     }
