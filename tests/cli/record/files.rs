@@ -97,7 +97,12 @@ fn a_lost_repeated_or_moved_block_is_told() {
         "gate simulated --baseline simulated",
     ] {
         let ending = Ending::of(&mut place.command(line));
-        assert_eq!(ending.code == Some(0), !line.starts_with("gate"), "{line}");
+        assert_eq!(
+            ending.stdout.starts_with("INCONCLUSIVE"),
+            line.starts_with("gate"),
+            "{line}: {}",
+            ending.stdout
+        );
         let text = ending.stdout + &ending.stderr;
         assert!(
             text.split_whitespace()
