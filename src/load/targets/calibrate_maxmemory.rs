@@ -92,19 +92,21 @@ pub(crate) struct TraceKeys<'a> {
 }
 
 /// Finds the `maxmemory` setting with which `wanted` keys fit. The keys are those of `trace` if there is one, and
-/// otherwise those of `plan`.
+/// otherwise those of `plan`. The `shared` limit of another variant is kept if it fits as well.
 ///
 /// # Errors
 ///
 /// When a server cannot be started or written to, or when the user stops the run.
 pub(crate) fn calibrate(
     plan: &Plan,
+    (variant, shared): (Option<&Variant>, Option<u64>),
     wanted: u64,
     trace: Option<TraceKeys<'_>>,
     interrupt: &StopFlag,
 ) -> Result<Calibration, TargetError> {
     let trial = Trial {
         plan,
+        variant,
         keys: &plan.keys,
         trace,
         interrupt,
@@ -115,6 +117,15 @@ pub(crate) fn calibrate(
     }
     if trace.is_none() && own_phases::are_needed(plan) {
         return trial.calibrate_with_phases(wanted);
+    }
+    if let Some(limit) = shared.filter(|_| wanted < count && !own_phases::may_be_needed(plan)) {
+        let found = trial.count_remaining_keys(limit, wanted)?;
+        // A server checks its limit before a write, so one that does not evict ends with one key more.
+        if found.is_full
+            && found.off(wanted) as f64 <= (plan.capacity_tolerance * wanted as f64).min(1.0)
+        {
+            return Ok(found);
+        }
     }
     let present = wanted.min(count);
     let (limit, key_bytes) = trial.guess(present)?;
@@ -229,6 +240,7 @@ impl Search {
 
 struct Trial<'a> {
     plan: &'a Plan,
+    variant: Option<&'a Variant>,
     keys: &'a KeySpace,
     trace: Option<TraceKeys<'a>>,
     interrupt: &'a StopFlag,
@@ -267,15 +279,15 @@ impl Trial<'_> {
         })
     }
 
-    /// Starts a server with the directives of the workload's first variant and the given `maxmemory` setting.
+    /// Starts a server with the directives of the variant and the given `maxmemory` setting.
     fn start(&self, maxmemory: &str) -> Result<RunningTarget, TargetError> {
         let limit = Directive {
             name: "maxmemory".to_owned(),
             value: maxmemory.to_owned(),
         };
-        let mut directives = directives(self.plan, self.plan.variants.first());
+        let mut directives = directives(self.plan, self.variant);
         directives.push(limit);
-        let target = self.plan.target_of(self.plan.variants.first());
+        let target = self.plan.target_of(self.variant);
         let seed = self.plan.seed;
         let server = RunningTarget::launch(self.plan, &target, &directives, seed, self.interrupt)?;
         if !target.is_embedded() {

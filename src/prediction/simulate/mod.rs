@@ -167,7 +167,7 @@ pub(crate) fn simulate(
     };
     let (mut caches, mut processed) = process(plan, &miniatures, spaces, sampling)?;
     caches::wait_for_end(&mut caches, &mut processed);
-    add_optimal(&caches, &mut processed.turns);
+    add_optimal(&caches, &mut processed.turns, &mut processed.warnings);
     let phases = by_phase(&processed.turns, plan.phases.len(), settings.len());
     if processed.sizes.are_missing() {
         return Err(SimulateError::NoSizes);

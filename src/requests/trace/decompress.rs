@@ -5,7 +5,7 @@ use std::ops::Range;
 
 use xz4rust::{XzDecoder, XzError};
 
-use super::Fault;
+use super::fault::Fault;
 
 /// Maximum length in bytes of a line in a trace. The longest valid lines are MONITOR commands with large values.
 const LONGEST_LINE: u64 = 64 << 20;
@@ -423,6 +423,10 @@ impl Lines {
             next_offset: part.start,
             ..Self::new(Box::new(bytes.take(part.end - part.start)))
         })
+    }
+
+    pub(super) fn next_offset(&self) -> u64 {
+        self.next_offset
     }
 
     /// Whether the last line ended without a line break, so that its end may be missing.

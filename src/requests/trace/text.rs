@@ -1,7 +1,7 @@
 //! Opens traces in text formats and returns an error for binary files.
 
-use super::Fault;
 use super::decompress::Bytes;
+use super::fault::Fault;
 use crate::support::input::{BYTE_ORDER_MARK, decoded};
 
 /// Number of bytes at the start of a text file that are read for detecting its format.
@@ -35,7 +35,7 @@ pub(super) fn text(bytes: Bytes) -> Result<Text, Fault> {
                     files to CSV";
         return Err(Fault::malformed(0, what.to_owned()));
     }
-    Ok(Text { bytes, begin })
+    Ok(super::drawn_table::without_boxes(Text { bytes, begin }))
 }
 
 /// Returns the lines of `text` that are not blank, without spaces around them.
