@@ -5,6 +5,7 @@ use std::path::{Path, PathBuf};
 use super::terminal;
 use super::workload_source::{is_named_like_a_trace, is_workload};
 use crate::model::plan::{Plan, RecordedTrace, Speed, TimeNotation, TraceFormat};
+use crate::requests::reactions::Reactions;
 use crate::requests::trace::recognize;
 use crate::requests::traces;
 use crate::requests::workload;
@@ -29,7 +30,8 @@ pub(super) struct ReadingArgs {
     /// told by the heading or the first times]
     #[arg(long, value_name = "UNIT")]
     time_unit: Option<TimeNotation>,
-    /// What follows a read of a trace that misses [default: learn for a log of commands, else set]
+    /// What follows a read of a trace that misses [default: learn for a log of commands and for a table with writes after its
+    /// misses, else set]
     #[arg(long, value_enum, value_name = "ACTION")]
     on_miss: Option<OnMiss>,
 }
@@ -112,7 +114,7 @@ impl TraceArgs {
         let source = self.reading.source(trace, &self.more)?;
         // With a template for values, the sizes that the trace does not tell are unknown instead of those of generated values.
         let yaml = format!(
-            r#"{{ values: {{ template: "{{i}}" }}, phases: [ replay: {{ file: trace, format: ids, on_miss: {} }} ] }}"#,
+            r#"{{ values: {{ template: "{{i}}" }}, phases: [ replay: {{ file: trace, format: monitor, speed: as_fast_as_possible, on_miss: {} }} ] }}"#,
             source.on_miss.word()
         );
         let mut plan = workload::parse(&yaml)?;
@@ -162,8 +164,11 @@ impl ReadingArgs {
             speed: Speed::Unpaced,
             prefix: String::new(),
             content: None,
-            learns: false,
+            learns: true,
         };
+        if let (Some(OnMiss::Learn), Some(why)) = (self.on_miss, recorded.why_unlearnable()) {
+            return Err(BadInput(format!("--on-miss: {why}")));
+        }
         warn_of_unused_columns(&recorded)?;
         let file_name = trace.file_name().unwrap_or_default().to_string_lossy();
         Ok(TraceSource {
@@ -226,7 +231,14 @@ impl ReadingArgs {
 }
 
 fn usual_on_miss(recorded: &RecordedTrace) -> OnMiss {
-    match recorded.is_log() {
+    /// So many rows of a table decide.
+    const ROWS: u64 = 1 << 16;
+    // An error is reported when the trace is replayed.
+    let has_refills =
+        || traces::open(recorded).is_ok_and(|table| Reactions::learn(table, ROWS).has_refills());
+    let is_table =
+        matches!(recorded.format, TraceFormat::Csv(_)) && recorded.why_unlearnable().is_none();
+    match recorded.format == TraceFormat::Monitor || is_table && has_refills() {
         true => OnMiss::Learn,
         false => OnMiss::Set,
     }

@@ -51,7 +51,9 @@ impl ReplayArgs {
         settings.extend((self.speed.iter()).map(|speed| format!("phases.replay.speed={speed}")));
         overrides.set.splice(..0, settings);
         // The real format replaces this one below. Until then it only matters whether the trace has times.
-        let format = if source.format.has_times() {
+        let format = if source.format.has_times()
+            || matches!(source.on_miss, super::trace_args::OnMiss::Learn)
+        {
             "monitor"
         } else {
             "ids"

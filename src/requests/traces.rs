@@ -49,7 +49,11 @@ pub(crate) fn reactions(load: &Load) -> Result<Arc<Reactions>, String> {
         .saturating_mul(2)
         .max(LEARNED_MIN);
     let lesson = (
-        recorded.files.iter().map(|file| version(file, &recorded.format)).collect(),
+        recorded
+            .files
+            .iter()
+            .map(|file| version(file, &recorded.format))
+            .collect(),
         commands,
     );
     let known = || LEARNED.lock().unwrap_or_else(PoisonError::into_inner);
@@ -86,7 +90,7 @@ pub(crate) fn open(recorded: &RecordedTrace) -> Result<Trace, String> {
     };
     let mut trace = trace.map_err(|error| error.to_string())?;
     surveys.iter().for_each(|survey| trace.note(survey));
-    Ok(trace)
+    Ok(trace.spelled_if(recorded.learns))
 }
 
 /// Whether a trace is read from the start of [one file](file) to its end.

@@ -17,6 +17,7 @@ pub(super) enum ValueBytes {
 impl ValueBytes {
     pub(super) fn of(traffic: &PhaseTraffic<'_>, data: &OwnData) -> Self {
         match traffic.load.recorded.as_deref().map(|trace| &trace.format) {
+            Some(_) if traffic.load.reacts() => return Self::Unknown,
             Some(TraceFormat::Monitor | TraceFormat::Ids) => return Self::Unknown,
             Some(_) => return Self::Added,
             None if data.new_each_write == NewEachWrite::Size => return Self::Unknown,

@@ -64,7 +64,7 @@ impl Optimum {
                     other => other != Effect::Delete,
                 })
         };
-        if format == Some(&TraceFormat::Monitor) {
+        if format == Some(&TraceFormat::Monitor) || load.reacts() {
             self.lose_track("the commands of a log depend on what they find; `cachebench simulate --policy belady` computes it");
         } else if *self.is_of_traces.get_or_insert(format.is_some()) != format.is_some() {
             self.lose_track("traces and generated requests may share keys");

@@ -326,7 +326,18 @@ pub(crate) struct RecordedTrace {
 impl RecordedTrace {
     /// Whether it is replayed as whole commands.
     pub(crate) fn is_log(&self) -> bool {
-        self.format == TraceFormat::Monitor
+        self.format == TraceFormat::Monitor || self.learns
+    }
+
+    /// Says why nothing can be learned from it, if that is so.
+    pub(crate) fn why_unlearnable(&self) -> Option<&'static str> {
+        match &self.format {
+            TraceFormat::Monitor | TraceFormat::Twitter | TraceFormat::Kvcache => None,
+            TraceFormat::Csv(columns) if columns.operation.is_some() => None,
+            _ => Some(
+                "`learn` needs a log of commands, or a table with a column `operation`; write `set` or `nothing` instead",
+            ),
+        }
     }
 
     /// The paths for a message.

@@ -159,7 +159,7 @@ fn patterns(table: &KeyTable, section: Section) -> Section {
     let hits = match table.has_replies {
         true => "Hits are those of the recorded replies.",
         false => {
-            "A log of MONITOR has no replies, so hits are those of a server that starts empty and evicts nothing."
+            "The log has no replies, so hits are those of a server that starts empty and evicts nothing."
         }
     };
     let caption = format!(

@@ -14,7 +14,7 @@ use super::trend::{Question, TrendFigures};
 use crate::model::plan::metric::{AnyMetric, Part, PhaseMeasure, RunMeasure};
 use crate::model::plan::{Comparison, Expectation, Plan, Side};
 use crate::model::recording::application::{ApplicationRecord, CacheMemory};
-use crate::model::recording::counts::{Bytes, Lag, Portion, Transactions};
+use crate::model::recording::counts::{Bytes, Lag, Portion, Refills, Transactions};
 use crate::model::recording::fixture;
 use crate::model::recording::records::*;
 use crate::requests::workload::objectives::{any_metric, objective};
@@ -73,6 +73,12 @@ fn counts(k: u64) -> PhaseRecord {
         connect: Some(recorded(latencies(k).map(|ns| 3 * ns))),
         tls_handshake: Some(recorded(latencies(k).map(|ns| 2 * ns))),
         left_out: Some(Portion { some: 1, all: 4 }),
+        refills: Some(Refills {
+            recorded: 5,
+            moved: 1,
+            made_up: 2,
+            dropped: 9,
+        }),
         bytes: Some(Bytes {
             sent: 700 * k,
             received: 900 * k,
@@ -298,6 +304,8 @@ fn truth() -> BTreeMap<String, f64> {
         ("mix.cache_errors", 21.0),
         ("mix.missing_fields", 33.0),
         ("mix.left_out", 0.25),
+        ("mix.refills", 8.0),
+        ("mix.made_up_refills", 0.25),
         ("mix.moved_keys", 0.3),
         ("mix.replica_lag.mean", 0.003),
         ("mix.replica_lag.max", 0.03),

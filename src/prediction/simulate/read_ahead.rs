@@ -28,7 +28,9 @@ pub(super) fn open(recorded: &RecordedTrace) -> Result<Trace, String> {
     } else {
         Trace::of_format(&name, file, &recorded.format)
     };
-    trace.map_err(|error| error.to_string())
+    trace
+        .map(|trace| trace.spelled_if(recorded.learns))
+        .map_err(|error| error.to_string())
 }
 
 /// A reader that returns the bytes of another one, which a thread reads.

@@ -5,14 +5,12 @@
 
 use super::generated_steps::{has_own_effect, is_executed};
 use super::operations::KeyForms;
-use crate::model::plan::{
-    Argument, ArgumentPart, FollowUpCondition, Load, Operation, Plan, TraceFormat,
-};
+use crate::model::plan::{Argument, ArgumentPart, FollowUpCondition, Load, Operation, Plan};
 
 /// Whether `plan` replays a log of commands.
 pub(super) fn has_log(plan: &Plan) -> bool {
     let mut traces = plan.loads().filter_map(|load| load.recorded.as_deref());
-    traces.any(|trace| trace.format == TraceFormat::Monitor)
+    traces.any(|trace| trace.is_log())
 }
 
 /// Whether the caches must execute the commands of `plan`. `is_in_bytes` tells whether the memory of keys matters.

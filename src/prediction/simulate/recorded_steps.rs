@@ -113,7 +113,7 @@ impl Conversion<'_> {
     #[inline]
     fn command(&mut self, replayed: &Replayed<'_>, command: Executable, cue: &Cue) {
         self.steps.note_command(command);
-        self.defaults.sizes.has_writes |= command.needs_memory() && !cue.is_added;
+        self.defaults.sizes.has_writes |= command.needs_memory() && !cue.has_default_size;
         if !self.steps.sampling.is_exact() && !cue.is_added {
             let sampling = &mut self.steps.sampling;
             sampling.reads += replayed.looked_up().count() as u64;

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use crate::model::plan::{Load, PhaseEnd, Plan, Rate, RecordedTrace, Speed, TraceFormat, Ttl};
+use crate::model::plan::{Load, PhaseEnd, Plan, Rate, RecordedTrace, Speed, Ttl};
 use crate::requests::traces;
 use crate::requests::traffic::{Arrivals, Stream};
 use crate::requests::workload::nominal_rate;
@@ -84,7 +84,7 @@ impl Progress {
 /// Returns how many requests of `load` a server executes before the write that follows a miss of the first one. This is an estimate
 /// for a closed loop. In an open loop it depends on the latency, and is mostly 1. The replay of a log waits for such a write.
 pub(super) fn in_flight(load: &Load) -> u64 {
-    let is_log = (load.recorded.as_deref()).is_some_and(|one| one.format == TraceFormat::Monitor);
+    let is_log = (load.recorded.as_deref()).is_some_and(|one| one.is_log());
     match load.is_open_loop() || is_log {
         true => 1,
         false => (u64::from(load.clients) * u64::from(load.pipeline)).max(1),

@@ -82,6 +82,7 @@ impl Reactions {
         join::release_coincidences(&mut log);
         other_keys::after_misses(&mut log);
         other_keys::after_hits(&mut log);
+        other_keys::after_lists(&mut log);
         let inferred = states::infer(&mut log);
         Self {
             tables: Table::all(&log),

@@ -16,7 +16,7 @@ fn is_refilled(log: &Log, lookup: u32) -> bool {
 }
 
 fn is_plain_hit(log: &Log, lookup: u32) -> bool {
-    !log[lookup].refills() && log[lookup].state == State::Fresh
+    !log[lookup].refills() && log[lookup].state != State::Missing
 }
 
 /// For each thing that `follows` some of the `lookups`, their share.
@@ -134,6 +134,61 @@ fn writes_beside_refills(log: &mut Log) {
                 .for_each(|(write, lookup)| log.attach(write, lookup));
         }
     }
+}
+
+/// The keys that a collection lists are read after it, one for each member. Where these reads are absent, so was the collection.
+pub(super) fn after_lists(log: &mut Log) {
+    let reads = |log: &Log, lookup: u32| -> Vec<u32> {
+        let members = usize::from(log[lookup].members);
+        let near = log
+            .after(lookup)
+            .take(REACH + members)
+            .take_while(|one| log.delay_ns(log[*one].before, *one) <= AT_ONCE_NS);
+        let mut reads = near.filter(|one| log[*one].act == Act::Lookup).peekable();
+        let kind = reads
+            .peek()
+            .map(|one| log[*one].kind)
+            .filter(|kind| *kind != log[lookup].kind);
+        reads
+            .take_while(|one| Some(log[*one].kind) == kind)
+            .collect()
+    };
+    for mut lookups in log.lookups() {
+        // A collection that is refilled has its members after a miss too.
+        if Share::of(
+            lookups
+                .iter()
+                .filter(|one| log[**one].state == State::Missing)
+                .map(|one| log[*one].refills()),
+        )
+        .is_most()
+        {
+            continue;
+        }
+        lookups.retain(|one| log[*one].members > 0);
+        let runs: Vec<_> = lookups
+            .into_iter()
+            .map(|one| (one, reads(log, one)))
+            .collect();
+        // For each kind, the share of its reads after a list that are in a run with the length of its list.
+        let mut listed = BTreeMap::<u32, Share>::new();
+        for (lookup, run) in runs.iter().filter(|(_, run)| run.len() > 1) {
+            let fits = run.len() == usize::from(log[*lookup].members);
+            run.iter()
+                .for_each(|one| listed.entry(log[*one].kind).or_default().add(fits));
+        }
+        listed.retain(|_, share| share.some >= ENOUGH / 2 && share.is_most());
+        for (lookup, run) in runs.into_iter().filter(|_| !listed.is_empty()) {
+            let is_read = run
+                .first()
+                .is_some_and(|one| listed.contains_key(&log[*one].kind));
+            log[lookup].replied.get_or_insert(is_read);
+            run.into_iter()
+                .filter(|_| is_read)
+                .for_each(|one| log.attach(one, lookup));
+        }
+    }
+    log.link();
 }
 
 /// What is read at once after a hit, and not after a refill.

@@ -10,7 +10,7 @@ use super::renaming::renamed;
 use super::uses::{Act, some};
 use super::{Reactions, State};
 use crate::model::command_table::{Command, Flag};
-use crate::model::plan::{Load, Ttl};
+use crate::model::plan::{Load, TraceFormat, Ttl};
 use crate::requests::key_uses::number;
 use crate::requests::trace::Exchange;
 use crate::requests::trace::replayed::Replayed;
@@ -29,6 +29,8 @@ pub(crate) struct Script {
     /// For keys about which the log shows nothing, the values and the TTL in milliseconds, or 0.
     values: ValueGenerator,
     ttl_ms: u64,
+    /// Whether the commands stand for the rows of a table, where an empty value is one without a size.
+    is_table: bool,
     /// For each pattern, whether its keys can turn stale.
     can_be_stale: Vec<bool>,
     /// The place of the first use that was not passed on yet.
@@ -79,6 +81,10 @@ impl Script {
                 Ttl::After(time) => u64::try_from(time.as_millis()).unwrap_or(u64::MAX).max(1),
                 _ => 0,
             },
+            is_table: load
+                .recorded
+                .as_ref()
+                .is_some_and(|trace| trace.format != TraceFormat::Monitor),
             can_be_stale,
             next: 0,
             now_ns: 0,
@@ -205,7 +211,7 @@ impl Script {
         }
         let own = one.keys.first().map(|place| one.words[*place].as_slice());
         let leader = leader.map(|key| log.keys.name(key)).or(own);
-        send(one, cue, leader);
+        self.send_sized(one, cue, leader, send);
         self.send_fills(one, &fills, leader, send);
     }
 
@@ -345,7 +351,7 @@ impl Script {
             exchange: Exchange::default(),
         };
         let leader = Some(log.keys.name(asked.leader));
-        send(&one, cue, leader);
+        self.send_sized(&one, cue, leader, send);
         self.send_fills(&one, &fills, leader, send);
         self.words = words;
     }
@@ -436,6 +442,25 @@ impl Script {
             }
         }
         key
+    }
+
+    fn send_sized(&self, one: &Replayed<'_>, cue: Cue, leader: Option<&[u8]>, send: &mut Send<'_>) {
+        if !self.is_table || one.whole_value(1) != Some(b"") {
+            return send(one, cue, leader);
+        }
+        let mut words = one.words.to_vec();
+        forms::resize(&mut words[2], self.values.length(number(&one.words[1])));
+        send(
+            &Replayed {
+                words: &words,
+                ..*one
+            },
+            Cue {
+                has_default_size: true,
+                ..cue
+            },
+            leader,
+        );
     }
 
     fn send_fills(

@@ -8,10 +8,6 @@ use super::shares::{Draw, ENOUGH, Rise, Share};
 use super::uses::{Act, Log, NONE, Use, some};
 use crate::model::command_table::KeyType;
 
-/// For a key that is read once after its write, age and idle time are the same. Eviction is the more common cause, so the age must
-/// explain the refills better by this factor.
-const AGE_MARGIN: f64 = 1.1;
-
 /// What was concluded about a whole log.
 #[derive(Debug, Default)]
 pub(super) struct Inferred {
@@ -181,7 +177,7 @@ impl Evidence {
 }
 
 /// Returns the idle time up to which no key was evicted, and the age above which a key is stale. Both grow together, so the one that
-/// explains more refills is taken first, and then the rest is examined.
+/// explains more refills is taken first, and then the rest is examined. Only staleness also strikes keys that were just used.
 fn limits(stored: &[(Past, bool)]) -> (u32, Option<u32>) {
     let within = |idle_max: u32, age_max: u32| {
         stored
@@ -197,12 +193,18 @@ fn limits(stored: &[(Past, bool)]) -> (u32, Option<u32>) {
     loop {
         let fresh = within(idle_max, stale_ms.unwrap_or(u32::MAX));
         let by_idle = Rise::among(fresh.map(|(past, refills)| (past.idle, *refills)));
-        let explains_more =
-            |rise: &Rise| by_idle.is_none_or(|idle| rise.gain > AGE_MARGIN * idle.gain);
+        let is_stale = |rise: &Rise| {
+            let mut idle: Vec<u32> = within(idle_max, u32::MAX)
+                .map(|(past, _)| past.idle)
+                .collect();
+            let middle = idle.len() / 2;
+            by_idle.is_none_or(|idle| rise.gain > idle.gain)
+                && by_age(*idle.select_nth_unstable(middle).1).is_some()
+        };
         match (
             stale_ms
                 .is_none()
-                .then(|| by_age(idle_max).filter(explains_more))
+                .then(|| by_age(idle_max).filter(is_stale))
                 .flatten(),
             by_idle,
         ) {

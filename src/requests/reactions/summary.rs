@@ -3,7 +3,8 @@
 use std::cmp::Reverse;
 
 use super::choice::{Mode, Source};
-use super::uses::{Act, USES_MAX};
+use super::shares::ENOUGH;
+use super::uses::{Act, NONE, USES_MAX};
 use super::{Reactions, Shape, State};
 use crate::model::plan::Load;
 use crate::model::reactions::{Learned, Reaction};
@@ -68,13 +69,27 @@ impl Reactions {
         all
     }
 
+    /// Whether writes follow the misses of some pattern, and not its hits.
+    pub(crate) fn has_refills(&self) -> bool {
+        self.tables.iter().any(|table| {
+            let [missed, hit] =
+                [State::Missing, State::Fresh].map(|state| table.share(state, Shape::Refill));
+            missed.some >= ENOUGH
+                && missed.is_most()
+                && !hit.is_most()
+                && missed.is_clearly_above(hit)
+        })
+    }
+
     /// Whether the replay by `load` can write values whose sizes the log does not show.
     pub(crate) fn lacks_sizes(&self, load: &Load) -> bool {
         let (log, mode) = (&self.log, Mode::of(load));
         let mut lookups = log.places().filter(|one| log[*one].act == Act::Lookup);
         !log.has_replies
             && lookups.any(|one| {
-                self.choose((one, log[one].key), State::Missing, mode).adds == Some(Source::Fill)
+                log[one].size == NONE
+                    && self.choose((one, log[one].key), State::Missing, mode).adds
+                        == Some(Source::Fill)
             })
     }
 
@@ -113,7 +128,7 @@ impl Reactions {
                 .filter(|_| share > ASSUMED_MAX)
             {
                 all.push(format!(
-                    "{} of the lookups ask for keys that the log has not written, such as `{}`, and MONITOR shows no replies. They are \
+                    "{} of the lookups ask for keys that the log has not written, such as `{}`, and it has no replies. They are \
                      taken {taken}, use --on-miss {other}. A trace of `cachebench record` has the replies",
                     format::percent(share),
                     log.patterns[kind.pattern]

@@ -12,7 +12,7 @@ use crate::model::command_table::{Command, Flag, KeyType};
 use crate::model::plan::Effect;
 use crate::requests::key_pattern::of_traces::KeyNames;
 use crate::requests::numbered_keys::Keys;
-use crate::requests::trace::replayed::{Commands, Replayed};
+use crate::requests::trace::replayed::{Commands, Replayed, number};
 use crate::requests::trace::{Outcome, Trace};
 
 /// Learning takes about 100 bytes for each use, and ends at this number of uses, or at so many bytes of different commands.
@@ -61,6 +61,8 @@ pub(super) struct Use {
     pub(super) group: u32,
     /// The bytes that a write sends, or the length of the string that a lookup finds.
     pub(super) size: u32,
+    /// The number of members that a server without a limit returns to a lookup.
+    pub(super) members: u16,
     pub(super) act: Act,
     /// Whether it is the first write of a group, and whether that group writes the whole key.
     pub(super) begins_group: bool,
@@ -330,11 +332,25 @@ impl Reader {
             self.push(one, (index, *place), act);
         }
         let names_fields = lookup.is_some_and(|lookup| lookup.no_field.is_some());
-        if writes || names_fields {
+        let lists_members = lookup.is_some_and(|lookup| {
+            matches!(
+                lookup.fill,
+                Some(KeyType::List | KeyType::Set | KeyType::SortedSet)
+            )
+        });
+        if writes || names_fields || lists_members {
             self.execute(one, executable);
         }
         if let (Act::Lookup, [read]) = (act, &mut self.log.uses[first..]) {
             read.lacks_field = read.is_stored && one.missing_fields(self.server.reply()) > 0;
+            let count = self
+                .server
+                .reply()
+                .strip_prefix(b"*")
+                .filter(|_| lists_members && !names_fields);
+            read.members = count
+                .and_then(|rest| number(rest.split(|byte| *byte == b'\r').next()?))
+                .unwrap_or(0);
             // An empty reply can mean that the key lacks what was asked for.
             let sizes = one.exchange.sizes;
             let is_empty = |outcome| {

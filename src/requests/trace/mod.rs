@@ -23,6 +23,7 @@ mod oracle_general;
 mod recognize;
 pub(crate) mod recorded;
 pub(crate) mod replayed;
+mod spelled;
 pub(crate) mod survey;
 mod text;
 mod time;
@@ -206,6 +207,8 @@ pub struct Trace {
     remark: Option<String>,
     /// If the rows were sorted, the number of other lines that this has dropped.
     dropped_lines: Option<u64>,
+    /// Present if [`Self::next_exchange`] returns rows as commands.
+    spelled: Option<spelled::Spelled>,
 }
 
 impl Trace {
@@ -226,6 +229,7 @@ impl Trace {
             records,
             read: 0,
             dropped_lines: None,
+            spelled: None,
             remark: remark.map(|remark| format!("{file}: {remark}")),
         })
     }
@@ -250,8 +254,15 @@ impl Trace {
             records: Records::Monitor(monitor::Records::new(logs)),
             read: 0,
             dropped_lines: None,
+            spelled: None,
             remark: None,
         })
+    }
+
+    /// Lets a table be read as a log of commands, if that `is_wanted`.
+    pub(crate) fn spelled_if(mut self, is_wanted: bool) -> Self {
+        self.spelled = is_wanted.then(Default::default);
+        self
     }
 
     /// Adds what is known about one of the files as a whole.
@@ -380,7 +391,17 @@ impl Trace {
         let next = match &mut self.records {
             Records::OracleGeneral(records) => records.next().map(alone),
             Records::Lcs(records) => records.next().map(alone),
-            Records::Columns(records) => records.next().map(alone),
+            Records::Columns(records) => records.next().map(|row| match (row, &mut self.spelled) {
+                (
+                    Some(Request {
+                        at_ns,
+                        action: Action::Access(access),
+                        ..
+                    }),
+                    Some(spelled),
+                ) => Some(spelled.of(at_ns, access)),
+                _ => alone(row),
+            }),
             Records::Ids(records) => records.next().map(alone),
             Records::Monitor(records) => records.next_exchange(),
             Records::Recorded(records) => records.next_exchange(),

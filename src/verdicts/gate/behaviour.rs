@@ -169,6 +169,66 @@ static CHANGES: &[Change] = &[
             server.target == SIMULATED && counted.is_some_and(|name| name != "embedded")
         },
     },
+    Change {
+        since: 5,
+        before: "it sent the recorded writes of a log whatever its reads found, and all in one database",
+        is_only_memory: false,
+        reach: of_requests,
+        concerns: |_, new| {
+            new.recording
+                .plan
+                .loads()
+                .flat_map(|load| &load.recorded)
+                .any(|trace| trace.is_log())
+        },
+    },
+    Change {
+        since: 5,
+        before: "it removed expired keys at other times than a real server",
+        is_only_memory: false,
+        reach: |_, _| 0.0,
+        concerns: |old, new| {
+            old.is_own_server()
+                && [old, new]
+                    .iter()
+                    .any(|one| one.has(|_, expired| expired > 0))
+        },
+    },
+    Change {
+        since: 5,
+        before: "it counted the buffers of clients in another way than a real server",
+        is_only_memory: false,
+        reach: |_, _| 0.0,
+        concerns: |old, _| {
+            let mut directives = old
+                .recording
+                .plan
+                .directives
+                .iter()
+                .chain(&old.variant.directives);
+            let is_like = directives.any(|one| one.name == "memory-like" && one.value != "none");
+            old.is_own_server()
+                && (is_like
+                    || old.recording.server.configuration.contains_key("server")
+                    || old.recording.plan.is_on_memcached())
+        },
+    },
+    Change {
+        since: 5,
+        before: "it calibrated `capacity` only for the first variant",
+        is_only_memory: false,
+        reach: of_room,
+        concerns: |old, new| {
+            let is_first = old
+                .recording
+                .variants
+                .first()
+                .is_some_and(|first| first.label == old.variant.label);
+            matches!(new.recording.plan.capacity, Capacity::Keys(_))
+                && !is_first
+                && old.limit() != new.limit()
+        },
+    },
 ];
 
 /// Stands for the changes of releases after this one.

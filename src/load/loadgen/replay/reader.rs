@@ -15,7 +15,7 @@ use crate::requests::phase::encode::append_command;
 use crate::requests::reactions::{Cue, Outcomes, Reactions, Script};
 use crate::requests::trace::replayed::{Commands, Coverage, Reason, Replayed, recorded_ttl_ms};
 use crate::requests::trace::timestamps::spread;
-use crate::requests::trace::{Access, Action, Key, Kind, Trace};
+use crate::requests::trace::{Access, Action, Format, Key, Kind, Trace};
 use crate::requests::traffic::{NumberedText, ValueGenerator};
 
 /// Maximum number of chunks of requests that are read in advance for each worker.
@@ -67,6 +67,8 @@ struct Round {
     requests: Vec<(u64, usize, usize)>,
     /// Whether a request so far can have given a key a TTL.
     has_ttls: bool,
+    /// Whether the commands stand for the rows of a table.
+    is_table: bool,
     encoded: Vec<u8>,
 }
 
@@ -151,6 +153,7 @@ impl TraceReplay {
             },
             queues,
             requests: Vec::new(),
+            is_table: recording.format != Format::Monitor,
             has_ttls: matches!(load.ttl, Ttl::After(_)),
             encoded: Vec::new(),
         };
@@ -477,6 +480,9 @@ impl Round {
             at_ns: one.at_ns,
             operation: match one.command.name {
                 "get" if self.sending.fills => READ,
+                "set" if self.is_table => WRITE,
+                "del" if self.is_table => DELETE,
+                "incr" if self.is_table => INCREMENT,
                 "getex" if self.sending.fills => READ_ALIVE,
                 _ if logged.cue.is_added && one.command.effect == Some(Effect::Write) => WRITE,
                 _ => place_of(one.command.effect.unwrap_or(Effect::Other)),

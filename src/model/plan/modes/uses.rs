@@ -193,9 +193,9 @@ impl Uses {
         if let Some(trace) = recorded {
             #[rustfmt::skip]
             let RecordedTrace { files, format, speed, prefix, content, learns } = &**trace;
-            self.always(&row::REPLAY, (files, prefix, content, learns));
+            self.always(&row::REPLAY, (files, prefix, content));
             self.add(&row::UNPACED_REPLAY, is_timed && *speed == Speed::Unpaced);
-            let is_log = *format == TraceFormat::Monitor;
+            let is_log = *format == TraceFormat::Monitor || *learns;
             self.add(&row::TRAFFIC_AND_LOG, is_log && plan.key_traffic.is_some());
         } else if fan_out.is_none() {
             for (index, operation) in operations.iter().enumerate() {

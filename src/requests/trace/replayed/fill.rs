@@ -38,21 +38,21 @@ impl Replayed<'_> {
             key_type: lookup.fill?,
             names: names.unwrap_or_default().to_vec(),
             elements: 1,
-            bytes: None,
+            bytes: self.found_length(key).map(|length| length as usize),
         };
         match self.exchange.reply {
             None => Some(fill),
             Some(reply) if reply.outcome != Outcome::Value => None,
-            Some(reply) => self.as_recorded(fill, lookup.miss, key, reply),
+            Some(reply) => self.as_recorded(fill, lookup.miss, reply),
         }
     }
 
     /// Gives `fill` the sizes in the recorded `reply`. The result is none unless the reply shows that the key existed.
-    fn as_recorded(&self, mut fill: Fill, miss: Miss, key: usize, reply: Reply) -> Option<Fill> {
+    fn as_recorded(&self, mut fill: Fill, miss: Miss, reply: Reply) -> Option<Fill> {
         let (name, sizes) = (self.command.name, self.exchange.sizes);
         let number = reply.number.and_then(|number| usize::try_from(number).ok());
         match (miss, name) {
-            (Miss::Nil | Miss::EachNil, _) => fill.bytes = Some(self.found_length(key)? as usize),
+            (Miss::Nil | Miss::EachNil, _) => _ = fill.bytes?,
             (_, "hget" | "hmget" | "zmscore") => {
                 let mut found = sizes.iter().map(Option::is_some);
                 fill.names.retain(|_| found.next().unwrap_or(false));

@@ -50,6 +50,19 @@ pub(super) fn replay(phase: &syntax::Replay, keys: u64, cx: &Context<'_>) -> Loa
         content: None,
     };
     let ttl = phase.ttl.value();
+    if let (true, Some(why), Some(span)) = (
+        recorded.learns,
+        recorded.why_unlearnable(),
+        phase.on_miss.span(),
+    ) {
+        cx.report(span, why);
+    }
+    if let (true, Some(span)) = (
+        recorded.learns && recorded.format != TraceFormat::Monitor && ttl != Ttl::None,
+        phase.ttl.span(),
+    ) {
+        cx.report(span, "with `on_miss: learn`, a table gives the TTLs itself; remove `ttl`, or write `on_miss: set`");
+    }
     if let (false, Some(span)) = (matches!(ttl, Ttl::None | Ttl::After(_)), phase.ttl.span()) {
         cx.report(
             span,
