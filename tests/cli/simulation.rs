@@ -337,13 +337,7 @@ fn random_eviction_empties_a_small_database() {
 
 #[test]
 fn a_full_cache_refuses_what_a_full_server_refuses() {
-    for (command, refused) in [
-        ("SET a LONG", 1),
-        ("SET a v NX", 1),
-        ("EXPIRE a 9", 0),
-        ("EVAL redis.call('set',KEYS[1],1) 1 a", 1),
-        ("EVAL redis.call('get',KEYS[1]) 1 a", 0),
-    ] {
+    for (command, refused) in [("SET a LONG", 1), ("SET a v NX", 1), ("EXPIRE a 9", 0)] {
         let place = with_log(
             REPLAY,
             [
@@ -355,6 +349,19 @@ fn a_full_cache_refuses_what_a_full_server_refuses() {
         reads(&place, "simulate", "--capacity 1 --policy noeviction");
         let errors = place.recording().variants[0].repetitions[0].phases[0].errors["OOM"];
         assert_eq!(errors, 1 + refused, "{command}");
+    }
+}
+
+#[test]
+fn a_full_cache_refuses_a_script_only_if_it_writes() {
+    for (call, refused) in [("'set',KEYS[1],1", Some(1)), ("'get',KEYS[1]", None)] {
+        let place = Place::with(&format!(
+            "keys: {{ count: 2 }}
+phases: [ save: {{}}, read: {{ count: 1, operations: {{ own: {{ send: \"EVAL \\\"redis.call({call})\\\" 1 {{key}}\", effect: write }} }} }} ]"
+        ));
+        reads(&place, "simulate", "--capacity 1 --policy noeviction");
+        let phase = &place.recording().variants[0].repetitions[0].phases[1];
+        assert_eq!(phase.errors.get("OOM").copied(), refused, "{call}");
     }
 }
 

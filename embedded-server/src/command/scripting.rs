@@ -194,7 +194,7 @@ fn permit(
     read_only: bool,
 ) -> Result<(Rules, bool), Refusal> {
     let server = &mut *context.server;
-    let lacks_memory = server.lacks_memory() || server.is_full_for_scripts;
+    let lacks_memory = server.lacks_memory() || server.scripting.lacks_memory;
     let Some(rules) = rules else {
         if is_stale(server) {
             return Err(refusal::MASTER_DOWN.into());

@@ -257,7 +257,7 @@ impl Socketless {
     /// Sets whether scripts behave as in a server that is above `maxmemory` and cannot evict a key.
     #[doc(hidden)]
     pub fn set_full(&mut self, is_full: bool) {
-        self.server.is_full_for_scripts = is_full;
+        self.server.scripting.lacks_memory = is_full;
     }
 
     /// Whether a script did not end in time. The server then executes no more commands.

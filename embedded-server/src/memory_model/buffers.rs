@@ -79,7 +79,7 @@ impl Buffers {
             self.query = (model.string_bytes(longest_argument) - usual, now_ms);
         }
         if command_bytes >= COUNTED_COMMAND_BYTES {
-            command_bytes
+            command_bytes - longest_argument + model.string_key_bytes(0, longest_argument, true)
         } else {
             0
         }

@@ -80,6 +80,8 @@ pub struct Scripting {
     scripts: Option<Box<Engine>>,
     functions: Option<Box<Engine>>,
     libraries: Libraries,
+    /// Set by the owner of a socketless server, who keeps the memory limit in its place.
+    pub(crate) lacks_memory: bool,
     /// Signals that a slow script must be continued.
     pub(crate) begun: Rc<Notify>,
     /// The statistics of the interpreters for INFO.

@@ -209,8 +209,6 @@ pub struct Server {
     pub scripting: Scripting,
     /// A script that has run for longer than `busy-reply-threshold` and is not finished.
     pub(crate) busy_script: Option<Box<BusyScript>>,
-    /// Set by the owner of a socketless server, who keeps the memory limit in its place.
-    pub(crate) is_full_for_scripts: bool,
     /// An index of the hashes that have fields with a time to live.
     pub field_expiries: FieldExpiries,
     /// The number of clients that use MONITOR.
@@ -317,7 +315,6 @@ impl Server {
             pause: Pause::default(),
             scripting: Scripting::default(),
             busy_script: None,
-            is_full_for_scripts: false,
             field_expiries: FieldExpiries::default(),
             monitors: 0,
             script_observer: None,

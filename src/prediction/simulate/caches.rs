@@ -58,7 +58,7 @@ pub(super) fn caches(
             {
                 lru.push((index, keys))
             }
-            (Policy::Eviction(policy), size) => all.push((index, policy, size)),
+            (Policy::Eviction(policy), _) => all.push((index, policy)),
             (Policy::Belady, CacheSize::Keys(keys)) => optimal.push((index, keys)),
             (Policy::Belady, _) => optimal.push((index, u64::MAX)),
         }
@@ -78,7 +78,7 @@ pub(super) fn caches(
     } else {
         all.extend(
             lru.into_iter()
-                .map(|(index, keys)| (index, SimulatedPolicy::Lru, CacheSize::Keys(keys))),
+                .map(|(index, _)| (index, SimulatedPolicy::Lru)),
         );
     }
     if !optimal.is_empty() {
@@ -88,20 +88,9 @@ pub(super) fn caches(
             Box::new(OptimalCaches::new(&sizes)),
         ));
     }
-    caches.extend(all.into_iter().map(|(index, policy, size)| {
-        let parameters = settings
-            .get(index)
-            .map(|one| one.parameters)
-            .unwrap_or_default();
-        let cache = SimulatedCache::new(policy, size, &parameters, plan.seed);
-        let own = plan.variants.get(index).zip(settings.get(index));
-        let cycle =
-            own.and_then(|(variant, one)| expire_cycle(plan, variant, *one, sampling.share));
-        let slabs = own.and_then(|(variant, one)| Slabs::of(plan, variant, *one, sampling.share));
-        let cache = cache
-            .with_slabs(slabs)
-            .with_spaces(spaces)
-            .with_expire_cycle(cycle);
+    caches.extend(all.into_iter().map(|(index, policy)| {
+        let setting = settings[index];
+        let cache = of_variant(plan, (index, policy), setting, sampling.share).with_spaces(spaces);
         let cache = if executes { cache.executing() } else { cache };
         let cache = if has_late_writes {
             cache.with_late_writes()
@@ -116,6 +105,18 @@ pub(super) fn caches(
         Simulated::One(index, Box::new(cache))
     }));
     caches
+}
+
+fn of_variant(
+    plan: &Plan,
+    (index, policy): (usize, SimulatedPolicy),
+    setting: CacheSetting,
+    share: f64,
+) -> SimulatedCache {
+    let variant = plan.variants.get(index);
+    SimulatedCache::new(policy, setting.size, &setting.parameters, plan.seed)
+        .with_slabs(variant.and_then(|one| Slabs::of(plan, one, setting, share)))
+        .with_expire_cycle(variant.and_then(|one| expire_cycle(plan, one, setting, share)))
 }
 
 /// Runs all phases of `plan` as requests for whole keys. There are `settings` settings of caches. Returns `None` at the first TTL if LRU caches are

@@ -9,8 +9,8 @@ use crate::prediction::execution::{EventKind, KeyState, Store};
 use crate::requests::reactions::{Outcomes, Verdict};
 use crate::requests::trace::replayed::missing_fields;
 
-/// About what a server needs for an argument besides its bytes: an object, the header of a string, and a pointer.
-const ARGUMENT_BYTES: usize = 32;
+/// What a server needs for an argument besides its string: an object and a pointer.
+const ARGUMENT_BYTES: u64 = 24;
 
 /// A cache that decides which keys stay.
 pub(super) trait Holder {
@@ -59,8 +59,8 @@ enum Outcome {
 /// The values in one cache.
 pub(super) struct Executor {
     pub(super) store: Store,
-    /// Whether a string takes only the bytes of its name and its value.
-    counts_only_contents: bool,
+    /// With `None`, a string takes only the bytes of its name and its value.
+    server: Option<ServerMemory>,
     /// The outcomes of the last command, after those of the commands that it follows.
     outcomes: Vec<Outcome>,
     /// For each phase, what the lookups of its log have found.
@@ -76,7 +76,7 @@ impl Executor {
         let directives = directives.iter().map(|one| (&*one.name, &*one.value));
         Self {
             store: Store::new(server.unwrap_or(ServerMemory::Embedded), directives),
-            counts_only_contents: server.is_none(),
+            server,
             outcomes: Vec::new(),
             of_logs: Vec::new(),
             has_unknown_keys: false,
@@ -247,7 +247,12 @@ impl Executor {
         let sampled = sampled.map(|key| request((step.at_ms, step.batch), *key, Kind::Write));
         let first = sampled.clone().next();
         let arguments = steps.words.command(step.words.clone());
-        let bytes: usize = arguments.iter().map(|one| one.len() + ARGUMENT_BYTES).sum();
+        let bytes = self.server.map_or(0, |server| {
+            arguments
+                .iter()
+                .map(|one| server.string_bytes(one.len() as u64) + ARGUMENT_BYTES)
+                .sum::<u64>()
+        });
         let is_full =
             first.is_some() && holder.lacks_memory(u32::try_from(bytes).unwrap_or(u32::MAX));
         let is_executed = !(is_full && step.command.needs_memory());
@@ -367,7 +372,7 @@ impl Executor {
     }
 
     fn bytes(&self, state: KeyState, name: &[u8]) -> u32 {
-        let bytes = match self.counts_only_contents && state.type_name == "string" {
+        let bytes = match self.server.is_none() && state.type_name == "string" {
             true => name.len() as u64 + state.length,
             false => state.bytes,
         };

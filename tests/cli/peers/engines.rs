@@ -41,9 +41,10 @@ fn draw(seed: u64, place: &Place) -> (String, String) {
     let mut between = |low: u64, high: u64| low + rng.below(high - low + 1);
     let policy = POLICIES[seed as usize % POLICIES.len()];
     let cycle = ["hz: 2", "hz: 100, active-expire-effort: 10"][between(0, 1) as usize];
-    let directives = format!("maxmemory-policy: {policy}, lfu-decay-time: 0, {cycle}");
+    let directives =
+        format!("maxmemory-policy: {policy}, lfu-decay-time: 0, slowlog-max-len: 0, {cycle}");
     let (size, hot, per_reply) = (
-        between(500, 900),
+        between(700, 1100),
         between(10, 25) * 100,
         [50, 100][between(0, 1) as usize],
     );
@@ -51,27 +52,8 @@ fn draw(seed: u64, place: &Place) -> (String, String) {
     let bytes = 1_100_000 + (size * 11 / 10 + 100) * between(11_500, 13_000);
     // With a log, a simulation executes commands. Without one, it has requests for whole keys.
     let has_log = (seed + seed / 8).is_multiple_of(2);
-    let database = between(1, 15);
-    let replay = |name: &str, command: &str, rest: &str| {
-        let line = |job| {
-            format!(
-                "1700000000.{job:06} [{database} 127.0.0.1:1] \"{command}\" \"job:{job}\"{rest}\n"
-            )
-        };
-        fs::write(
-            place.folder().join(name),
-            (0..1000).map(line).collect::<String>(),
-        )
-        .unwrap();
-        let phase = format!(
-            "- replay: {{ name: {name}, file: {name}, format: monitor, speed: as_fast_as_possible, pipeline: 16 }}"
-        );
-        if has_log { phase } else { String::new() }
-    };
-    let (jobs, last_jobs) = (
-        replay("jobs", "SETEX", " \"20000\" \"waiting\""),
-        replay("last_jobs", "GET", ""),
-    );
+    let logs = has_log.then(|| logs_of_jobs(place, between(1, 15), size));
+    let [jobs, last_jobs] = logs.unwrap_or_default();
     let read = |name: &str, keys: u64| {
         let (many, count) = (
             format!("{{ send: 'MGET {{keys:{per_reply}}}' }}"),
@@ -109,6 +91,16 @@ phases:
         between(3, 12)
     );
     (directives, rest)
+}
+
+/// Writes a log that saves keys in another database and one that reads them, and returns their phases.
+fn logs_of_jobs(place: &Place, database: u64, size: u64) -> [String; 2] {
+    let written = format!(" \"20000\" \"{}\"", "x".repeat(size as usize / 2));
+    [("jobs", "SETEX", &*written), ("last_jobs", "GET", "")].map(|(name, command, rest)| {
+        let line = |job| format!("1700000000.{job:06} [{database} 127.0.0.1:1] \"{command}\" \"job:{job}\"{rest}\n");
+        fs::write(place.folder().join(name), (0..1000).map(line).collect::<String>()).unwrap();
+        format!("- replay: {{ name: {name}, file: {name}, format: monitor, speed: as_fast_as_possible, pipeline: 16 }}")
+    })
 }
 
 fn model_of(program: &Path) -> &'static str {
