@@ -15,12 +15,25 @@
 #
 # Arguments: [--rounds N] [--keys N] [cpu] [server] [flood] [memory] [client] [memcached] [lateness] [cluster] [simulate] [proxy] [logs]. Without names, everything is measured.
 #
+# `scripts/bench.sh replay` instead measures the errors of replays against applications on three real servers, for docs/replay.md.
+#
 # Further peers are taken from PATH, or from CACHEBENCH_MEMTIER (memtier_benchmark), CACHEBENCH_CACHECANNON (its program valkey-lab),
 # CACHEBENCH_REDIS_BENCHMARK, CACHEBENCH_VALKEY_BENCHMARK, CACHEBENCH_CACHESIM and CACHEBENCH_MRC_PROFILER.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 
 scripts/peers.sh
+if [[ ${1-} == replay ]]; then
+    cargo build --quiet --locked --release
+    export CB=target/release/cachebench REDIS8=target/peers/bin/redis8-server VALKEY=target/peers/bin/valkey-server
+    for scoring in redis:applications redis8:applications valkey:applications redis:further; do
+        echo "== $scoring"
+        # The exit code 1 says that a row is out of tolerance, which the table shows.
+        tests/applications/score.py replay --cache target/applications --record-again --server "${scoring%:*}" \
+            --applications "tests/applications/${scoring#*:}.py" || [[ $? == 1 ]]
+    done
+    exit
+fi
 scripts/cachesim.sh
 # The load generators are also measured with 10,000 connections.
 ulimit -n "$(ulimit -Hn)" 2>/dev/null || true

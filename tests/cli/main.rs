@@ -41,6 +41,7 @@ mod page;
 mod peers;
 mod planning;
 mod promises;
+mod reactions;
 mod record;
 mod redis_cli;
 mod regressions;

@@ -237,6 +237,17 @@ impl<'a> Scope<'a> {
     }
 }
 
+fn made_up_share(phases: &[&PhaseRecord]) -> Option<f64> {
+    let all = phases.iter().filter_map(|phase| phase.refills);
+    let sum = all.reduce(|sum, one| sum.zip(one, u64::saturating_add))?;
+    Some(sum.made_up as f64 / sum.sent().max(1) as f64)
+}
+
+fn left_out_share(phases: &[&PhaseRecord]) -> Option<f64> {
+    let all = phases.iter().filter_map(|phase| phase.left_out);
+    all.reduce(super::counts::Merge::merged)?.share()
+}
+
 fn of_requests(scope: Scope<'_>, measure: PhaseMeasure, repetition: &Repetition) -> Option<f64> {
     let phases: Vec<&PhaseRecord> = scope.phases([repetition]).collect();
     let total = |count: &dyn Fn(&PhaseRecord) -> Option<u64>| {
@@ -266,14 +277,8 @@ fn of_requests(scope: Scope<'_>, measure: PhaseMeasure, repetition: &Repetition)
         PhaseMeasure::Misses => Some(misses()? as f64),
         PhaseMeasure::MissingFields => sum(&|phase| Some(phase.missing_fields)),
         PhaseMeasure::Refills => sum(&|phase| Some(phase.refills?.sent())),
-        PhaseMeasure::MadeUpRefills => {
-            let all = sum(&|phase| Some(phase.refills?.sent()))?;
-            Some(sum(&|phase| Some(phase.refills?.made_up))? / all.max(1.0))
-        }
-        PhaseMeasure::LeftOut => {
-            let all = sum(&|phase| Some(phase.left_out?.all)).filter(|all| *all > 0.0)?;
-            Some(sum(&|phase| Some(phase.left_out?.some))? / all)
-        }
+        PhaseMeasure::MadeUpRefills => made_up_share(&phases),
+        PhaseMeasure::LeftOut => left_out_share(&phases),
         PhaseMeasure::HitRatio => {
             let (hits, misses) = (hits()?, misses()?);
             Reads { hits, misses }.hit_ratio()

@@ -1,5 +1,21 @@
 //! Turns the names in the reaction for one key into those for another: `lock:product:7` becomes `lock:product:9`.
 
+use super::forms::Forms;
+
+/// Replaces in the `words` of a write the fields that the lookup with the first form names by those of the second.
+pub(super) fn rename_fields(forms: &Forms, lookups: [u32; 2], words: &mut [Vec<u8>]) {
+    let [from, to] = lookups.map(|form| {
+        let mut words = Vec::new();
+        forms.write(form, b"", &mut words);
+        words
+    });
+    for word in words.iter_mut().skip(2) {
+        if let Some((_, field)) = from.iter().zip(&to).skip(2).find(|(from, _)| *from == word) {
+            word.clone_from(field);
+        }
+    }
+}
+
 /// Replaces in `name` the part by which the key `from` differs from the key `to`. The result is none if it lacks that part.
 pub(super) fn renamed(name: &[u8], from: &[u8], to: &[u8]) -> Option<Vec<u8>> {
     let words = |name| {

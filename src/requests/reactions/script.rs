@@ -6,7 +6,7 @@ use std::sync::Arc;
 use super::choice::{Mode, Source};
 use super::forms;
 use super::outcomes::{Cue, Look, Origin};
-use super::renaming::renamed;
+use super::renaming::{rename_fields, renamed};
 use super::uses::{Act, some};
 use super::{Reactions, State};
 use crate::model::command_table::{Command, Flag};
@@ -423,23 +423,9 @@ impl Script {
         if is_own
             && log.kind(asked.like).is_by_field
             && log[example].reads()
-            && log[example].form != lookup.form
+            && command.has(Flag::Elements)
         {
-            let [mut theirs, mut own] = [Vec::new(), Vec::new()];
-            log.forms.write(log[example].form, b"", &mut theirs);
-            log.forms.write(lookup.form, b"", &mut own);
-            for word in words
-                .iter_mut()
-                .skip(2)
-                .filter(|_| command.has(Flag::Elements))
-            {
-                let field = theirs
-                    .iter()
-                    .zip(&own)
-                    .skip(2)
-                    .find(|(theirs, _)| *theirs == word);
-                field.into_iter().for_each(|(_, own)| word.clone_from(own));
-            }
+            rename_fields(&log.forms, [log[example].form, lookup.form], words);
         }
         key
     }

@@ -49,7 +49,14 @@ impl Reactions {
         let (log, table) = (&self.log, &self.tables[kind]);
         let of_shape = |shape: Shape| {
             let seen = &table.seen[state as usize][shape as usize];
-            let (lookup, mut commands) = (*seen.get(seen.len() / 2)?, Vec::new());
+            // The example with the median length, because any single one can be unusual.
+            let mut examples = Vec::from_iter(
+                seen.iter()
+                    .step_by(seen.len() / ENOUGH as usize + 1)
+                    .copied(),
+            );
+            examples.sort_by_key(|one| log.reaction(*one).count());
+            let (lookup, mut commands) = (*examples.get(examples.len() / 2)?, Vec::new());
             for one in log.reaction(lookup) {
                 let mut name = log.kind(one).command.name.to_ascii_uppercase();
                 if log[one].key != log[lookup].key {

@@ -135,18 +135,7 @@ impl TraceReplay {
         let round = Round {
             left: load.until.count().unwrap_or(u64::MAX),
             names: NumberedText::new(&job.traffic.keys.name),
-            sending: Sending {
-                prefix: recording.prefix.clone().into_bytes(),
-                is_ours: job.access.is_ours && recording.prefix.is_empty(),
-                is_cluster: job.access.cluster.is_some(),
-                is_memcached: job.access.wire().is_memcached(),
-                fills: load.fills(),
-                awaits_fills: job.virtual_time.is_some(),
-                speedup: match (recording.speed, job.virtual_time) {
-                    (Speed::Times(speed), None) => speed,
-                    _ => 1.0,
-                },
-            },
+            sending: sending(job, recording),
             ttl_ms: match load.ttl {
                 Ttl::After(time) => u64::try_from(time.as_millis()).unwrap_or(u64::MAX).max(1),
                 _ => 0,
@@ -286,6 +275,21 @@ impl TraceReplay {
     #[must_use]
     pub fn left_out(&self) -> BTreeMap<String, u64> {
         self.coverage().left_out()
+    }
+}
+
+fn sending(job: &Job<'_>, recording: &RecordedTrace) -> Sending {
+    Sending {
+        prefix: recording.prefix.clone().into_bytes(),
+        is_ours: job.access.is_ours && recording.prefix.is_empty(),
+        is_cluster: job.access.cluster.is_some(),
+        is_memcached: job.access.wire().is_memcached(),
+        fills: job.traffic.load.fills(),
+        awaits_fills: job.virtual_time.is_some(),
+        speedup: match (recording.speed, job.virtual_time) {
+            (Speed::Times(speed), None) => speed,
+            _ => 1.0,
+        },
     }
 }
 

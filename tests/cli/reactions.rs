@@ -1,0 +1,322 @@
+//! A replay gets what the recorded application would get from another cache. The truth is the application itself: on a model of
+//! exact LRU in this file, and on a real server in `tests/applications/`.
+
+use std::collections::HashMap;
+use std::fmt::Write as _;
+use std::fs;
+use std::process::Command;
+
+use serde_json::{Value, json};
+
+use crate::common::{free_port, program_or_skip};
+use crate::tool::{Ending, Place};
+
+const UNLIMITED: usize = 10_000;
+const TTL_MS: u64 = 20_000;
+
+/// A cache with exact LRU that writes a log of MONITOR and a table.
+#[derive(Default)]
+struct Cache {
+    room: usize,
+    now_ms: u64,
+    connection: u64,
+    /// For each key, its last use and its last write.
+    keys: HashMap<String, (u64, u64)>,
+    hits: u64,
+    misses: u64,
+    log: String,
+    table: String,
+}
+
+type Application = fn(&mut Cache, u64);
+
+impl Cache {
+    /// Serves 3,000 requests for 400 items, after `unrecorded` others.
+    fn after(application: Application, room: usize, unrecorded: u64) -> Self {
+        let mut cache = Self {
+            room,
+            ..Self::default()
+        };
+        for request in 3000 - unrecorded..6000 {
+            if request == 3000 {
+                (cache.log, cache.table) = (String::new(), "time,op,key,size,ttl\n".to_owned());
+            }
+            let random =
+                xxhash_rust::xxh3::xxh3_64(&request.to_le_bytes()) as f64 / u64::MAX as f64;
+            (cache.now_ms, cache.connection) = (request * 23, request % 7);
+            application(&mut cache, (400.0 * random.powi(3)) as u64);
+        }
+        cache
+    }
+
+    fn send(&mut self, line: &str) -> String {
+        self.now_ms += 1;
+        self.keys
+            .retain(|_, (_, written)| self.now_ms <= *written + TTL_MS);
+        let time = format!(
+            "{}.{:03}000",
+            1_700_000_000 + self.now_ms / 1000,
+            self.now_ms % 1000
+        );
+        writeln!(
+            self.log,
+            "{time} [0 127.0.0.1:500{}] \"{}\"",
+            self.connection,
+            line.replace(' ', "\" \"")
+        )
+        .unwrap();
+        time
+    }
+
+    /// Returns the age of the key.
+    fn get(&mut self, key: &str) -> Option<u64> {
+        let time = self.send(&format!("GET {key}"));
+        writeln!(self.table, "{time},get,{key},100,0").unwrap();
+        let found = self.keys.get_mut(key);
+        *(if found.is_some() {
+            &mut self.hits
+        } else {
+            &mut self.misses
+        }) += 1;
+        let (used, written) = found?;
+        *used = self.now_ms;
+        Some(self.now_ms - *written)
+    }
+
+    fn set(&mut self, key: &str) {
+        let time = self.send(&format!("SET {key} {} PX {TTL_MS}", "v".repeat(100)));
+        writeln!(self.table, "{time},set,{key},100,{}", TTL_MS / 1000).unwrap();
+        self.keys.insert(key.to_owned(), (self.now_ms, self.now_ms));
+        if self.keys.len() > self.room {
+            let oldest = self.keys.values().min().copied();
+            self.keys.retain(|_, times| Some(*times) != oldest);
+        }
+    }
+
+    fn place(&self) -> Place {
+        let place = Place::with("");
+        fs::write(place.folder().join("log.txt"), &self.log).unwrap();
+        fs::write(place.folder().join("table.csv"), &self.table).unwrap();
+        place
+    }
+
+    /// Checks the hits and misses of a replay, within `points` of all lookups. Returns its phase.
+    fn must_equal(&self, place: &Place, line: &str, points: f64) -> Value {
+        let phase = replayed(place, line);
+        for (name, own) in [("hits", self.hits), ("misses", self.misses)] {
+            let off = 100.0 * phase[name].as_u64().unwrap().abs_diff(own) as f64
+                / (self.hits + self.misses) as f64;
+            assert!(off <= points, "{line}: {} {name} for {own}", phase[name]);
+        }
+        phase
+    }
+}
+
+fn replayed(place: &Place, line: &str) -> Value {
+    place.must_end(0, &format!("{line} --out out"));
+    place.json("out/recording.json")["cells"][0]["repetitions"][0]["phases"][0].take()
+}
+
+fn aside(cache: &mut Cache, item: u64) {
+    let key = format!("product:{item}");
+    if cache.get(&key).is_none() {
+        cache.set(&key);
+    }
+}
+
+fn revalidating(cache: &mut Cache, item: u64) {
+    let key = format!("page:{item}");
+    if cache.get(&key).is_none_or(|age_ms| age_ms > 5000) {
+        cache.set(&key);
+    }
+}
+
+/// Replays the logs of a small and of an unlimited cache in both, and in a smaller one.
+fn must_follow(application: Application, file: &str, points: f64) {
+    let [tiny, small, large] = [30, 90, UNLIMITED].map(|room| Cache::after(application, room, 0));
+    for (recorded, replayed) in [(&large, &small), (&small, &tiny), (&small, &large)] {
+        replayed.must_equal(
+            &recorded.place(),
+            &format!("simulate {file} --policy lru --capacity {}", replayed.room),
+            points,
+        );
+    }
+    large.must_equal(&small.place(), &format!("run {file}"), points);
+}
+
+#[test]
+fn a_refill_goes_where_the_lookup_hits_and_comes_with_its_ttl_where_it_misses() {
+    must_follow(aside, "log.txt", 0.1);
+}
+
+#[test]
+fn a_table_with_refills_is_replayed_like_a_log() {
+    must_follow(aside, "table.csv", 0.1);
+}
+
+#[test]
+fn a_stale_hit_is_refilled() {
+    must_follow(revalidating, "log.txt", 0.3);
+    let place = Cache::after(revalidating, 150, 0).place();
+    let report: Value = serde_json::from_str(
+        &place
+            .must_end(0, "report log.txt --output-format json")
+            .stdout,
+    )
+    .unwrap();
+    let learned = &report["reactions"][0];
+    assert_eq!(learned["pattern"], "page:*");
+    assert_eq!(learned["stale_after_s"].as_f64().unwrap().round(), 5.0);
+    assert_eq!(
+        learned["after_stale_hit"],
+        json!([{ "commands": ["SET"], "share": 1.0 }])
+    );
+    assert_eq!(
+        learned["after_hit"],
+        json!([{ "commands": [], "share": 1.0 }])
+    );
+}
+
+#[test]
+fn a_second_read_and_a_write_on_another_connection_belong_to_the_miss() {
+    let application: Application = |cache, item| {
+        let key = format!("product:{item}");
+        if cache.get(&key).is_none() && cache.get(&key).is_none() {
+            cache.connection = 9;
+            cache.set(&key);
+        }
+    };
+    must_follow(application, "log.txt", 0.2);
+}
+
+#[test]
+fn the_parts_of_a_page_are_read_only_after_its_miss() {
+    let application: Application = |cache, item| {
+        let key = format!("listing:{item}");
+        if cache.get(&key).is_none() {
+            aside(cache, item % 50);
+            cache.set(&key);
+        }
+    };
+    must_follow(application, "log.txt", 0.5);
+}
+
+#[test]
+fn keys_whose_absence_is_the_answer_stay_absent() {
+    let application: Application = |cache, item| {
+        cache.get("maintenance");
+        match item % 10 {
+            9 => _ = cache.get(&format!("product:{item}")),
+            _ => aside(cache, item),
+        }
+    };
+    must_follow(application, "log.txt", 0.1);
+    let truth = Cache::after(application, UNLIMITED, 0);
+    let place = truth.place();
+    replayed(&place, "run log.txt");
+    assert!(
+        place
+            .text("out/recording.json")
+            .contains("such as `maintenance`")
+    );
+    let filled = Cache::after(aside, UNLIMITED, 0).hits + 2999;
+    let forced = replayed(&place, "run log.txt --on-miss set")["hits"]
+        .as_u64()
+        .unwrap();
+    assert!(forced.abs_diff(filled) <= 3, "{forced} for {filled}");
+}
+
+#[test]
+fn keys_from_before_the_log_get_the_refills_of_others() {
+    let place = Cache::after(aside, UNLIMITED, 2000).place();
+    let truth = Cache::after(aside, UNLIMITED, 0);
+    for line in [
+        "run log.txt",
+        "simulate log.txt --policy lru --capacity 10000",
+    ] {
+        let refills = &truth.must_equal(&place, line, 0.0)["refills"];
+        let [recorded, moved, made_up] =
+            ["recorded", "moved", "made_up"].map(|name| refills[name].as_u64().unwrap());
+        assert_eq!(recorded + moved + made_up, truth.misses);
+        let is_unwritten = |item: &u64| {
+            ["GET", "SET"].map(|name| {
+                place
+                    .text("log.txt")
+                    .contains(&format!("\"{name}\" \"product:{item}\""))
+            }) == [true, false]
+        };
+        assert_eq!(made_up, (0..400).filter(is_unwritten).count() as u64);
+    }
+}
+
+#[test]
+fn many_clients_get_the_same_reactions_and_nothing_sends_the_log_as_it_is() {
+    let [small, large] = [90, UNLIMITED].map(|room| Cache::after(aside, room, 0));
+    let place = small.place();
+    large.must_equal(&place, "run log.txt --clients 8 --pipeline 4", 0.1);
+    let phase = replayed(&place, "run log.txt --on-miss nothing");
+    assert_eq!(phase["operations"], small.log.lines().count());
+    assert_eq!(phase["refills"], Value::Null);
+}
+
+#[test]
+fn a_small_database_takes_its_turn_in_evictions() {
+    let (place, mut log) = (Place::with(""), String::new());
+    let value = "v".repeat(1000);
+    for (database, command, keys) in [(1, "SET", 50), (0, "SET", 1500), (1, "GET", 50)] {
+        let value = if command == "SET" {
+            format!(" \"{value}\"")
+        } else {
+            String::new()
+        };
+        (0..keys).for_each(|key| {
+            writeln!(
+                log,
+                "1700000000.000000 [{database} 127.0.0.1:5000] \"{command}\" \"job:{key}\"{value}"
+            )
+            .unwrap()
+        });
+    }
+    fs::write(place.folder().join("log.txt"), log).unwrap();
+    let phase = replayed(
+        &place,
+        "run log.txt --capacity 1mb --policy allkeys-random --on-miss nothing",
+    );
+    assert_eq!((&phase["hits"], &phase["misses"]), (&json!(0), &json!(50)));
+}
+
+#[test]
+#[cfg(all(target_os = "linux", target_env = "gnu"))]
+fn replays_agree_with_applications_on_a_real_server() {
+    if ["redis-server", "python3", "cc"]
+        .iter()
+        .any(|name| program_or_skip(name, "applications as the truth").is_none())
+    {
+        return;
+    }
+    let mut score = Command::new("python3");
+    score
+        .args([
+            "-B",
+            concat!(env!("CARGO_MANIFEST_DIR"), "/tests/applications/score.py"),
+        ])
+        .args([
+            "replay",
+            "--quick",
+            "laravel_like",
+            "stock_and_search",
+            "rate_limiter",
+        ])
+        .env("CB", env!("CARGO_BIN_EXE_cachebench"))
+        .env(
+            "PORTS",
+            format!("{} {} {}", free_port(), free_port(), free_port()),
+        );
+    let ending = Ending::of(&mut score);
+    ending.must_be(0, &[]);
+    assert!(
+        ending.stdout.ends_with("9 of 9 within tolerance\n"),
+        "{}",
+        ending.stdout
+    );
+}
