@@ -190,6 +190,18 @@ fn a_second_read_and_a_write_on_another_connection_belong_to_the_miss() {
 }
 
 #[test]
+fn a_read_after_the_refill_belongs_to_the_miss() {
+    let application: Application = |cache, item| {
+        let key = format!("product:{item}");
+        if cache.get(&key).is_none() {
+            cache.set(&key);
+            cache.get(&key);
+        }
+    };
+    must_follow(application, "log.txt", 0.2);
+}
+
+#[test]
 fn the_parts_of_a_page_are_read_only_after_its_miss() {
     let application: Application = |cache, item| {
         let key = format!("listing:{item}");

@@ -171,7 +171,10 @@ pub(super) fn wait_for_end(caches: &mut [Simulated], processed: &mut Processed) 
             && let Some(counts) = turn.counts.get_mut(*index)
         {
             cache.advance_to(processed.end_ms);
-            *counts = cache.counts();
+            *counts = Counts {
+                refills: counts.refills,
+                ..cache.counts()
+            };
         }
     }
 }

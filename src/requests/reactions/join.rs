@@ -4,7 +4,7 @@ use std::collections::{HashMap, HashSet};
 use std::iter::successors;
 
 use super::State;
-use super::shares::{Share, longest_usual};
+use super::shares::{ENOUGH, Share, longest_usual};
 use super::uses::{Act, Log, NONE, some};
 use crate::model::command_table::Flag;
 
@@ -196,7 +196,8 @@ fn find_kinds_by_field(log: &mut Log) {
     log.link();
 }
 
-/// An application may read a key again before it refills it, as after taking a lock. Then only the first read is a lookup.
+/// An application may read a key again around its refill, as after taking a lock or to see whose write has won. Then only the first
+/// read is a lookup.
 fn join_repeats(log: &mut Log) {
     let first_read = |log: &Log, again: u32| {
         let mut before = log.before(again).take(REACH);
@@ -209,12 +210,35 @@ fn join_repeats(log: &mut Log) {
             log[first].command < log[again].command && log.delay_ns(first, again) <= WAIT_NS;
         (is_alike && is_open && is_earlier).then_some(first)
     };
+    let next_read = |log: &Log, first: u32| {
+        let mut after = log.after(first).take(REACH);
+        let again = after.find(|one| {
+            log.kind(*one).pattern == log.kind(first).pattern && log[*one].act == Act::Lookup
+        })?;
+        let is_near = log.delay_ns(log.refill(first).unwrap_or(first), again) <= AT_ONCE_NS
+            && log[first].command < log[again].command;
+        (is_near && log[first].key == log[again].key && log.reaction(again).next().is_none())
+            .then_some(again)
+    };
     for lookups in log.lookups() {
-        let refilled = lookups.into_iter().filter(|one| log[*one].refills());
-        let pairs: Vec<_> = refilled.map(|one| (first_read(log, one), one)).collect();
-        if Share::of(pairs.iter().map(|(first, _)| first.is_some())).is_most() {
-            for (first, again) in pairs {
-                first.into_iter().for_each(|first| log.repeat(first, again));
+        let (refilled, others): (Vec<u32>, Vec<u32>) =
+            lookups.into_iter().partition(|one| log[*one].refills());
+        let read_again =
+            |all: &[u32]| Share::of(all.iter().map(|one| next_read(log, *one).is_some()));
+        // A key that every request reads is read again after hits too.
+        let reads_again = read_again(&refilled).some >= ENOUGH && !read_again(&others).is_most();
+        let pair = |one: u32| {
+            let again = next_read(log, one)
+                .filter(|_| reads_again)
+                .map(|again| (one, again));
+            again.or_else(|| Some((first_read(log, one)?, one)))
+        };
+        let pairs: Vec<_> = refilled.into_iter().map(pair).collect();
+        if Share::of(pairs.iter().map(Option::is_some)).is_most() {
+            for (first, again) in pairs.into_iter().flatten() {
+                if log[first].act == Act::Lookup && log[again].act == Act::Lookup {
+                    log.repeat(first, again);
+                }
             }
         }
     }

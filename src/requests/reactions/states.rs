@@ -46,15 +46,9 @@ pub(super) fn infer(log: &mut Log) -> Inferred {
         .iter()
         .map(|own| Evidence::of(log, own, &pasts))
         .collect();
-    // A server that has keys has the popular ones, which are the first that a log shows.
-    let refilling = || {
-        evidence
-            .iter()
-            .filter(|one| one.refills() && one.first.some >= ENOUGH)
-    };
-    let began_empty = refilling().any(|one| one.fresh.all >= ENOUGH)
-        && refilling().all(|one| one.first.is_most() && !one.is_rising);
-    let has_writes = log.uses.iter().any(|one| one.act == Act::Store);
+    let began_empty = began_empty(&evidence);
+    let is_written = log.written_keys();
+    let has_writes = is_written.contains(&true);
     let mut assumed_hits = vec![Share::default(); evidence.len()];
     let mut last_states = log.for_keys(State::Fresh);
     for place in log.places() {
@@ -72,7 +66,12 @@ pub(super) fn infer(log: &mut Log) -> Inferred {
             None if one.overlaps && last_states[one.key as usize] == State::Missing => false,
             None if one.is_stored => is_stale || past.idle <= own.idle_max || !is_excess(own.idle),
             None if log.has_replies => false,
-            None if own.refills() => !began_empty && !is_excess(own.first),
+            None if own.refills() => {
+                if !began_empty && !is_written[one.key as usize] {
+                    assumed_hits[one.kind as usize].add(true);
+                }
+                !began_empty && !is_excess(own.first)
+            }
             None => {
                 let value_type = log.kind(place).value_type().filter(|_| !one.is_in_script);
                 // An empty collection is no key, so its absence is an ordinary answer.
@@ -97,6 +96,17 @@ pub(super) fn infer(log: &mut Log) -> Inferred {
         stale_ms: evidence.iter().map(|one| one.stale_ms).collect(),
         assumed_hits,
     }
+}
+
+/// A server that has keys has the popular ones, which are the first that a log shows.
+fn began_empty(evidence: &[Evidence]) -> bool {
+    let refilling = || {
+        evidence
+            .iter()
+            .filter(|one| one.refills() && one.first.some >= ENOUGH)
+    };
+    refilling().any(|one| one.fresh.all >= ENOUGH)
+        && refilling().all(|one| one.first.is_most() && !one.is_rising)
 }
 
 /// Also marks the lookups that overlap a refill.

@@ -115,13 +115,12 @@ impl Reactions {
         if Mode::of(load) != Mode::Learn || count(Act::Store) == 0 {
             return all;
         }
-        for (is_hit, taken, other) in [
+        for (is_hit, taken) in [
             (
                 true,
-                "to exist, and are written after a miss; if they do not",
-                "nothing",
+                "to exist, and are written after a miss; if they do not, the hit ratio is too high",
             ),
-            (false, "not to exist; if they do", "set"),
+            (false, "not to exist; if they do, use --on-miss set"),
         ] {
             let counts = self
                 .inferred
@@ -136,7 +135,7 @@ impl Reactions {
             {
                 all.push(format!(
                     "{} of the lookups ask for keys that the log has not written, such as `{}`, and it has no replies. They are \
-                     taken {taken}, use --on-miss {other}. A trace of `cachebench record` has the replies",
+                     taken {taken}. A trace of `cachebench record` has the replies",
                     format::percent(share),
                     log.patterns[kind.pattern]
                 ));

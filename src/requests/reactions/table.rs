@@ -1,7 +1,7 @@
 //! How often each shape of a reaction follows in each state, and which reaction a lookup gets in a state that was not recorded.
 
 use super::shares::{Draw, ENOUGH, Share};
-use super::uses::{Act, Log, some};
+use super::uses::{Log, some};
 use super::{Shape, State};
 
 /// The lookups of one kind.
@@ -35,10 +35,7 @@ fn drawn(all: &[u32], key: u32) -> Option<u32> {
 
 impl Table {
     pub(super) fn all(log: &Log) -> Vec<Self> {
-        let mut is_written = log.for_keys(false);
-        for one in log.uses.iter().filter(|one| one.act == Act::Store) {
-            is_written[one.key as usize] = true;
-        }
+        let is_written = log.written_keys();
         log.lookups()
             .iter()
             .map(|own| Self::of(log, own, &is_written))

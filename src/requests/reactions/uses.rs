@@ -210,6 +210,15 @@ impl Log {
         vec![value; self.keys.len() as usize]
     }
 
+    /// For each key, whether the log stores it at some time.
+    pub(super) fn written_keys(&self) -> Vec<bool> {
+        let mut is_written = self.for_keys(false);
+        for one in self.uses.iter().filter(|one| one.act == Act::Store) {
+            is_written[one.key as usize] = true;
+        }
+        is_written
+    }
+
     /// The lookups of each kind.
     pub(super) fn lookups(&self) -> Vec<Vec<u32>> {
         let mut all = vec![Vec::new(); self.kinds.len()];
