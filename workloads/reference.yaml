@@ -226,7 +226,7 @@ phases:
       file: traces/moving_readers.csv   # required; relative to this file. zstd, gzip, xz and bzip2 are decompressed.
                                 # A list of MONITOR logs is merged by time
       format: csv               # required: csv (any table), oracle_general or lcs (libCacheSim), twitter, kvcache (CacheLib),
-                                # ids (one key per line), monitor (output of MONITOR; keys of databases other than 0 get the prefix `db1:`)
+                                # ids (one key per line), monitor (output of MONITOR, or a trace of cachebench record)
       columns: { key: key, time: time, size: size, operation: op }  # for csv: names or positions (key: 2). Also ttl (in seconds) and
                                 # count (repetitions of a row). Only key is required
       # time_unit: ms           # for csv: s, ms, us, ns, 100ns, days, day_first or month_first. Default: from the heading or the first times
@@ -236,7 +236,7 @@ phases:
       clients: 1                # (default)
       pipeline: 1               # (default)
       ttl: none                 # (default) the TTL of written keys, if the trace has none
-      on_miss: nothing          # (default) or set
+      on_miss: nothing          # or set, or learn: what the recorded application sends. See docs/replay.md for the default
 
   # fan_out publishes messages and measures the latency of each delivery to a subscriber.
   - fan_out:

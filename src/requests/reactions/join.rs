@@ -126,6 +126,7 @@ fn answer(log: &mut Log, groups: &[u32], is_answered: &mut [bool]) {
     let (mut of_key, mut of_reader) = (log.for_keys(NONE), HashMap::new());
     // For each lookup, the previous one of its key.
     let mut previous = Vec::new();
+    let mut last_groups = log.for_keys(0);
     for &write in groups {
         for place in previous.len() as u32..write {
             previous.push(of_key[log[place].key as usize]);
@@ -136,6 +137,12 @@ fn answer(log: &mut Log, groups: &[u32], is_answered: &mut [bool]) {
         }
         let key = log[write].key;
         let is_open = |one: &u32| !is_answered[*one as usize];
+        // A lookup that an earlier write has served long ago waits for no other.
+        let last = std::mem::replace(&mut last_groups[key as usize], write);
+        let may_wait = |one: &u32| {
+            *one >= last
+                || log.delay_ns(last, write) / 4 <= log.delay_ns(*one, last).max(AT_ONCE_NS)
+        };
         let awaited = of_reader.get(&reader(log, write)).copied().filter(|one| {
             let wait_ns = if log[*one].is_likely_miss() {
                 LONG_WAIT_NS
@@ -166,7 +173,12 @@ fn answer(log: &mut Log, groups: &[u32], is_answered: &mut [bool]) {
                 },
             )
         };
-        if let Some(lookup) = awaited.or_else(|| recent.filter(is_open).max_by_key(likelihood)) {
+        if let Some(lookup) = awaited.or_else(|| {
+            recent
+                .filter(is_open)
+                .filter(may_wait)
+                .max_by_key(likelihood)
+        }) {
             is_answered[lookup as usize] = true;
             log.attach(write, lookup);
         }
