@@ -236,7 +236,7 @@ phases:
       clients: 1                # (default)
       pipeline: 1               # (default)
       ttl: none                 # (default) the TTL of written keys, if the trace has none
-      on_miss: nothing          # or set, or learn: what the recorded application sends. See docs/replay.md for the default
+      on_miss: nothing          # (default) or set, or learn: what the recorded application sends
 
   # fan_out publishes messages and measures the latency of each delivery to a subscriber.
   - fan_out:

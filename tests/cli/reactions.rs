@@ -272,6 +272,19 @@ fn many_clients_get_the_same_reactions_and_nothing_sends_the_log_as_it_is() {
 }
 
 #[test]
+fn a_warning_tells_of_unknown_sizes_only_if_they_are_needed() {
+    let warns = |application: Application, options: &str| {
+        let place = Cache::after(application, UNLIMITED, 0).place();
+        replayed(&place, &format!("run log.txt --capacity 64mb {options}"));
+        place.text("out/recording.json").contains("100 bytes each")
+    };
+    let only_reads: Application = |cache, item| _ = cache.get(&format!("product:{item}"));
+    assert!(warns(only_reads, ""));
+    assert!(!warns(only_reads, "--values 1kb"));
+    assert!(!warns(aside, ""));
+}
+
+#[test]
 fn a_small_database_takes_its_turn_in_evictions() {
     let (place, mut log) = (Place::with(""), String::new());
     let value = "v".repeat(1000);

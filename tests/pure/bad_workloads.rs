@@ -1103,7 +1103,7 @@ w.yaml:6:5: unknown phase `flood`; known: save, survival, read_back, server
   |
 6 |   - flood.errors == 0
   |     ^^^^^
-w.yaml:7:10: unknown metric of `save`: `eror_rate`; known: operations, throughput, errors, error_rate, unanswered, hits, misses, hit_ratio, corrupt, foreign, distinct, hottest_share, exponent, ideal_hit_ratio, latency.mean, latency.max, busiest_node_share, busiest_node_rate, cpu_per_request, missing_fields, left_out, moved_keys, replica_lag.mean, replica_lag.max, bytes_sent, bytes_received, bytes_sent_per_second, bytes_received_per_second, byte_miss_ratio, latency.p50, latency.p99, latency.p99.9; did you mean `error_rate`?
+w.yaml:7:10: unknown metric of `save`: `eror_rate`; known: operations, throughput, errors, error_rate, unanswered, hits, misses, hit_ratio, corrupt, foreign, distinct, hottest_share, exponent, ideal_hit_ratio, latency.mean, latency.max, busiest_node_share, busiest_node_rate, cpu_per_request, missing_fields, left_out, refills, made_up_refills, moved_keys, replica_lag.mean, replica_lag.max, bytes_sent, bytes_received, bytes_sent_per_second, bytes_received_per_second, byte_miss_ratio, latency.p50, latency.p99, latency.p99.9; did you mean `error_rate`?
   |
 7 |   - save.eror_rate < 1%
   |          ^^^^^^^^^
@@ -1134,7 +1134,7 @@ fn an_expectation_in_quotes() {
 phases: [ save: { keys: all } ]
 expect: [ "save.eror_rate < 1%", 'sav.errors == 0' ]"#,
         r#"
-w.yaml:3:17: unknown metric of `save`: `eror_rate`; known: operations, throughput, errors, error_rate, unanswered, hits, misses, hit_ratio, corrupt, foreign, distinct, hottest_share, exponent, ideal_hit_ratio, latency.mean, latency.max, busiest_node_share, busiest_node_rate, cpu_per_request, missing_fields, left_out, moved_keys, replica_lag.mean, replica_lag.max, bytes_sent, bytes_received, bytes_sent_per_second, bytes_received_per_second, byte_miss_ratio, latency.p50, latency.p99, latency.p99.9; did you mean `error_rate`?
+w.yaml:3:17: unknown metric of `save`: `eror_rate`; known: operations, throughput, errors, error_rate, unanswered, hits, misses, hit_ratio, corrupt, foreign, distinct, hottest_share, exponent, ideal_hit_ratio, latency.mean, latency.max, busiest_node_share, busiest_node_rate, cpu_per_request, missing_fields, left_out, refills, made_up_refills, moved_keys, replica_lag.mean, replica_lag.max, bytes_sent, bytes_received, bytes_sent_per_second, bytes_received_per_second, byte_miss_ratio, latency.p50, latency.p99, latency.p99.9; did you mean `error_rate`?
   |
 3 | expect: [ "save.eror_rate < 1%", 'sav.errors == 0' ]
   |                 ^^^^^^^^^
@@ -1949,7 +1949,7 @@ w.yaml:3:57: `columns` works only with format: csv; remove `columns`
   |
 3 | play: { file: t, format: ids, speed: 2x, columns: { key: id }, for: 1s, limit: 5, on_miss: get }
   |                                                   ^
-w.yaml:3:98: unknown value of `on_miss`: `get`; known: nothing, set; did you mean `set`?
+w.yaml:3:98: unknown value of `on_miss`: `get`; known: learn, nothing, set; did you mean `set`?
   |
 3 | columns: { key: id }, for: 1s, limit: 5, on_miss: get }
   |                                                   ^^^

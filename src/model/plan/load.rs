@@ -226,7 +226,7 @@ impl Load {
     pub(crate) fn reacts(&self) -> bool {
         self.recorded
             .as_ref()
-            .is_some_and(|trace| trace.is_log() && (trace.learns || self.fills()))
+            .is_some_and(|trace| trace.is_log() && self.fills())
     }
 
     /// A load that requests each of `keys` once in order, over one connection that waits for each reply.

@@ -268,6 +268,7 @@ fn totals() -> Vec<(String, f64)> {
 }
 
 /// The right value of every metric.
+#[rustfmt::skip]
 fn truth() -> BTreeMap<String, f64> {
     let numbers = [
         ("mix.operations", 3000.0),
@@ -303,9 +304,7 @@ fn truth() -> BTreeMap<String, f64> {
         ("mix.cache_memory", 5300.0),
         ("mix.cache_errors", 21.0),
         ("mix.missing_fields", 33.0),
-        ("mix.left_out", 0.25),
-        ("mix.refills", 8.0),
-        ("mix.made_up_refills", 0.25),
+        ("mix.left_out", 0.25), ("mix.refills", 8.0), ("mix.made_up_refills", 0.25),
         ("mix.moved_keys", 0.3),
         ("mix.replica_lag.mean", 0.003),
         ("mix.replica_lag.max", 0.03),

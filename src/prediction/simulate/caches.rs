@@ -85,10 +85,7 @@ pub(super) fn caches(
         let (indices, sizes): (Vec<_>, Vec<_>) = optimal.into_iter().unzip();
         let mut optimal = Box::new(OptimalCaches::new(&sizes));
         optimal.has_late_writes = has_late_writes;
-        optimal.lacks_fills = executes
-            && plan
-                .loads()
-                .any(|load| plan_requests::fills(load) || load.reacts());
+        optimal.lacks_fills = executes && plan.loads().any(plan_requests::fills);
         caches.push(Simulated::Optimal(indices, optimal));
     }
     caches.extend(all.into_iter().map(|(index, policy)| {

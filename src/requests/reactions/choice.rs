@@ -9,8 +9,6 @@ use crate::model::plan::Load;
 pub(super) enum Mode {
     /// The log is sent as it was recorded.
     Nothing,
-    /// Reactions follow as far as the log shows them, for keys that it has written.
-    Shown,
     /// Where the log does not show what follows a miss, the key is put back.
     Learn,
     /// It is also put back where the application leaves it missing, unless a reply shows that.
@@ -19,20 +17,11 @@ pub(super) enum Mode {
 
 impl Mode {
     pub(super) fn of(load: &Load) -> Self {
-        match (
-            load.reacts(),
-            load.fills(),
-            load.recorded.as_ref().is_some_and(|log| log.learns),
-        ) {
-            (false, ..) => Self::Nothing,
-            (_, false, _) => Self::Shown,
-            (_, true, true) => Self::Learn,
-            (_, true, false) => Self::Set,
+        match &load.recorded {
+            Some(log) if load.reacts() && log.learns => Self::Learn,
+            _ if load.reacts() => Self::Set,
+            _ => Self::Nothing,
         }
-    }
-
-    pub(super) fn puts_back(self) -> bool {
-        matches!(self, Self::Learn | Self::Set)
     }
 }
 
@@ -66,10 +55,8 @@ impl Reactions {
     pub(super) fn choose(&self, (lookup, key): (u32, u32), state: State, mode: Mode) -> Choice {
         let (log, one) = (&self.log, &self.log[lookup]);
         let table = &self.tables[one.kind as usize];
-        let is_unwritten = state == State::Missing && !one.is_stored;
-        let instead = table
-            .instead(log, lookup, state)
-            .filter(|_| mode.puts_back() || !is_unwritten);
+
+        let instead = table.instead(log, lookup, state);
         let example = instead
             .filter(|shape| *shape != Shape::Nothing)
             .and_then(|shape| table.example(log, lookup, key, (state, shape)));
@@ -78,17 +65,14 @@ impl Reactions {
             adds: example.map(Source::Reaction),
         };
         let refills = instead.unwrap_or(one.shape) == Shape::Refill;
-        if state != State::Missing
-            || !mode.puts_back()
-            || (refills || one.overlaps) && table.refills()
-        {
+        if state != State::Missing || (refills || one.overlaps) && table.refills() {
             return learned;
         }
         let is_lost = match (mode, one.state) {
             (Mode::Set, State::Missing) => !log.has_replies,
             (Mode::Set, _) => true,
             (_, State::Missing) => false,
-            _ => is_unwritten || !table.has_misses(),
+            _ => !one.is_stored || !table.has_misses(),
         };
         if !is_lost || log.kind(lookup).value_type().is_none() {
             return learned;

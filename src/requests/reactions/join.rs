@@ -40,11 +40,25 @@ pub(super) fn own_keys(log: &mut Log) {
             log.attach(one, NONE);
         }
     }
+    release_bulk_writes(log);
     log.link();
     find_kinds_by_field(log);
     for _ in 0..2 {
         join_repeats(log);
     }
+}
+
+/// An MSET that mostly writes keys which nobody has asked for is no refill for the others.
+fn release_bulk_writes(log: &mut Log) {
+    let (mut first, mut freed) = (0, Vec::new());
+    for command in log.uses.chunk_by(|a, b| a.command == b.command) {
+        let joined = Share::of(command.iter().map(|one| one.cause != NONE));
+        if joined.some > 0 && !joined.is_most() {
+            freed.extend(first..first + joined.all);
+        }
+        first += joined.all;
+    }
+    freed.into_iter().for_each(|one| log.attach(one, NONE));
 }
 
 fn reader(log: &Log, place: u32) -> (u32, usize) {

@@ -197,7 +197,7 @@ impl Script {
                     .extend((look.adds || log.reaction(like).next().is_some()).then_some(look));
             }
         }
-        if one.number >= log.commands && self.mode.puts_back() {
+        if one.number >= log.commands && self.mode != Mode::Nothing {
             for index in (0..one.looked_up().count()).filter(|index| one.fill(*index).is_some()) {
                 let number = self.next_number();
                 cue.looks.push(Look {
@@ -359,16 +359,12 @@ impl Script {
     /// Writes an added command into `words`, and the places of its keys into `keys`. Returns its key, unless the log lacks that.
     fn imitate(
         &self,
-        Added {
-            asked,
-            like,
-            example,
-            ..
-        }: Added,
+        added: Added,
         words: &mut Vec<Vec<u8>>,
         keys: &mut Vec<usize>,
     ) -> Option<u32> {
         let log = &self.reactions.log;
+        let (asked, like, example) = (added.asked, added.like, added.example);
         let (command, lookup) = (log.kind(like).command, &log[asked.like]);
         let (is_own, is_borrowed) = (
             log[like].key == log[example].key,

@@ -66,7 +66,11 @@ pub(super) fn infer(log: &mut Log) -> Inferred {
             None if one.overlaps && last_states[one.key as usize] == State::Missing => false,
             None if one.is_stored => is_stale || past.idle <= own.idle_max || !is_excess(own.idle),
             None if log.has_replies => false,
-            None if own.refills() => {
+            // A queue is also written after it was found empty, but it is only one key.
+            None if own.refills()
+                && (own.first.some >= ENOUGH
+                    || log.kind(place).value_type() == Some(KeyType::String)) =>
+            {
                 if !began_empty && !is_written[one.key as usize] {
                     assumed_hits[one.kind as usize].add(true);
                 }

@@ -399,7 +399,14 @@ impl Trace {
                         ..
                     }),
                     Some(spelled),
-                ) => Some(spelled.of(at_ns, access)),
+                ) => {
+                    let key = match access.key {
+                        Key::Name(name) => name.to_vec(),
+                        Key::Id(id) => id.to_string().into(),
+                    };
+                    let (words, exchange) = spelled.of(access.kind, key, access.size, access.ttl_s);
+                    Some((Request::of(at_ns, Action::Command(words)), exchange))
+                }
                 _ => alone(row),
             }),
             Records::Ids(records) => records.next().map(alone),

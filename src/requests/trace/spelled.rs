@@ -1,6 +1,7 @@
 //! Spells the rows of a table as commands, so that its reactions can be learned like those of a log.
 
-use super::{Access, Action, Exchange, Key, Kind, Request};
+use super::exchange::Exchange;
+use super::operation::Kind;
 
 /// The command for the last row.
 #[derive(Debug, Default)]
@@ -11,8 +12,14 @@ pub(super) struct Spelled {
 
 impl Spelled {
     /// The value of a row without a size is empty.
-    pub(super) fn of(&mut self, at_ns: u64, access: Access<'_>) -> (Request<'_>, Exchange<'_>) {
-        let (name, options): (_, &[&str]) = match access.kind {
+    pub(super) fn of(
+        &mut self,
+        kind: Kind,
+        key: Vec<u8>,
+        size: Option<u32>,
+        ttl_s: Option<u32>,
+    ) -> (&[Vec<u8>], Exchange<'_>) {
+        let (name, options): (_, &[&str]) = match kind {
             Kind::Get => ("GET", &[]),
             Kind::Set => ("SET", &[]),
             Kind::Add => ("SET", &["NX"]),
@@ -23,28 +30,24 @@ impl Spelled {
             Kind::Incr => ("INCR", &[]),
             Kind::Expire => ("EXPIRE", &[]),
         };
-        let key = match access.key {
-            Key::Name(name) => name.to_vec(),
-            Key::Id(id) => id.to_string().into(),
-        };
-        let ttl = || access.ttl_s.unwrap_or(0).to_string().into_bytes();
+        let ttl = || ttl_s.unwrap_or(0).to_string().into_bytes();
         self.words = vec![name.into(), key];
         self.words
-            .extend((name == "SET").then(|| vec![b'1'; access.size.unwrap_or(0) as usize]));
+            .extend((name == "SET").then(|| vec![b'1'; size.unwrap_or(0) as usize]));
         self.words
             .extend(options.iter().map(|option| option.as_bytes().to_vec()));
-        match access.kind {
-            Kind::Set | Kind::Add | Kind::Replace if access.ttl_s > Some(0) => {
+        match kind {
+            Kind::Set | Kind::Add | Kind::Replace if ttl_s > Some(0) => {
                 self.words.extend([b"EX".into(), ttl()])
             }
             Kind::Expire => self.words.push(ttl()),
             _ => {}
         }
-        self.sizes = [access.size.filter(|size| *size > 0)];
+        self.sizes = [size.filter(|size| *size > 0)];
         let exchange = Exchange {
             sizes: &self.sizes,
             ..Exchange::default()
         };
-        (Request::of(at_ns, Action::Command(&self.words)), exchange)
+        (&self.words, exchange)
     }
 }

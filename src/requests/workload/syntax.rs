@@ -497,8 +497,7 @@ settings! {
         /// The time to live of written keys for which the trace has none: `none`, or a time such as `30s`.
         ttl: Ttl = "none";
         /// What a client sends after a read that missed: `learn` for what the recorded application sends, `set` or `nothing`.
-        /// Without it, a log of commands gets the reactions that it shows for keys that it has written, and other traces nothing.
-        on_miss: CommandText;
+        on_miss: CommandText = "nothing";
     }
 
     /// Publishes messages to subscribers.

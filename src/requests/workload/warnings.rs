@@ -238,10 +238,10 @@ mod tests {
             let all = warnings(&plan);
             all.iter().any(|warning| warning.contains("100 bytes each"))
         };
-        assert!(warns("monitor", "capacity: { bytes: 64mb }"));
-        assert!(!warns("monitor", "capacity: { keys: 1000 }"));
+        assert!(warns("ids", "capacity: { bytes: 64mb }"));
+        assert!(!warns("ids", "capacity: { keys: 1000 }"));
         assert!(!warns(
-            "monitor",
+            "ids",
             "capacity: { bytes: 64mb }, values: { fixed: 10kb }"
         ));
         assert!(!warns("twitter", "capacity: { bytes: 64mb }"));

@@ -39,10 +39,7 @@ const FILLED: [&str; 3] = ["get", "mget", "getex"];
 pub(super) fn replay(phase: &syntax::Replay, keys: u64, cx: &Context<'_>) -> Load {
     let format = format(phase, cx);
     let recorded = RecordedTrace {
-        learns: match phase.on_miss.get() {
-            Some((CommandText(word), _)) => word.eq_ignore_ascii_case("learn"),
-            None => format == TraceFormat::Monitor,
-        },
+        learns: (phase.on_miss.get()).is_some_and(|(word, _)| word.0.eq_ignore_ascii_case("learn")),
         files: files(&phase.file, cx),
         speed: speed(&phase.speed, &format, cx),
         format,
