@@ -160,3 +160,19 @@ fn a_simulation_gives_each_variant_its_own_capacity_and_ttl() {
         ]
     );
 }
+
+#[test]
+fn the_first_variant_has_as_much_room_as_the_second_with_the_memory_of_redis() {
+    let place = Place::with(
+        "{ target: { embedded: { memory-like: redis-7.0 } }, keys: { count: 2000 }, values: { fixed: 30b }, capacity: { keys: 1000 }, \
+         compare: { maxmemory-policy: [allkeys-lfu, volatile-random] }, phases: [ save: { ttl: 1h }, read: { keys: 0..2000 } ] }",
+    );
+    place.must_end(0, "run workload.yaml --quiet --out out");
+    let recording = place.json("out/recording.json");
+    let hits = [0, 1].map(|cell| {
+        recording["cells"][cell]["repetitions"][0]["phases"][1]["hits"]
+            .as_u64()
+            .unwrap()
+    });
+    assert!(hits[0].abs_diff(hits[1]) <= 5, "{hits:?}");
+}

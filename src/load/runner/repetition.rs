@@ -152,7 +152,7 @@ impl Run<'_> {
             self.server = Some(described);
             let untold = server.missing_data().map_err(|error| self.stop(error))?;
             self.warn(untold);
-        } else if target.is_spawned() {
+        } else if target.is_spawned() || crate::load::targets::has_memory_like(&directives) {
             // Redis allocates 24 KB at the first use of a command, which would leave less room for keys only in the first variant.
             (server.identify(&self.plan.target)).map_err(|error| self.stop(error))?;
         }

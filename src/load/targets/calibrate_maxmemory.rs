@@ -290,7 +290,7 @@ impl Trial<'_> {
         let target = self.plan.target_of(self.variant);
         let seed = self.plan.seed;
         let server = RunningTarget::launch(self.plan, &target, &directives, seed, self.interrupt)?;
-        if !target.is_embedded() {
+        if !target.is_embedded() || super::has_memory_like(&directives) {
             self.send_each_command(&server)?;
         }
         Ok(server)

@@ -237,6 +237,14 @@ pub(crate) fn name(target: &Target) -> String {
     target.name()
 }
 
+/// Whether an embedded server with these directives counts memory as a real one does.
+pub(crate) fn has_memory_like(directives: &[Directive]) -> bool {
+    directives
+        .iter()
+        .rfind(|one| one.name == "memory-like")
+        .is_some_and(|one| one.value != "none")
+}
+
 impl RunningTarget {
     /// Starts the plan's `target` with `directives`, or clears and configures an external server. The random choices of
     /// the embedded server depend on `seed`.

@@ -60,17 +60,19 @@ pub(super) fn infer(log: &mut Log) -> Inferred {
         let is_stale = one.is_stored && own.stale_ms.is_some_and(|stale_ms| past.age_ms > stale_ms);
         let is_excess =
             |among: Share| one.refills() && Draw::State.at(place) >= own.hits_among(among);
+        // A queue is written after reads too, so a few writes of a collection are no sign of misses.
+        let tells = |refills: Share| {
+            refills.some >= ENOUGH || log.kind(place).value_type() == Some(KeyType::String)
+        };
         let is_hit = match one.replied {
             Some(is_hit) => is_hit,
             None if one.is_sure_miss() => false,
             None if one.overlaps && last_states[one.key as usize] == State::Missing => false,
-            None if one.is_stored => is_stale || past.idle <= own.idle_max || !is_excess(own.idle),
+            None if one.is_stored => {
+                is_stale || past.idle <= own.idle_max || !tells(own.idle) || !is_excess(own.idle)
+            }
             None if log.has_replies => false,
-            // A queue is also written after it was found empty, but it is only one key.
-            None if own.refills()
-                && (own.first.some >= ENOUGH
-                    || log.kind(place).value_type() == Some(KeyType::String)) =>
-            {
+            None if own.refills() && tells(own.first) => {
                 if !began_empty && !is_written[one.key as usize] {
                     assumed_hits[one.kind as usize].add(true);
                 }
