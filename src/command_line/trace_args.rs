@@ -231,7 +231,7 @@ impl ReadingArgs {
 }
 
 fn usual_on_miss(recorded: &RecordedTrace) -> OnMiss {
-    /// So many rows of a table decide.
+    /// The number of rows that are searched for writes after misses.
     const ROWS: u64 = 1 << 16;
     // An error is reported when the trace is replayed.
     let has_refills =

@@ -131,7 +131,7 @@ fn revalidating(cache: &mut Cache, item: u64) {
     }
 }
 
-/// Replays the logs of a small and of an unlimited cache in both, and in a smaller one.
+/// Checks that a log from one cache size gives the application's hits at smaller and larger sizes.
 fn must_follow(application: Application, file: &str, points: f64) {
     let [tiny, small, large] = [30, 90, UNLIMITED].map(|room| Cache::after(application, room, 0));
     for (recorded, replayed) in [(&large, &small), (&small, &tiny), (&small, &large)] {

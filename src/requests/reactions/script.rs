@@ -26,7 +26,7 @@ type Send<'a> = dyn FnMut(&Replayed<'_>, Cue, Option<&[u8]>) + 'a;
 pub(crate) struct Script {
     reactions: Arc<Reactions>,
     mode: Mode,
-    /// For keys about which the log shows nothing, the values and the TTL in milliseconds, or 0.
+    /// The value and the TTL for a key that the log never writes. A TTL of 0 means none.
     values: ValueGenerator,
     ttl_ms: u64,
     /// Whether the commands stand for the rows of a table, where an empty value is one without a size.
@@ -384,7 +384,7 @@ impl Script {
         let (mut key, mut name) = (Some(asked.key), None);
         if !is_own {
             name = rename(log.keys.name(log[like].key));
-            // The recorded reaction of this lookup may name the key of that pattern which belongs to it.
+            // If the names share no id, use the key of the same pattern that followed this lookup in the log.
             let companion = log
                 .reaction(asked.like)
                 .find(|one| is_borrowed && log.kind(*one).pattern == log.kind(like).pattern);

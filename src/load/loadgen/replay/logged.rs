@@ -1,4 +1,4 @@
-//! Prepares the commands of a log for a server, on which the replay may have only one database, and may have to share it.
+//! Rewrites the commands of a log for the target server: key prefixes, databases and FLUSHDB.
 
 use std::collections::HashMap;
 
