@@ -42,9 +42,16 @@ pub(super) struct Arguments {
     /// Keys that must never be evicted, as in --keep 'cart:*'; may be repeated
     #[arg(long, value_name = "PATTERN")]
     keep: Vec<String>,
-    /// Keys whose misses reach the database, as in --database 'page:*'; may be repeated [default: all]
+    /// Keys whose misses reach the database, as in --database 'page:*'; may be repeated [default: those that a log refills, or all]
     #[arg(long, value_name = "PATTERN")]
     database: Vec<String>,
+    /// What a miss means after which nothing is stored [default: what a log shows, or a query]
+    #[arg(long, value_enum, value_name = "MEANING")]
+    absent: Option<Absent>,
+    /// Share of today's traffic that does not grow and is spread evenly over the keys, as a crawler's: 20%, or 'page:*=20%' of the
+    /// traffic of a pattern; may be repeated
+    #[arg(long, value_name = "[PATTERN=]SHARE")]
+    constant: Vec<String>,
     /// How long the sale lasts, such as 6h [default: an hour or a day, whichever needs more]
     #[arg(long, value_name = "TIME", value_parser = objectives::length)]
     lasts: Option<Duration>,
@@ -73,6 +80,14 @@ enum Repeats {
     Visitor,
     /// Other visitors, because the key is popular at the moment
     Crowd,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, clap::ValueEnum)]
+enum Absent {
+    /// The database is asked, and has nothing to store
+    Query,
+    /// The absence is the answer, as for a revoked token
+    Answer,
 }
 
 /// Far more than the list of any provider needs.
@@ -152,6 +167,7 @@ fn planned(arguments: &Arguments) -> anyhow::Result<Result<Planned, Mismatch>> {
         policy: arguments.policy.clone().map(Policy),
         lasts_s: arguments.lasts.map(|time| time.as_secs_f64()),
         visitors_repeat: arguments.repeats.map(|who| who == Repeats::Visitor),
+        absent_is_query: arguments.absent.map(|meaning| meaning == Absent::Query),
         usable_bytes: prices.usable_bytes,
         node_requests_per_s: arguments
             .node_rate
@@ -163,6 +179,7 @@ fn planned(arguments: &Arguments) -> anyhow::Result<Result<Planned, Mismatch>> {
     rules.keep(&arguments.keep)?;
     rules.database(&arguments.database)?;
     rules.ttl(&arguments.ttl)?;
+    rules.constant(&arguments.constant)?;
     let _step = LongStep::begin("analysing the traffic", false);
     let loaded = arguments.sources.read(rules)?;
     (request.server, request.requests_per_s) =

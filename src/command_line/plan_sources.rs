@@ -46,7 +46,7 @@ pub(super) struct SourceArgs {
     #[arg(long, value_name = "SERVER")]
     server: Option<String>,
     /// How keys whose names match a pattern grow with traffic: `same` (a catalogue), `per_visitor` (sessions, carts) or `flash`
-    /// (offers that everybody requests), as in --growth 'session:*=per_visitor'; may be repeated
+    /// (offers that everybody requests), as in --growth 'session:*=per_visitor'; may be repeated [default: what the sources show]
     #[arg(long, value_name = "PATTERN=GROWTH")]
     growth: Vec<String>,
     /// File of `cachebench capture`, or a dump.rdb, with the sizes of the keys in a trace. Unlike a SOURCE, it may be from another

@@ -34,3 +34,37 @@ pub(crate) struct Reaction {
     /// The share of the lookups in this state, from 0 to 1.
     pub(crate) share: f64,
 }
+
+/// A lookup with its reaction, or writes that follow no lookup of their key. An application sends the same touches to any cache.
+#[derive(Debug, Clone, Copy, Default)]
+pub(crate) struct Touch {
+    pub(crate) found: Found,
+    /// Whether the log would look different if the lookup had found something else.
+    pub(crate) is_shown: bool,
+    /// What a server counts for it. The lookups include those of other keys that only a hit leads to.
+    pub(crate) lookups: u8,
+    pub(crate) misses: u8,
+    /// Whether it stores a missing key, and whether it also writes one that is there.
+    pub(crate) stores: bool,
+    pub(crate) updates: bool,
+    pub(crate) sets_ttl: bool,
+    /// Whether the application asks its database.
+    pub(crate) is_query: bool,
+}
+
+/// The state of a key at the start of a [`Touch`].
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub(crate) enum Found {
+    /// The touch is a write that is sent in any state.
+    #[default]
+    Unread,
+    Fresh,
+    Stale {
+        after_ms: u32,
+    },
+    Missing,
+    /// The key is missing in a cache of any size, because nothing stores it or because its refill is under way.
+    Absent,
+    /// The log has neither written the key nor a reply for it.
+    Unknown,
+}

@@ -12,6 +12,7 @@ pub(crate) mod monitor;
 pub(crate) mod names;
 mod node;
 pub(crate) mod rdb;
+mod read_counts;
 pub(crate) mod server;
 pub(crate) mod slowdown;
 

@@ -1,7 +1,10 @@
 //! Samples keys of one server, a small group at a time.
 
+use std::time::Instant;
+
 use super::CaptureError;
 use super::names::Content;
+use super::read_counts::ReadCounts;
 use crate::load::loadgen::resp::value::Value;
 use crate::load::targets::{Control, Info, TargetError};
 use crate::model::server_memory;
@@ -87,6 +90,7 @@ pub(super) struct Node {
     pub(super) rejected: Vec<(Question, String)>,
     /// Whether keys are in other databases than the one in the address, so that SELECT is needed.
     pub(super) selects: bool,
+    pub(super) reads: ReadCounts,
 }
 
 impl Node {
@@ -119,6 +123,11 @@ impl Node {
             keys.extend(self.key(name, answers)?);
         }
         let own = reads(before.as_ref()).zip(reads(replies.next().as_ref()));
+        self.reads.add(
+            Instant::now(),
+            own.map(|(before, _)| before.hits.saturating_add(before.misses)),
+            keys.len(),
+        );
         Ok((keys, own.and_then(|(before, after)| after.since(before))))
     }
 

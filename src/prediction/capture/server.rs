@@ -8,6 +8,7 @@ use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
 
 use super::node::{Answers, Node, Question, Reads};
+use super::read_counts::ReadCounts;
 use super::{CaptureError, info, key_memory, names};
 use crate::load::loadgen::StopFlag;
 use crate::load::targets::{Control, Info, external, product};
@@ -170,6 +171,7 @@ impl Sampler {
             ],
             rejected: Vec::new(),
             selects: false,
+            reads: ReadCounts::default(),
         };
         let histogram_bytes = node.histogram_bytes();
         let info = node.control.info()?;
@@ -315,12 +317,15 @@ impl Sampler {
 
     /// Returns what all nodes did during the capture.
     fn activity(&self, after: &[Info], elapsed_s: f64) -> Option<Activity> {
-        let of_nodes = after.iter().zip(&self.before).map(|(after, before)| {
+        let own = (self.own.hits + self.own.misses) as f64 / self.counted_keys.max(1) as f64;
+        let of_nodes = after.iter().zip(&self.before).zip(&self.nodes);
+        let of_nodes = of_nodes.map(|((after, before), node)| {
             let mut activity = info::activity(before, after, elapsed_s)?;
             activity.new_keys = after
                 .reports_keys()
                 .then(|| after.keys() as i64 - before.keys() as i64);
             activity.other_bytes += self.histogram_bytes / self.nodes.len() as u64;
+            activity.reads_by_second = node.reads.by_second(self.began, own);
             Some(activity)
         });
         let of_nodes: Vec<Activity> = of_nodes.collect::<Option<_>>()?;

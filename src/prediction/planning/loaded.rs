@@ -7,8 +7,10 @@ use crate::model::plan::modes::Mode;
 use crate::model::plan::{Operation, Plan};
 use crate::model::server_memory::ServerVersion;
 use crate::prediction::sizing::capture::Capture;
-use crate::prediction::sizing::evidence::{Given, Sources};
+use crate::prediction::sizing::evidence::{Given, PatternOptions, Sources};
 use crate::prediction::sizing::fitted::Fitted;
+use crate::prediction::sizing::growth;
+use crate::prediction::sizing::key_growth::KeyGrowth;
 use crate::prediction::sizing::log::Log;
 use crate::prediction::workload_writer::collections;
 use crate::requests::workload::{POLICY, directive};
@@ -107,6 +109,18 @@ impl Loaded {
         Ok((loaded, warnings))
     }
 
+    /// What the user says about a pattern, with the growth that the sources show if the user does not say it.
+    fn options(&self, pattern: &str) -> PatternOptions {
+        let mut options = self.rules.of(pattern);
+        if options.growth == KeyGrowth::Unknown
+            && let Some((growth, reason)) =
+                growth::shown(pattern, self.log.as_ref(), self.sampled.capture.as_ref())
+        {
+            (options.growth, options.growth_reason) = (growth, Some(reason));
+        }
+        options
+    }
+
     /// Fits the model for a sale with `traffic_factor` times today's traffic, and gives it to `then` with its sources.
     ///
     /// # Errors
@@ -125,7 +139,7 @@ impl Loaded {
             given: self.given.clone(),
             server: self.server,
             convert: collections::converted,
-            options: &|pattern| self.rules.of(pattern),
+            options: &|pattern| self.options(pattern),
         };
         let mut fitted =
             Fitted::new(&sources, traffic_factor).map_err(|error| BadInput(error.to_string()))?;

@@ -17,19 +17,15 @@ use crate::support::input::BadInput;
 const FIRST_RECORDS: u64 = 100_000;
 const NAMES_MAX: usize = 20_000;
 
-/// Returns the log of commands that `plan` replays, if it does nothing else.
-fn commands(plan: &Plan) -> Option<&RecordedTrace> {
+/// Returns the log of commands that `plan` replays, if it does nothing else, and how many of its commands.
+fn commands(plan: &Plan) -> Option<(&RecordedTrace, u64)> {
     let [phase] = plan.phases.as_slice() else {
         return None;
     };
-    match &phase.action {
-        plan::Action::Load(load) if load.until.count().is_none_or(|count| count == u64::MAX) => {
-            load.recorded
-                .as_deref()
-                .filter(|one| one.format == TraceFormat::Monitor)
-        }
-        _ => None,
-    }
+    let load = phase.load()?;
+    let recorded = load.recorded.as_deref()?;
+    (recorded.format == TraceFormat::Monitor)
+        .then(|| (recorded, load.until.count().unwrap_or(u64::MAX)))
 }
 
 /// Calls `accept` for the uses of keys in `plan`. Of a log of commands, only the first `records` are read.
@@ -40,7 +36,9 @@ fn for_each(
     accept: &mut dyn FnMut(KeyUse),
 ) -> Result<LogFindings, BadInput> {
     let read = match commands(plan) {
-        Some(recorded) => for_each_command_use((recorded, records), server, patterns, accept),
+        Some((recorded, limit)) => {
+            for_each_command_use((recorded, records.min(limit)), server, patterns, accept)
+        }
         None => for_each_use(plan, server.memory(), patterns, accept)
             .map(|()| LogFindings::default())
             .map_err(|error| error.to_string()),

@@ -8,7 +8,7 @@ use crate::prediction::sizing::capture::{Capture, largest};
 use crate::prediction::sizing::evidence::PatternOptions;
 use crate::prediction::sizing::key_growth::KeyGrowth;
 use crate::requests::key_pattern;
-use crate::requests::workload::objectives;
+use crate::requests::workload::{objectives, share};
 use crate::support::input::BadInput;
 use crate::support::words;
 
@@ -21,6 +21,7 @@ const OPTIONS_MAX: usize = 40;
 #[derive(Debug, Clone, Copy, PartialEq)]
 enum Statement {
     Growth(KeyGrowth),
+    Constant(f64),
     Keep,
     Database,
     Ttl(f64),
@@ -32,11 +33,8 @@ pub(crate) struct PatternRules(Vec<(&'static str, String, Statement)>);
 
 impl PatternRules {
     pub(crate) fn growth(&mut self, given: &[String]) -> Result<(), BadInput> {
-        let known = [
-            ("same", KeyGrowth::Same),
-            ("per_visitor", KeyGrowth::PerVisitor),
-            ("flash", KeyGrowth::Flash),
-        ];
+        let known =
+            [KeyGrowth::Same, KeyGrowth::PerVisitor, KeyGrowth::Flash].map(|one| (one.name(), one));
         self.add_with_values(
             ("--growth", "growth", "session:*=per_visitor"),
             given,
@@ -48,6 +46,20 @@ impl PatternRules {
                     .ok_or_else(unknown)
             },
         )
+    }
+
+    pub(crate) fn constant(&mut self, given: &[String]) -> Result<(), BadInput> {
+        let with_pattern = |text: &String| {
+            if text.contains('=') {
+                text.clone()
+            } else {
+                format!("{OTHERS}={text}")
+            }
+        };
+        let given = Vec::from_iter(given.iter().map(with_pattern));
+        self.add_with_values(("--constant", "share", "page:*=20%"), &given, |text| {
+            share(text).map(Statement::Constant)
+        })
     }
 
     pub(crate) fn ttl(&mut self, given: &[String]) -> Result<(), BadInput> {
@@ -119,6 +131,7 @@ impl PatternRules {
         {
             match *statement {
                 Statement::Growth(growth) => options.growth = growth,
+                Statement::Constant(share) => options.constant_share = share,
                 Statement::Keep => options.is_kept = true,
                 Statement::Database => options.reaches_database = Some(true),
                 Statement::Ttl(ttl_s) => options.new_ttl_s = Some(ttl_s),

@@ -37,7 +37,7 @@ fn key_use(request: &Request) -> Option<KeyUse> {
         Kind::Add => Action::Add,
         Kind::Delete => Action::Delete,
         Kind::SetTtl | Kind::Replace => Action::Expire,
-        _ => Action::Read { missed: None },
+        _ => Action::Read,
     };
     // Formats with a TTL in every line have 0 in the reads.
     let has_ttl = request.ttl_ms != KEEP && (request.ttl_ms > 0 || !request.kind.is_read());
@@ -48,6 +48,7 @@ fn key_use(request: &Request) -> Option<KeyUse> {
         action,
         ttl_s: has_ttl.then(|| KeyUse::ttl_s(u64::from(request.ttl_ms))),
         bytes: request.bytes,
+        context: None,
     })
 }
 

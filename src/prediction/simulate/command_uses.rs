@@ -1,18 +1,23 @@
 //! What the commands of a log do with their keys, whether the server had these keys before the log began or not.
 
-use std::collections::{HashMap, HashSet};
+use std::collections::HashMap;
 
 use super::appended::Appended;
+use crate::model::command_table::Miss;
 use crate::model::plan::RecordedTrace;
 use crate::model::server_memory::{ServerMemory, ServerVersion};
+use crate::model::stats::format;
 use crate::prediction::execution::{EventKind, Executed, Execution};
-use crate::prediction::sizing::touches::{Action, KeyUse};
+use crate::prediction::sizing::touches::{Action, Context, KeyUse};
 use crate::requests::key_uses;
 use crate::requests::key_uses::key_uses;
-use crate::requests::trace::replayed::Replayed;
+use crate::requests::reactions::{Reactions, Role, Touches};
+
 use crate::requests::trace::{Key, Outcome};
 use crate::requests::traces;
 use crate::requests::traffic::belady::Use;
+
+const NIL: &str = "$-1\r\n";
 
 /// What a log shows besides the uses of its keys.
 #[derive(Debug, Default)]
@@ -32,17 +37,20 @@ pub(crate) fn for_each_command_use(
     patterns: &dyn Fn(&[u8]) -> u8,
     accept: &mut dyn FnMut(KeyUse),
 ) -> Result<LogFindings, String> {
+    let reactions = Reactions::learn(traces::open(recorded)?, records);
     let mut trace = traces::open(recorded)?;
     let mut execution = Execution::like(server);
     let mut reader = Reader {
         server: server.memory(),
         patterns,
         numbers: HashMap::new(),
-        samplers: HashSet::new(),
+        touches: reactions.touches(),
+        replies: HashMap::new(),
         appended: Appended::default(),
         findings: LogFindings::default(),
     };
-    for _ in 0..records {
+    let end = reader.touches.end();
+    for _ in 0..records.min(end.unwrap_or(u64::MAX)) {
         let Some((request, exchange)) = trace.next_exchange().map_err(|error| error.to_string())?
         else {
             break;
@@ -51,6 +59,12 @@ pub(crate) fn for_each_command_use(
     }
     execution.finish(&mut |one| reader.add(one, accept));
     reader.findings.appended_bytes = reader.appended.bytes_by_pattern();
+    reader.findings.remarks.extend(end.map(|end| {
+        format!(
+            "Only the first {} commands of the log are used.",
+            format::count(end)
+        )
+    }));
     let coverage = execution.coverage();
     let left_out = coverage
         .sentence()
@@ -67,22 +81,46 @@ struct Reader<'a> {
     patterns: &'a dyn Fn(&[u8]) -> u8,
     /// The number and the pattern of each key, by its identity.
     numbers: HashMap<u64, (u32, u8)>,
-    /// The connections that sample keys, as `cachebench capture` does.
-    samplers: HashSet<u64>,
+    touches: Touches<'a>,
+    /// For each pattern and command, the bytes of the last reply that is known for a hit.
+    replies: HashMap<(u8, &'static str), usize>,
     appended: Appended,
     findings: LogFindings,
 }
 
 impl Reader<'_> {
-    fn is_sampling(&mut self, command: &Replayed<'_>) -> bool {
-        let connection = command.exchange.connection;
-        match command.command.name.split('|').next() {
-            Some("randomkey" | "object") => {
-                self.samplers.insert(connection);
-                true
+    /// Adds the bytes on the network to the role of a key. The command has `keys` keys, of which the execution has found `stored`.
+    fn context(
+        &mut self,
+        executed: &Executed<'_>,
+        (role, pattern): (&Role<'_>, u8),
+        [sent, keys, stored]: [usize; 3],
+    ) -> Context {
+        let (command, mut returns_value) = (executed.command, false);
+        let last = self
+            .replies
+            .entry((pattern, command.command.name))
+            .or_default();
+        let received = match (command.exchange.reply, command.lookup()) {
+            (Some(reply), _) => reply.bytes as usize / keys,
+            (None, None) => executed.reply.len() / keys,
+            (None, Some(_)) if !role.is_hit => NIL.len(),
+            (None, Some(_)) if role.is_stored => {
+                *last = executed.reply.len() / stored;
+                *last
             }
-            Some("memory" | "pttl" | "type") => self.samplers.contains(&connection),
-            _ => false,
+            (None, Some(lookup)) => {
+                returns_value = matches!(lookup.miss, Miss::Nil | Miss::EachNil | Miss::Empty)
+                    && !executed.reply.starts_with(b":");
+                if returns_value { 0 } else { *last }
+            }
+        };
+        Context {
+            touch: role.touch,
+            invalidates: role.invalidates,
+            cause: role.cause.map(self.patterns),
+            network_bytes: u32::try_from(sent / keys + received).unwrap_or(u32::MAX),
+            returns_value,
         }
     }
 
@@ -93,9 +131,16 @@ impl Reader<'_> {
             .exchange
             .reply
             .is_some_and(|reply| reply.outcome == Outcome::Error);
-        if self.is_sampling(command) || has_failed {
+        let roles = Vec::from_iter(self.touches.of(command.number));
+        if roles.is_empty() || has_failed {
             return;
         }
+        let counts = [
+            request_bytes(command.words),
+            roles.len(),
+            roles.iter().filter(|role| role.is_stored).count(),
+        ];
+        let mut roles = roles.iter().peekable();
         let changes = executed.events.iter().filter_map(|event| match event.kind {
             EventKind::Changed(state) => Some((executed.keys.name(event.key), state)),
             _ => None,
@@ -115,20 +160,23 @@ impl Reader<'_> {
             }
             let action = match one.used {
                 Some(Use::Read) => {
-                    let (missed, value_bytes) = recorded_read(command, reads);
+                    let value_bytes = command.found_length(reads);
                     reads += 1;
                     let on_server = |value: u32| {
                         self.server
                             .key_bytes(name.len() as u64, u64::from(value), false)
                     };
                     bytes = value_bytes.map_or(bytes, on_server);
-                    Action::Read { missed }
+                    Action::Read
                 }
                 Some(Use::Write) if one.adds => Action::Add,
                 Some(Use::Write) => Action::Write,
                 Some(Use::Delete) => Action::Delete,
                 None => Action::Expire,
             };
+            // The second use of a key by a command, as the deletion by GETDEL, has no role of its own.
+            let role = roles.next_if(|role| role.key == name);
+            let context = role.map(|role| self.context(executed, (role, pattern), counts));
             let used = KeyUse {
                 at_ms: command.at_ns / 1_000_000,
                 key,
@@ -136,6 +184,10 @@ impl Reader<'_> {
                 action,
                 ttl_s: one.ttl_ms.map(KeyUse::ttl_s),
                 bytes: u32::try_from(bytes).unwrap_or(u32::MAX),
+                context: context.or(Some(Context {
+                    invalidates: true,
+                    ..Context::default()
+                })),
             };
             self.appended.add(command, &used);
             accept(used);
@@ -143,27 +195,11 @@ impl Reader<'_> {
     }
 }
 
-/// Returns whether the key at a `place` among those that a command reads was missing, and the size of its value, as far as the
-/// recorded reply shows that.
-fn recorded_read(command: &Replayed<'_>, place: usize) -> (Option<bool>, Option<u32>) {
-    let (exchange, name) = (command.exchange, command.command.name);
-    if matches!(name, "get" | "mget" | "getex" | "getdel")
-        && let Some(size) = exchange.sizes.get(place)
-    {
-        return (Some(size.is_none()), *size);
-    }
-    let has_no_value = !exchange.sizes.is_empty() && exchange.sizes.iter().all(Option::is_none);
-    let missed = exchange
-        .reply
-        .filter(|_| command.keys.len() == 1)
-        .and_then(|reply| match reply.outcome {
-            Outcome::Value if !has_no_value => Some(false),
-            // Other commands have the same reply if only a field or a range is missing.
-            _ => matches!(
-                name,
-                "get" | "hgetall" | "hkeys" | "hvals" | "smembers" | "exists"
-            )
-            .then_some(true),
-        });
-    (missed, None)
+/// The size of a command in RESP.
+fn request_bytes(words: &[Vec<u8>]) -> usize {
+    let heading = |length: usize| "$\r\n".len() + length.max(1).ilog10() as usize + 1;
+    let bytes = words
+        .iter()
+        .map(|word| heading(word.len()) + word.len() + "\r\n".len());
+    heading(words.len()) + bytes.sum::<usize>()
 }

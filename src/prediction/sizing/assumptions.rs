@@ -56,6 +56,7 @@ pub(super) fn assumptions(situation: &Situation<'_>, outcome: &Outcome) -> Vec<A
                 share,
                 Scenario {
                     unknown_growth,
+                    shared: Vec::new(),
                     ..scenario.clone()
                 },
             )

@@ -50,6 +50,9 @@ pub(crate) struct Activity {
     /// The share of their commands that the clients still sent, if the log of the capture has overloaded a server.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) slowed_to: Option<f64>,
+    /// The reads in each second, which show bursts; empty if unknown.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub(crate) reads_by_second: Vec<u32>,
     /// Seconds since the start of the youngest node; absent if unknown.
     pub(crate) uptime_s: Option<u64>,
     /// The memory of one node that counts towards `maxmemory` but belongs to no key, in bytes.
@@ -197,6 +200,9 @@ impl Activity {
                 .zip(other.new_keys)
                 .map(|(a, b)| a.saturating_add(b)),
             slowed_to: (self.slowed_to.into_iter().chain(other.slowed_to)).min_by(f64::total_cmp),
+            reads_by_second: (self.reads_by_second.iter().zip(other.reads_by_second))
+                .map(|(a, b)| a.saturating_add(b))
+                .collect(),
             uptime_s: self.uptime_s.zip(other.uptime_s).map(|(a, b)| a.min(b)),
             other_bytes: self.other_bytes.max(other.other_bytes),
             run_ids: self.run_ids,

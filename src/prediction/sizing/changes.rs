@@ -99,14 +99,16 @@ fn longer_ttls(situation: &Situation<'_>, outcome: &Outcome) -> Vec<Scenario> {
     let load = |place: usize| {
         outcome
             .forecast
-            .of_pattern(place, bytes, |row| &row.misses_per_s)
+            .of_pattern(place, bytes, |row| &row.database_per_s)
             .median()
     };
     let busiest = patterns.max_by(|(a, _), (b, _)| load(*a).total_cmp(&load(*b)));
     let has_limit = matches!(situation.goal, Goal::DatabaseLimitPerS(_));
     match busiest {
         Some((place, pattern))
-            if has_limit && load(place) >= LOAD_MIN * outcome.order.database_per_s.value =>
+            if has_limit
+                && load(place) * situation.fitted.today.burst
+                    >= LOAD_MIN * outcome.order.database_per_s.value =>
         {
             LONGER
                 .map(|factor| with_ttl(scenario, place, rounded(ttl_s(pattern) * factor)))

@@ -26,6 +26,8 @@ pub(crate) struct Details {
     pub(crate) key_spaces: Vec<KeySpaceName>,
     /// Today's `maxmemory-policy`; absent if no source shows it.
     pub(crate) policy_today: Option<String>,
+    /// The traffic in bursts divided by the usual one; 1 without bursts. The loads of the database and of the nodes include it.
+    pub(crate) burst_factor: f64,
     /// For how many seconds the sale is taken to last.
     pub(crate) sale_lasts_s: f64,
     /// The memory in bytes for keys on all masters below which the server would reject writes, or evict keys that must stay.
@@ -110,6 +112,8 @@ pub(crate) struct PatternResult {
     pub(crate) pattern: String,
     /// How the keys are taken to grow with traffic.
     pub(crate) growth: KeyGrowth,
+    /// Why, in words.
+    pub(crate) growth_reason: &'static str,
     /// Their longest TTL in the sale; absent without one.
     pub(crate) ttl_s: Option<f64>,
     /// Whether the policy or the size of the order prevents their eviction.
@@ -120,6 +124,10 @@ pub(crate) struct PatternResult {
     pub(crate) today: PatternFigures,
     /// The figures at the sale, with the recommended order.
     pub(crate) sale: PatternFigures,
+}
+
+impl PatternResult {
+    pub(crate) const GIVEN: &str = "given with --growth";
 }
 
 /// What the keys of a pattern need and cause. A figure is absent if the sources do not show it.
@@ -133,7 +141,7 @@ pub(crate) struct PatternFigures {
     pub(crate) hit_ratio: Option<f64>,
     /// Their reads that do not find the key.
     pub(crate) misses_per_s: Option<f64>,
-    /// Their misses that reach the database.
+    /// The queries that they cause: the refills after misses and after stale hits.
     pub(crate) database_per_s: Option<f64>,
     /// Keys that are evicted.
     pub(crate) evicted_per_s: Option<f64>,
@@ -148,7 +156,8 @@ pub(crate) struct OpenQuestion {
     pub(crate) option: &'static str,
     /// The question as a sentence.
     pub(crate) question: String,
-    /// The answer for which the recommended order is, which is the worse one, and then the other one.
+    /// The answer for which the recommended order is, and then the other one. The first is the worse one, unless no order is
+    /// enough for that.
     pub(crate) answers: [PossibleAnswer; 2],
 }
 

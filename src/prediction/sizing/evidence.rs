@@ -29,6 +29,10 @@ const IDENTIFIER_BYTES: u32 = 7;
 #[derive(Debug, Clone, Copy, Default, PartialEq)]
 pub(crate) struct PatternOptions {
     pub(crate) growth: KeyGrowth,
+    /// What shows that growth, if the user has not said it.
+    pub(crate) growth_reason: Option<&'static str>,
+    /// The share of their traffic that does not grow.
+    pub(crate) constant_share: f64,
     /// Whether none of them may be evicted.
     pub(crate) is_kept: bool,
     /// Whether their misses reach the database; absent if the user has not said it.
@@ -197,12 +201,14 @@ fn plausible(seconds: f64) -> f64 {
     }
 }
 
-fn aged(key: &&SampledKey) -> Option<Aged> {
-    let idle_s = plausible(key.idle_s?);
-    Some(Aged {
-        idle_s,
-        at_touch_s: idle_s + plausible(key.ttl_s?),
-    })
+impl Aged {
+    pub(super) fn of(key: &SampledKey) -> Option<Self> {
+        let idle_s = plausible(key.idle_s?);
+        Some(Self {
+            idle_s,
+            at_touch_s: idle_s + plausible(key.ttl_s?),
+        })
+    }
 }
 
 impl<'a> Known<'a> {
@@ -214,9 +220,12 @@ impl<'a> Known<'a> {
     ) -> Self {
         let options = (sources.options)(name);
         let remaining_s = sorted(keys.iter().filter_map(|key| key.ttl_s).map(plausible));
-        let sampled_ttls = SampledTtls::new(keys.iter().filter_map(aged).collect(), &remaining_s);
-        let is_catalogue = options.growth != KeyGrowth::PerVisitor;
-        let mut usage = logged.map_or(Usage::CACHE_ASIDE, |logged| logged.usage(is_catalogue));
+        let sampled_ttls = SampledTtls::new(
+            keys.iter().copied().filter_map(Aged::of).collect(),
+            &remaining_s,
+        );
+
+        let mut usage = logged.map_or(Usage::CACHE_ASIDE, |logged| logged.habits.usage());
         let mut ttls = logged.map(Logged::ttls).unwrap_or_default();
         let has_sampled_ttls = ttls.is_empty() && 2 * remaining_s.len() > keys.len();
         if has_sampled_ttls {
@@ -228,12 +237,6 @@ impl<'a> Known<'a> {
             usage.renews = 0.0;
         }
         usage.ttl_s = ttls.iter().map(|(ttl_s, _)| *ttl_s).fold(0.0, f64::max);
-        let is_missed_by_sample = |logged: &Logged| logged.keys * sources.sampled_share() > 50.0;
-        if keys.is_empty()
-            && logged.is_some_and(|one| one.tallies.all.writes == 0.0 && is_missed_by_sample(one))
-        {
-            (usage.stores, usage.first_stores) = (0.0, 0.0);
-        }
         let mut known = Self {
             name: name.to_owned(),
             options,

@@ -4,6 +4,7 @@ use std::cell::RefCell;
 
 use super::answer::{Basis, SourceKind};
 use super::calibration::Calibration;
+use super::costs::Costs;
 use super::details::{Compared, TodayCheck};
 use super::error::SizingError;
 use super::evidence::{self, Known, PatternOptions, Sources};
@@ -22,6 +23,7 @@ use super::sampled_keys::{bytes_per_request, check_sample};
 use super::source_notes::source_notes;
 use super::today::{Disagreement, Today};
 use super::uncertainty::Uncertainty;
+use super::unknown_lookups::settled;
 use crate::model::server_memory::ServerVersion;
 
 /// If more than this share of a catalogue's touches goes to keys that are popular only for a while, it matters who repeats requests.
@@ -57,6 +59,11 @@ pub(super) struct FittedPattern {
     /// Its reads and misses per second during the recording, where they are known.
     pub(super) reads_per_s: Option<f64>,
     pub(super) misses_per_s: Option<f64>,
+    pub(super) costs: Costs,
+    /// Whether a log reads its keys, but does not show what follows a miss.
+    pub(super) lacks_misses: bool,
+    /// The touches per second that each key gets from traffic that does not grow.
+    pub(super) constant_per_s: f64,
     /// The bytes per second that are appended to those of its keys that only grow.
     pub(super) appended_per_s: f64,
     /// Present if its keys are a fixed set.
@@ -76,6 +83,8 @@ pub(super) struct FixedKeys {
 pub(crate) struct Fitted {
     pub(super) patterns: Vec<FittedPattern>,
     pub(super) other_misses: Members,
+    /// The share of all reads that does not grow.
+    pub(super) constant_share: f64,
     pub(super) today: Today,
     pub(super) basis: Basis,
     pub(super) popularity: Popularity,
@@ -111,6 +120,11 @@ impl Fitted {
     /// When the sources lack something that is needed.
     pub(crate) fn new(sources: &Sources<'_>, traffic_factor: f64) -> Result<Self, SizingError> {
         SizingError::check_traffic_factor(traffic_factor)?;
+        let settled = settled(sources);
+        let sources = &Sources {
+            log: settled.as_ref().or(sources.log),
+            ..sources.clone()
+        };
         match (sources.log, sources.capture) {
             (Some(log), _) => log.check_length(traffic_factor)?,
             (None, Some(capture)) => check_sample(capture, &sources.given)?,
@@ -144,6 +158,7 @@ impl Fitted {
         };
         let attempt = reader.best();
         let mut fitted = Self::from_attempt(&reader, &attempt);
+        fitted.spread_constant_traffic();
         let passing = attempt.passing;
         let misfit = attempt.misfit.0;
         if let Some(log) = log {
@@ -183,6 +198,7 @@ impl Fitted {
                 None => attempt.fit.other_misses,
             },
             today: today.clone(),
+            constant_share: 0.0,
             basis: basis(reader, &patterns),
             popularity: popularity(reader, &patterns),
             server: sources.server,
@@ -288,7 +304,8 @@ impl Fitted {
         let logged = reader.patterns.iter().map(|one| reader.logged_misses(one));
         let logged: Option<f64> = logged.sum();
         let misses = self.today.misses_per_s().or(logged);
-        let hit_ratio = |misses: f64| (1.0 - misses / reads_per_s).clamp(0.0, 1.0);
+        let further = self.today.further_misses_per_s;
+        let hit_ratio = |misses: f64| (1.0 - (misses + further) / reads_per_s).clamp(0.0, 1.0);
         let keys: f64 = self.patterns.iter().map(|one| one.keys_today).sum();
         let memory: f64 = self
             .patterns
@@ -314,7 +331,8 @@ impl Fitted {
             let of_patterns = self.patterns.iter().filter_map(|one| one.misses_per_s);
             Some(of_patterns.sum::<f64>() + self.other_misses.median())
         } else {
-            self.misses_without_sample(reader, &mut check, misses)
+            self.misses_without_sample(reader, &mut check, misses.map(|misses| misses + further))
+                .map(|all| all - further)
         };
         check.hit_ratio = misses.zip(model_misses).map(|(server, model)| Compared {
             server: hit_ratio(server),
@@ -382,7 +400,11 @@ impl FittedPattern {
             misses_per_s =
                 Some(attempt.fit.expected(Quantity::Misses, Some(place)).median() * missed_share);
         }
-        let reads = |log: &Log| known.logged.map_or(0.0, |one| log.per_s(log.reads_of(one)));
+        let reads = |log: &Log| {
+            known
+                .logged
+                .map_or(0.0, |one| log.per_s(one.habits.lookups))
+        };
         let is_alone = reader.patterns.len() == 1;
         Self {
             name: known.name.clone(),
@@ -394,6 +416,13 @@ impl FittedPattern {
                 traffic: 1.0,
             },
             repeated_by_visitor: None,
+            costs: reader
+                .log
+                .zip(known.logged)
+                .map(|(log, one)| log.costs(one))
+                .unwrap_or_default(),
+            lacks_misses: known.logged.is_some_and(|one| one.habits.lacks_misses()),
+            constant_per_s: 0.0,
             keys_today: known.keys,
             bytes_today: known.bytes_today,
             reads_per_s: reader
@@ -498,8 +527,14 @@ fn popularity(reader: &Reader<'_>, patterns: &[FittedPattern]) -> Popularity {
         }
     }
     let keys = log.keys.iter().filter(|key| key.requests > 0);
-    Popularity::from_requests(keys.map(|key| match key.bytes {
-        0 => (key.requests, mean_bytes[usize::from(key.pattern)]),
-        bytes => (key.requests, bytes),
+    Popularity::from_requests(keys.map(|key| {
+        let value_bytes = match key.bytes {
+            0 => mean_bytes[usize::from(key.pattern)],
+            bytes => bytes,
+        };
+        (
+            key.requests,
+            key.network_bytes + u64::from(key.values_moved) * u64::from(value_bytes),
+        )
     }))
 }

@@ -28,6 +28,8 @@ pub(super) struct Scenario {
     pub(super) factor: f64,
     /// Takes the place of [`KeyGrowth::Unknown`].
     pub(super) unknown_growth: KeyGrowth,
+    /// The names of such patterns that visitors share nevertheless.
+    pub(super) shared: Vec<String>,
     /// Whether a key is requested again by the same visitor, instead of by others.
     pub(super) visitors_repeat: bool,
     pub(super) policy: Policy,
@@ -37,6 +39,8 @@ pub(super) struct Scenario {
     /// For each pattern, the TTL that takes the place of today's, and whether its misses reach the database.
     pub(super) ttls_s: Vec<Option<f64>>,
     pub(super) reach_database: Vec<bool>,
+    /// Whether misses after which nothing is stored reach the database. Without an answer, those do that no log explains.
+    pub(super) absent_is_query: Option<bool>,
 }
 
 impl Scenario {
@@ -47,6 +51,7 @@ impl Scenario {
 
     pub(super) fn growth(&self, pattern: &FittedPattern) -> KeyGrowth {
         match pattern.options.growth {
+            KeyGrowth::Unknown if self.shared.contains(&pattern.name) => KeyGrowth::Same,
             KeyGrowth::Unknown => self.unknown_growth,
             growth => growth,
         }
@@ -78,6 +83,10 @@ impl Scenario {
 pub(super) struct Row {
     pub(super) keys: Members,
     pub(super) misses_per_s: Members,
+    /// The mean load of the database, without bursts.
+    pub(super) database_per_s: Members,
+    /// The lookups beyond those that the same traffic has with today's hit ratio.
+    pub(super) more_reads_per_s: Members,
     pub(super) evicted_per_s: Members,
     pub(super) lost_per_s: Members,
 }
@@ -86,6 +95,8 @@ impl Row {
     fn add(&mut self, factor: f64, other: &Self) {
         self.keys.add_scaled(factor, &other.keys);
         self.misses_per_s.add_scaled(factor, &other.misses_per_s);
+        self.database_per_s
+            .add_scaled(factor, &other.database_per_s);
         self.evicted_per_s.add_scaled(factor, &other.evicted_per_s);
         self.lost_per_s.add_scaled(factor, &other.lost_per_s);
     }
@@ -93,8 +104,8 @@ impl Row {
 
 /// The rows that were computed so far. Most scenarios differ in few patterns, or only in how rows are combined.
 pub(super) type Tables = Vec<(TableName, Rc<[Row]>)>;
-/// The place of a pattern, the traffic that its classes describe, the factor by which they are touched more, and its new TTL.
-type TableName = (usize, f64, f64, Option<f64>);
+/// The place of a pattern, the traffic that its classes describe, how and by which factor it grows, and its new TTL.
+type TableName = (usize, f64, KeyGrowth, f64, Option<f64>);
 
 /// The caches of a scenario, by their age.
 pub(super) struct Forecast {
@@ -125,6 +136,8 @@ impl Fitted {
         Scenario {
             factor,
             unknown_growth: KeyGrowth::Same,
+            shared: Vec::new(),
+            absent_is_query: None,
             visitors_repeat: false,
             policy: self.policy.clone().unwrap_or_else(Policy::all_keys),
             lasts_s: DAY_S,
@@ -146,7 +159,7 @@ impl Fitted {
     }
 
     pub(super) fn forecast(&self, scenario: &Scenario) -> Forecast {
-        let factor = scenario.factor * self.today.busier;
+        let factor = self.factor(scenario, self.constant_share);
         // Keys without a TTL that go out of use would fill any memory, but only for as long as the sale lasts.
         let oldest_s = scenario.lasts_s + self.age_s / factor.max(1.0);
         let ages: Vec<f64> = ages()
@@ -199,7 +212,9 @@ impl Fitted {
             for (memory, row) in forecast.memory.iter_mut().zip(&rows) {
                 memory.add_scaled(pattern.shape.memory_bytes, &row.keys);
             }
-            forecast.patterns.push(rows);
+            forecast
+                .patterns
+                .push(self.with_costs(scenario, place, rows));
             forecast.protected.push(is_protected);
         }
         if let Some(kept_s) = kept_s {
@@ -214,31 +229,56 @@ impl Fitted {
         forecast
     }
 
+    /// Converts the misses and the refills of the model to what a server counts and to what the database gets.
+    fn with_costs(&self, scenario: &Scenario, place: usize, mut rows: Vec<Row>) -> Vec<Row> {
+        let pattern = &self.patterns[place];
+        let (costs, queries) = (pattern.costs, scenario.queries(pattern, place));
+        let factor = self.factor(scenario, pattern.options.constant_share);
+        for row in &mut rows {
+            let (misses, refills) = (row.misses_per_s, row.database_per_s);
+            row.more_reads_per_s = Members::of(|one| {
+                costs.more_lookups * (misses[one] - factor * costs.missing_per_s)
+            });
+            row.misses_per_s =
+                Members::of(|one| costs.misses * misses[one] + factor * costs.absent_per_s);
+            row.database_per_s = Members::of(|one| {
+                queries.per_refill * refills[one].max(misses[one]) + factor * queries.others_per_s
+            });
+        }
+        rows
+    }
+
     /// Returns the rows of a pattern that can be evicted.
     fn rows(&self, scenario: &Scenario, place: usize, grid: &Grid, ages: &[f64]) -> Vec<Row> {
         let pattern = &self.patterns[place];
         let population = scenario.population(pattern);
-        let factor = scenario.factor * self.today.busier / population.traffic;
-        let (touched, copies) = match scenario.growth(pattern) {
-            KeyGrowth::PerVisitor => (1.0, factor),
-            KeyGrowth::Flash => (1.0, 1.0),
-            KeyGrowth::Same | KeyGrowth::Unknown => (factor, 1.0),
+        let growth = scenario.growth(pattern);
+        let grown = |class: &Rates| {
+            let today = Class {
+                keys: 1.0,
+                touches_per_s: class.touches,
+                deaths_per_s: class.deaths,
+            };
+            today.grown(growth, self.class_factor(scenario, pattern, class))
         };
-        let name = (place, population.traffic, touched, scenario.ttls_s[place]);
+        let name = (
+            place,
+            population.traffic,
+            growth,
+            scenario.factor,
+            scenario.ttls_s[place],
+        );
         let mut tables = self.tables.borrow_mut();
         let known = tables
             .iter()
             .find(|(other, rows)| *other == name && rows.len() >= ages.len());
         let table = known.map(|(_, rows)| Rc::clone(rows)).unwrap_or_else(|| {
             let rows: Rc<[Row]> =
-                table(grid, &population.keys, touched, ages, self.reading.is_exact).into();
+                table(grid, &population.keys, &grown, ages, self.reading.is_exact).into();
             tables.push((name, Rc::clone(&rows)));
             rows
         });
-        let mut rows = vec![Row::default(); ages.len()];
-        rows.iter_mut()
-            .zip(table.iter())
-            .for_each(|(row, one)| row.add(copies, one));
+        let mut rows = table[..ages.len()].to_vec();
         if self.missed_share < 1.0 {
             // Writes spare misses that today's cache would have. A smaller cache has the additional ones all the same.
             let today = rows
@@ -264,10 +304,16 @@ impl Fitted {
     }
 }
 
-/// Returns the rows of exact LRU caches for keys that are `touched` times as often as their classes say.
-fn table(grid: &Grid, keys: &[Members], touched: f64, ages: &[f64], is_exact: bool) -> Vec<Row> {
+/// Returns the rows of exact LRU caches. `grown` says what becomes of one key of a class.
+fn table(
+    grid: &Grid,
+    keys: &[Members],
+    grown: &dyn Fn(&Rates) -> Class,
+    ages: &[f64],
+    is_exact: bool,
+) -> Vec<Row> {
     let mut rows = vec![Row::default(); ages.len()];
-    let ttl_s = grid.longest_ttl_s();
+    let (ttl_s, fresh) = (grid.longest_ttl_s(), grid.until_stale());
     let changing = (ages.partition_point(|age| *age < ttl_s) + 1).min(ages.len());
     let most = |keys: &Members| keys.0.iter().copied().fold(0.0, f64::max);
     for (class, keys) in grid
@@ -276,12 +322,7 @@ fn table(grid: &Grid, keys: &[Members], touched: f64, ages: &[f64], is_exact: bo
         .zip(keys)
         .filter(|(_, keys)| most(keys) > 1e-6)
     {
-        let today = Class {
-            keys: 1.0,
-            touches_per_s: class.touches,
-            deaths_per_s: class.deaths,
-        };
-        let grown = today.grown(KeyGrowth::Same, touched);
+        let grown = grown(class);
         let rates = Rates {
             touches: grown.touches_per_s,
             ..*class
@@ -292,6 +333,10 @@ fn table(grid: &Grid, keys: &[Members], touched: f64, ages: &[f64], is_exact: bo
             row.keys.add_scaled(grown.keys * stored, keys);
             row.misses_per_s
                 .add_scaled(grown.keys * effect.misses_per_s, keys);
+            if let Some(fresh) = &fresh {
+                row.database_per_s
+                    .add_scaled(grown.keys * fresh.effect(rates, *age).misses_per_s, keys);
+            }
             row.evicted_per_s
                 .add_scaled(grown.keys * effect.evicted_per_s, keys);
             row.lost_per_s
@@ -364,6 +409,16 @@ impl Forecast {
         sums
     }
 
+    /// Returns the mean load of the database for each age.
+    fn database(&self) -> Vec<Members> {
+        self.sum(|row| &row.database_per_s, self.other_queries(), |_| true)
+    }
+
+    pub(super) fn other_queries(&self) -> Members {
+        self.other_misses
+            .times(self.scenario.absent_is_query.unwrap_or(true).into())
+    }
+
     /// The highest factor by which a TTL is longer than today.
     fn longer_ttl(&self, fitted: &Fitted) -> f64 {
         let ttls = fitted.patterns.iter().zip(&self.scenario.ttls_s);
@@ -382,14 +437,21 @@ impl Forecast {
     pub(super) fn curve(&self, fitted: &Fitted) -> MissCurve {
         let scenario = &self.scenario;
         let misses = self.sum(|row| &row.misses_per_s, self.other_misses, |_| true);
-        let database = self.sum(
-            |row| &row.misses_per_s,
-            self.other_misses,
-            |place| scenario.reach_database[place],
+        let (database, reads) = (
+            self.database(),
+            self.sum(
+                |row| &row.more_reads_per_s,
+                Members::all(self.reads_per_s),
+                |_| true,
+            ),
         );
+        let further =
+            fitted.today.further_misses_per_s * self.reads_per_s / fitted.today.reads_per_s;
         let is_plain = !scenario.visitors_repeat
             && scenario.ttls_s.iter().all(Option::is_none)
-            && self.protected_bytes == 0.0;
+            && self.protected_bytes == 0.0
+            && scenario.shared.is_empty()
+            && fitted.constant_share == 0.0;
         let footprints = fitted.footprints.as_ref().filter(|_| is_plain);
         let footprints = footprints.map(|all| {
             all.curve(
@@ -406,14 +468,14 @@ impl Forecast {
             // For caches that the trace shows, and without more traffic for a catalogue, the footprint is no estimate.
             let weight = seen.map_or(0.5, |seen| (1.5 - bytes / seen.bytes).clamp(0.5, 1.0));
             let found = Between::find(&self.memory, bytes * 1.000_001);
-            let [misses, database] = [&misses, &database]
+            let [misses, database, reads] = [&misses, &database, &reads]
                 .map(|rows| Members::of(|member| found[member].value(|row| rows[row][member])));
             let second = footprints
                 .as_ref()
                 .and_then(|curve| misses_with(curve, bytes));
             // A footprint ends at 0 misses, and the geometric mean would too.
             let blend = second.map_or(1.0, |second| {
-                (second / misses.median().max(1e-12))
+                ((second + further) / misses.median().max(1e-12))
                     .clamp(0.1, 10.0)
                     .powf(weight)
             });
@@ -423,11 +485,9 @@ impl Forecast {
                 has_other_policy: scenario.policy.differs_from_lru(),
                 continues_footprint: fitted.footprints.is_some() && weight <= 0.5,
             };
-            let [misses, database] = [misses, database].map(|one| {
-                fitted
-                    .uncertainty
-                    .estimate(one.times(blend / self.reads_per_s), cache)
-            });
+            let ratios = [misses.over(&reads), database.times(1.0 / self.reads_per_s)];
+            let [misses, database] =
+                ratios.map(|one| fitted.uncertainty.estimate(one.times(blend), cache));
             MissPoint {
                 seconds,
                 keys,
@@ -469,14 +529,10 @@ impl Forecast {
 
     /// Returns for each age the requests per second that reach the database when an empty cache has run for that long.
     pub(super) fn warming(&self, fitted: &Fitted) -> Vec<(f64, f64)> {
-        let database = self.sum(
-            |row| &row.misses_per_s,
-            self.other_misses,
-            |place| self.scenario.reach_database[place],
-        );
-        let medians = database
+        let medians = self
+            .database()
             .into_iter()
-            .map(|row| row.median().min(self.reads_per_s));
+            .map(|row| fitted.today.burst * row.median().min(self.reads_per_s));
         let older = if fitted.reading.is_exact {
             1.0
         } else {

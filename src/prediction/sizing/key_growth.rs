@@ -22,4 +22,14 @@ pub enum KeyGrowth {
 impl KeyGrowth {
     /// All ways to grow, in the order of their numbers.
     pub const ALL: [Self; 4] = [Self::Unknown, Self::Same, Self::PerVisitor, Self::Flash];
+
+    /// Its name in `--growth`.
+    pub(crate) fn name(self) -> &'static str {
+        match self {
+            Self::Unknown => "unknown",
+            Self::Same => "same",
+            Self::PerVisitor => "per_visitor",
+            Self::Flash => "flash",
+        }
+    }
 }

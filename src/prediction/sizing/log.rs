@@ -1,30 +1,16 @@
 //! What a log of commands, a trace or a workload shows about each pattern of keys.
 
+use super::bursts::Peaks;
+use super::chance::ENOUGH;
+use super::costs::Costs;
 use super::error::SizingError;
-use super::model::Usage;
+use super::habits::Habits;
 use super::model::members::quantile;
 use super::sampled_ttls::TTLS_MAX;
-use super::touches::{Key, Tallies, Tally, TouchCollector};
+use super::touches::{Key, TouchCollector};
 
 /// A log needs this number of requests for each multiple of today's traffic that is predicted.
 const REQUESTS_MIN: f64 = 500.0;
-/// If a log lasts at least this number of seconds, its busiest minute says how many requests there are per second.
-const BUSIEST_MINUTE_MIN_S: f64 = 180.0;
-/// A share is only taken from more than this number of touches.
-const TOUCHES_MIN: f64 = 20.0;
-/// A smaller share of the touches that set a TTL is explained by misses.
-const RENEWS_MIN: f64 = 0.03;
-/// With a larger share of writes to keys that are stored anyway, a write after a read does not mean that the read has missed.
-const UPDATES_MAX: f64 = 0.01;
-/// Up to this share of such writes may be refills after misses that overlap.
-const OVERLAPS_MAX: f64 = 0.1;
-/// Two patterns are written together if their numbers of writes differ by less than this share.
-const SAME_WRITES: f64 = 0.05;
-/// Keys take no memory if this share of their touches is followed by a deletion at once.
-const RELEASED_MIN: f64 = 0.8;
-/// New keys begin with a write if this share of the keys that appear late in a log does, and if that is so many times as frequent as
-/// among later touches. The other keys that appear then were stored before the log began.
-const BORN_BY_WRITE: [f64; 2] = [0.2, 4.0];
 /// TTLs that differ by less than this factor are treated as their mean.
 const SIMILAR_TTLS: f64 = 1.5;
 
@@ -45,10 +31,11 @@ pub(crate) struct Log {
     /// The touches of a random part of the keys, in the order of time, and the time that they cover.
     pub(super) touches: Vec<Touch>,
     pub(super) touches_s: f64,
+    /// How often that part was halved.
+    pub(super) halvings: u32,
     pub(super) seconds: f64,
     pub(super) requests: u64,
-    /// The requests per second in the busiest minute, divided by the mean.
-    pub(super) peak: f64,
+    pub(super) peaks: Peaks,
     /// Whether the times were recorded. Otherwise only the order of the requests has a meaning.
     pub(crate) has_times: bool,
     /// Whether the same keys stay popular for ever, as in a generated workload.
@@ -72,12 +59,7 @@ pub(crate) struct Logged {
     pub(crate) place: u8,
     /// The memory that was added to keys which only grow.
     pub(crate) appended_bytes: f64,
-    pub(super) tallies: Tallies,
-    /// The first touches of the keys that appear only in the second half of the log, most of which are new or rare.
-    firsts: Tally,
-    /// Whether missing keys are stored without being read, because the miss of another key has shown that they are gone. Django does
-    /// that with a page whose headers it has not found.
-    is_refilled_unread: bool,
+    pub(super) habits: Habits,
     pub(crate) keys: f64,
     /// Number of keys whose touches [`Log::touches`] contains.
     pub(super) sampled_keys: f64,
@@ -89,12 +71,12 @@ pub(crate) struct Logged {
 
 impl Log {
     pub(super) fn new(mut collected: TouchCollector, names: &[String]) -> Self {
-        let tallies = std::mem::take(&mut collected.patterns).into_iter();
-        let patterns = tallies.zip(names).zip(0..=u8::MAX);
-        let patterns = patterns.map(|((tallies, name), place)| Logged {
+        let habits = std::mem::take(&mut collected.patterns).into_iter();
+        let patterns = habits.zip(names).zip(0..=u8::MAX);
+        let patterns = patterns.map(|((habits, name), place)| Logged {
             name: name.clone(),
             place,
-            tallies,
+            habits,
             ..Logged::default()
         });
         let mut patterns: Vec<Logged> = patterns.collect();
@@ -102,24 +84,29 @@ impl Log {
             .keys
             .iter()
             .zip(0..)
-            .filter(|(key, _)| key.requests > 0);
+            .filter(|(key, _)| key.touches > 0);
         for (key, number) in used {
             if let Some(pattern) = patterns.get_mut(usize::from(key.pattern)) {
                 pattern.add(key, collected.is_sampled(number), collected.last_ms);
             }
         }
-        patterns.retain(|pattern| pattern.keys > 0.0);
-        let unread = |one: &Logged| patterns.iter().any(|other| one.is_refilled_with(other));
-        let unread: Vec<bool> = patterns.iter().map(unread).collect();
-        for (pattern, is_refilled_unread) in patterns.iter_mut().zip(unread) {
-            pattern.is_refilled_unread = is_refilled_unread;
+        patterns.retain(|pattern| pattern.keys + pattern.habits.lookups > 0.0);
+        for pattern in &mut patterns {
+            if pattern.removal_ttl_s().is_some() {
+                pattern.habits.deletes = 0.0;
+            }
             pattern.bytes.sort_unstable_by(f64::total_cmp);
             pattern.ttls_s.sort_unstable_by(|a, b| a.0.total_cmp(&b.0));
         }
         let is_cut = collected.is_cut();
+        // A clock with longer ticks would show each of them as a burst.
+        let has_seconds = collected
+            .touches
+            .windows(2)
+            .any(|pair| (1.0..=1000.0).contains(&(pair[1].at - pair[0].at)));
         let tick_ms = spread(&mut collected.touches);
         let seconds = (collected.last_ms as f64 + tick_ms) / 1000.0;
-        let mean_per_minute = 60.0 * collected.requests as f64 / seconds;
+        collected.reads_by_second.truncate(seconds as usize);
         Self {
             patterns,
             keys: collected.keys,
@@ -129,11 +116,12 @@ impl Log {
                 .filter(|_| is_cut)
                 .map_or(seconds, |last| last.at),
             touches: collected.touches,
+            halvings: collected.halvings,
             seconds,
             requests: collected.requests,
-            peak: match seconds >= BUSIEST_MINUTE_MIN_S {
-                true => (collected.busiest_minute as f64 / mean_per_minute).max(1.0),
-                false => 1.0,
+            peaks: match has_seconds {
+                true => Peaks::of(&collected.reads_by_second),
+                false => Peaks::EVEN,
             },
             has_times: collected.last_ms > 0,
             has_rate: collected.last_ms > 0,
@@ -153,8 +141,13 @@ impl Log {
                 traffic_factor,
             });
         }
-        match self.reads() {
-            reads if reads < TOUCHES_MIN => Err(SizingError::TooFewReads {
+        match self
+            .patterns
+            .iter()
+            .map(|one| one.habits.all.reads())
+            .sum::<f64>()
+        {
+            reads if reads < ENOUGH => Err(SizingError::TooFewReads {
                 reads: reads as u64,
             }),
             _ => Ok(()),
@@ -162,21 +155,11 @@ impl Log {
     }
 
     pub(super) fn reads(&self) -> f64 {
-        self.patterns.iter().map(|one| self.reads_of(one)).sum()
+        self.patterns.iter().map(|one| one.habits.lookups).sum()
     }
 
-    /// The reads of a pattern without its [`Self::repeated_misses`].
-    pub(super) fn reads_of(&self, pattern: &Logged) -> f64 {
-        pattern.tallies.all.reads + pattern.tallies.repeats - self.repeated_misses(pattern)
-    }
-
-    /// The reads that look for a key again before its miss is refilled. The server counts them as misses, but the database gets no
-    /// further request.
-    pub(super) fn repeated_misses(&self, pattern: &Logged) -> f64 {
-        match pattern.tallies.answered > 0.0 || pattern.updates() <= OVERLAPS_MAX {
-            true => pattern.tallies.repeats_of_misses,
-            false => 0.0,
-        }
+    pub(super) fn costs(&self, pattern: &Logged) -> Costs {
+        pattern.habits.costs(|count| self.per_s(count))
     }
 
     /// Converts a number of events in the log to events per second in the whole cluster.
@@ -193,7 +176,7 @@ impl Log {
 
     /// Returns the log as it would be if the same requests came at this rate in its busiest minute.
     pub(super) fn at_rate(&self, requests_per_s: f64) -> Self {
-        let slower = self.per_s(self.requests as f64) * self.peak / requests_per_s;
+        let slower = self.per_s(self.requests as f64) * self.peaks.minute / requests_per_s;
         let mut log = self.clone();
         log.touches.iter_mut().for_each(|touch| touch.at *= slower);
         log.touches_s *= slower;
@@ -217,15 +200,7 @@ impl Log {
 
     /// Returns the misses per second of a pattern on today's server, if the log shows them.
     pub(super) fn misses_per_s(&self, pattern: &Logged) -> Option<f64> {
-        let tallies = &pattern.tallies;
-        if tallies.answered >= 0.9 * tallies.all.reads {
-            let missed = tallies.missed.touches * tallies.all.reads / tallies.answered.max(1.0);
-            return Some(self.per_s(missed)).filter(|_| self.is_of_server);
-        }
-        let refills = |one: &Logged| one.tallies.all.reads_and_writes > TOUCHES_MIN;
-        let only_refills = pattern.updates() <= UPDATES_MAX;
-        let is_shown = self.is_of_server && only_refills && self.patterns.iter().any(refills);
-        is_shown.then(|| self.per_s(tallies.all.reads_and_writes))
+        Some(self.per_s(pattern.habits.shown_misses()?))
     }
 }
 
@@ -248,7 +223,7 @@ impl Logged {
         self.keys += 1.0;
         self.sampled_keys += f64::from(is_sampled);
         if key.first_ms >= last_ms / 2 {
-            self.firsts.count(key.first);
+            self.habits.firsts.count(key.first);
         }
         self.bytes
             .extend((key.bytes > 0).then(|| f64::from(key.bytes)));
@@ -259,25 +234,12 @@ impl Logged {
         self.ttls_s.extend((ttl_s > 0.0).then_some((ttl_s, keys)));
     }
 
-    /// The touches of keys that are most probably stored.
-    fn stored(&self) -> Tally {
-        match self.tallies.just_written.touches > TOUCHES_MIN {
-            true => self.tallies.just_written,
-            false => self.tallies.written,
-        }
-    }
-
-    /// The share of those touches that write.
-    fn updates(&self) -> f64 {
-        self.stored().writes / self.stored().touches.max(1.0)
-    }
-
     /// The TTL, if keys are removed without a stated reason and nearly all of them at the same age.
     fn removal_ttl_s(&self) -> Option<f64> {
-        let mut ages = self.tallies.removal_ages.clone();
+        let mut ages = self.habits.removal_ages.clone();
         ages.sort_unstable_by(f64::total_cmp);
         let [young, usual, old] = [0.1, 0.5, 0.9].map(|share| quantile(&ages, share));
-        (ages.len() as f64 > TOUCHES_MIN && old < SIMILAR_TTLS * young).then_some(usual)
+        (ages.len() as f64 > ENOUGH && old < SIMILAR_TTLS * young).then_some(usual)
     }
 
     /// The TTLs that keys get, each with its share of the keys. Empty if the log shows none.
@@ -310,71 +272,5 @@ impl Logged {
             }
             ratio *= SIMILAR_TTLS;
         }
-    }
-
-    /// Whether its keys are written without a read, once for each refill of the `other` pattern.
-    fn is_refilled_with(&self, other: &Self) -> bool {
-        let (own, other) = (self.tallies.all, other.tallies.all);
-        own.writes_alone() > TOUCHES_MIN.max(own.reads_and_writes)
-            && other.reads_and_writes > other.writes_alone()
-            && (own.writes / other.writes - 1.0).abs() < SAME_WRITES
-            && self.tallies.later.writes_alone() > TOUCHES_MIN
-            && self.updates() <= OVERLAPS_MAX * own.writes / own.touches
-    }
-
-    fn is_born_by_write(&self) -> bool {
-        let alone = |tally: Tally| tally.writes_alone() / tally.touches.max(1.0);
-        let [least, times] = BORN_BY_WRITE;
-        self.firsts.touches > TOUCHES_MIN
-            && alone(self.firsts) > least.max(times * alone(self.tallies.later))
-    }
-
-    /// Returns what touches do, apart from the TTL. Keys of a catalogue are stored after a miss, unless replies show otherwise.
-    pub(super) fn usage(&self, is_catalogue: bool) -> Usage {
-        let tallies = &self.tallies;
-        let share = |tally: Tally, part: fn(Tally) -> f64| {
-            (tally.touches > TOUCHES_MIN).then(|| part(tally) / tally.touches)
-        };
-        let (reads, writes) = (|tally: Tally| tally.reads, |tally: Tally| tally.writes);
-        let all_reads = tallies.all.reads / tallies.all.touches.max(1.0);
-        let renews =
-            share(self.stored(), |tally| tally.sets_ttl).filter(|share| *share >= RENEWS_MIN);
-        let mut usage = Usage {
-            reads: share(tallies.after_pause, reads).unwrap_or(all_reads),
-            first_reads: share(self.firsts, reads).unwrap_or(all_reads),
-            renews: renews.unwrap_or(0.0),
-            updates: share(self.stored(), |tally| tally.updates).unwrap_or(0.0),
-            deletes: match self.removal_ttl_s() {
-                Some(_) => 0.0,
-                None => tallies.deletes / tallies.all.touches.max(1.0),
-            },
-            ..Usage::CACHE_ASIDE
-        };
-        let first_writes = share(self.firsts, writes).unwrap_or(1.0);
-        let later_writes = share(tallies.later, writes).unwrap_or(1.0);
-        // A cart is looked up by every visitor, but only stored when something is put into it.
-        let ignores_misses =
-            !is_catalogue && usage.updates > 0.0 && first_writes <= 1.5 * usage.updates;
-        let is_session = usage.renews > 0.5;
-        if tallies.releases > TOUCHES_MIN.max(RELEASED_MIN * tallies.all.touches) {
-            (usage.stores, usage.first_stores) = (0.0, 0.0);
-        } else if let Some(refills) = share(tallies.missed, writes).filter(|share| *share < 0.8) {
-            usage.stores = 1.0 - usage.reads * (1.0 - refills);
-            usage.first_stores = 1.0 - usage.first_reads * (1.0 - refills);
-            usage.reads = share(tallies.later, reads).unwrap_or(all_reads);
-        } else if is_catalogue && self.is_refilled_unread {
-            usage.reads = tallies.all.reads_and_writes / tallies.all.writes;
-            usage.first_reads = usage.reads;
-        } else if (!is_catalogue || is_session) && self.is_born_by_write() {
-            usage.reads = share(tallies.later, reads).unwrap_or(all_reads);
-            // A lost session is begun anew or given up, so it misses only once.
-            let refills = self.updates() <= UPDATES_MAX
-                && (is_session || tallies.all.reads_and_writes > TOUCHES_MIN);
-            (usage.stores, usage.first_reads) = (if refills { 1.0 } else { later_writes }, 0.0);
-        } else if usage.first_reads < 0.5 || ignores_misses {
-            usage.reads = share(tallies.later, reads).unwrap_or(all_reads);
-            (usage.stores, usage.first_stores) = (later_writes, first_writes);
-        }
-        usage
     }
 }

@@ -43,6 +43,7 @@ pub(super) fn notes(
             kept(situation, outcome),
             unseen_growth(situation, outcome),
             lost(details),
+            unasked(situation, outcome),
             first_evictions(situation, details),
         ]
         .into_iter()
@@ -137,6 +138,14 @@ fn unseen_growth(situation: &Situation<'_>, outcome: &Outcome) -> Option<String>
             format::redis_memory(forecast.least_bytes)
         )
     })
+}
+
+fn unasked(situation: &Situation<'_>, outcome: &Outcome) -> Option<String> {
+    let names = names(situation.fitted, |_, one| {
+        one.options.reaches_database.is_none() && one.costs.unasked_per_s > one.costs.missing_per_s
+    })?;
+    outcome.scenario().absent_is_query.is_none().then(|| format!("Most misses of {names} are not refilled, so the plan takes the absence for the answer. If they cost a query, add \
+             `--absent query`."))
 }
 
 fn lost(details: &Details) -> Option<String> {

@@ -9,14 +9,14 @@ use super::error::SizingError;
 use super::evidence::Sources;
 use super::fitted::Fitted;
 use super::forecast::Scenario;
-use super::key_growth::KeyGrowth;
+
 use super::model::Model;
 use super::node_loss::node_loss;
 use super::notes::notes;
 use super::orders::{Load, Offer, common_nodes};
 use super::policy::Policy;
 use super::price_list::NodeType;
-use super::questions::worst_case;
+use super::questions::{ALL_PER_VISITOR, worst_case};
 use super::self_test::self_test;
 use super::situation::{Outcome, Situation};
 use super::warming::warming;
@@ -48,6 +48,7 @@ pub(crate) struct Wishes {
     pub(crate) policy: Option<Policy>,
     pub(crate) lasts_s: Option<f64>,
     pub(crate) visitors_repeat: Option<bool>,
+    pub(crate) absent_is_query: Option<bool>,
     /// For each node type, the `maxmemory` that its provider allows.
     pub(crate) usable_bytes: Vec<Option<u64>>,
     /// The rate that nodes serve whose type does not say it.
@@ -84,6 +85,7 @@ pub(crate) fn plan_with(
     let usual = fitted.scenario(request.traffic_factor);
     let wished = Scenario {
         visitors_repeat: wishes.visitors_repeat.unwrap_or(false),
+        absent_is_query: wishes.absent_is_query,
         policy: wishes
             .policy
             .clone()
@@ -105,6 +107,8 @@ pub(crate) fn plan_with(
     };
     let today = fitted.forecast(&Scenario {
         policy: unchanged_policy.clone(),
+        reach_database: outcome.scenario().reach_database.clone(),
+        absent_is_query: outcome.scenario().absent_is_query,
         ..fitted.scenario_of_today(1.0)
     });
     let (changes, cheapest_change) = changes(&situation, &outcome, unchanged_policy);
@@ -113,6 +117,7 @@ pub(crate) fn plan_with(
         server_name: Some(fitted.server.name()),
         key_spaces: Vec::new(),
         policy_today: fitted.policy.clone().map(|policy| policy.0),
+        burst_factor: fitted.today.burst,
         sale_lasts_s: outcome.scenario().lasts_s,
         least_cache_bytes: outcome.sale.least_bytes,
         patterns: by_pattern(fitted, &today, &outcome),
@@ -163,7 +168,7 @@ fn answer(
         candidates: orders().cloned().collect(),
         today: super::answer::Curve::default(),
         sale: sale.curve.shown(),
-        if_visitors: visitor_case(outcome, &details.open_questions),
+        if_visitors: visitor_case(&details.open_questions),
         assumptions: assumptions(situation, outcome),
         node_memory: overhead.parts(order.node_bytes, keys),
         node_loss: loss,
@@ -198,10 +203,12 @@ fn offers(request: &PlanRequest, wishes: &Wishes) -> Vec<Offer> {
     offers.collect()
 }
 
-fn visitor_case(outcome: &Outcome, questions: &[OpenQuestion]) -> Option<VisitorCase> {
+fn visitor_case(questions: &[OpenQuestion]) -> Option<VisitorCase> {
     let growth = questions.iter().find(|open| open.option == "--growth")?;
-    let case =
-        &growth.answers[usize::from(outcome.scenario().unknown_growth != KeyGrowth::PerVisitor)];
+    let case = growth
+        .answers
+        .iter()
+        .find(|one| one.options == ALL_PER_VISITOR)?;
     Some(VisitorCase {
         visitor_share: 1.0,
         order: case.order.clone(),

@@ -17,19 +17,19 @@ pub(super) struct Popularity {
     requests: Vec<f64>,
     /// The highest shares that single keys have of the network traffic, in descending order.
     traffic: Vec<f64>,
-    /// Mean size of the requested keys in bytes. A key counts as often as it is requested.
+    /// The mean bytes of a request with its reply.
     bytes_per_request: f64,
     /// Whether the shares were counted in a trace. Otherwise they are assumed.
     is_measured: bool,
 }
 
 impl Popularity {
-    /// The popularity in a trace, from the number of requests for each key and its size in bytes.
-    pub(super) fn from_requests(keys: impl Iterator<Item = (u32, u32)>) -> Self {
+    /// The popularity in a trace, from the number of requests for each key and their bytes on the network.
+    pub(super) fn from_requests(keys: impl Iterator<Item = (u32, u64)>) -> Self {
         let (mut requests, mut traffic) = (Vec::new(), Vec::new());
         for (count, bytes) in keys {
             requests.push(u64::from(count));
-            traffic.push(u64::from(count) * u64::from(bytes));
+            traffic.push(bytes);
         }
         let ((requests, all_requests), (traffic, all_traffic)) =
             (highest_shares(requests), highest_shares(traffic));
@@ -127,7 +127,8 @@ mod tests {
 
     #[test]
     fn a_hot_key_stays_on_one_master() {
-        let popularity = Popularity::from_requests([(10, 900), (80, 100), (10, 300)].into_iter());
+        let popularity =
+            Popularity::from_requests([(10, 9000), (80, 8000), (10, 3000)].into_iter());
         assert_eq!(popularity.hottest(), Some(0.8));
         assert!(popularity.busiest_share(30) >= 0.8);
         // The network traffic is that of the large key, although it is requested rarely.

@@ -1,4 +1,5 @@
-//! What no source shows: each such question gets two answers, and the order is for the worse one.
+//! What no source shows: each such question gets two answers, and the order is for the worse one. If no order is enough for a
+//! guess about the traffic, the order is for the worst answers for which one is.
 
 use super::details::{OpenQuestion, PossibleAnswer};
 use super::fitted::{Fitted, FittedPattern};
@@ -13,6 +14,8 @@ use crate::model::stats::format;
 const HOUR_S: f64 = 3600.0;
 /// Maximum number of patterns that a question names.
 const NAMES_MAX: usize = 4;
+
+pub(super) const ALL_PER_VISITOR: &str = "--growth '*=per_visitor'";
 
 /// A question with two answers. The one that is usually worse comes first.
 struct Question {
@@ -53,6 +56,7 @@ pub(super) fn worst_case(
         policy(fitted).filter(|_| wishes.policy.is_none()),
         repeats(fitted).filter(|_| wishes.visitors_repeat.is_none()),
         database(fitted),
+        absent(fitted).filter(|_| wishes.absent_is_query.is_none()),
         wishes.lasts_s.is_none().then(length),
     ];
     let mut questions: Vec<Question> = questions.into_iter().flatten().collect();
@@ -73,9 +77,26 @@ pub(super) fn worst_case(
             worst = other;
         }
     }
+    if !worst.order.satisfies_goal
+        && let Some(other) = worst_possible(situation, &worst, &questions)
+    {
+        worst = other;
+        for question in &mut questions {
+            if question.option == "--growth" && !worst.scenario().shared.is_empty() {
+                *question = some_shared(fitted, &worst.scenario().shared);
+            }
+            let mut first = worst.scenario().clone();
+            (question.answers[0].apply)(&mut first);
+            if first != *worst.scenario() {
+                question.answers.reverse();
+            }
+        }
+    }
     let open = questions.into_iter().filter_map(|question| {
         let other = with_second(&question, &worst)?;
-        let matters = question.option == "--growth" || worst.is_worse_than(&other);
+        let matters = question.option == "--growth"
+            || worst.is_worse_than(&other)
+            || worst.order.satisfies_goal != other.order.satisfies_goal;
         let [planned, second] = question.answers;
         matters.then(|| OpenQuestion {
             option: question.option,
@@ -85,6 +106,65 @@ pub(super) fn worst_case(
     });
     let open = open.collect();
     Some((worst, open))
+}
+
+/// Returns the largest order among the answers about the traffic for which an order is enough.
+fn worst_possible(
+    situation: &Situation<'_>,
+    worst: &Outcome,
+    questions: &[Question],
+) -> Option<Outcome> {
+    let patterns = situation.fitted.patterns.iter().enumerate();
+    let is_guessed = |one: &FittedPattern| {
+        one.options.growth == KeyGrowth::Unknown
+            && worst.scenario().unknown_growth == KeyGrowth::PerVisitor
+    };
+    let load = |place| {
+        worst
+            .forecast
+            .of_pattern(place, f64::INFINITY, |row| &row.database_per_s)
+            .median()
+    };
+    let mut unknown = Vec::from_iter(patterns.filter(|(_, one)| is_guessed(one)));
+    unknown.sort_by(|(a, _), (b, _)| load(*b).total_cmp(&load(*a)));
+    // The policy and the length of the sale are the user's to decide, and guessing them could lose data.
+    let others = Vec::from_iter(
+        questions
+            .iter()
+            .filter(|one| ["--repeats", "--database", "--absent"].contains(&one.option)),
+    );
+    // Each bit stands for a better answer. The patterns with the least load share the last one.
+    let with = |bits: usize| {
+        let mut scenario = worst.scenario().clone();
+        let is_set = |bit: usize| bits >> bit & 1 == 1;
+        for (_, question) in others.iter().enumerate().filter(|(bit, _)| is_set(*bit)) {
+            (question.answers[1].apply)(&mut scenario);
+        }
+        let shared = unknown
+            .iter()
+            .enumerate()
+            .filter(|(rank, _)| is_set(others.len() + (NAMES_MAX - 1).min(*rank)));
+        scenario.shared = shared.map(|(_, (_, one))| one.name.clone()).collect();
+        if !unknown.is_empty() && scenario.shared.len() == unknown.len() {
+            (scenario.unknown_growth, scenario.shared) = (KeyGrowth::Same, Vec::new());
+        }
+        situation
+            .outcome(&scenario)
+            .filter(|one| one.order.satisfies_goal)
+    };
+    let all = (1 << (others.len() + unknown.len().min(NAMES_MAX))) - 1;
+    let (mut largest, mut enough) = (with(all)?, Vec::new());
+    for bits in 1..all {
+        if enough.iter().all(|fewer| bits & fewer != *fewer)
+            && let Some(outcome) = with(bits)
+        {
+            enough.push(bits);
+            if outcome.needed_bytes >= largest.needed_bytes {
+                largest = outcome;
+            }
+        }
+    }
+    Some(largest)
 }
 
 fn possible(choice: Choice, outcome: &Outcome) -> PossibleAnswer {
@@ -119,27 +199,45 @@ pub(super) fn with_pattern(option: &str, pattern: &FittedPattern, value: &str) -
 
 fn growth(fitted: &Fitted) -> Option<Question> {
     let names = names(fitted, |_, one| one.options.growth == KeyGrowth::Unknown)?;
-    let all = |text: &str, name: &str, growth: KeyGrowth| {
-        choice(text, format!("--growth '*={name}'"), move |scenario| {
-            scenario.unknown_growth = growth
-        })
-    };
-    Some(Question {
+    let shared = choice(
+        "all visitors share them, as a catalogue",
+        "--growth '*=same'",
+        |scenario| scenario.unknown_growth = KeyGrowth::Same,
+    );
+    Some(growth_of(&names, shared))
+}
+
+/// The question about those of the patterns with an unknown growth that the order takes to be `shared`.
+fn some_shared(fitted: &Fitted, shared: &[String]) -> Question {
+    let own = fitted
+        .patterns
+        .iter()
+        .filter(|one| shared.contains(&one.name));
+    let options = Vec::from_iter(own.map(|one| with_pattern("--growth", one, "=same")));
+    let names = names(fitted, |_, one| shared.contains(&one.name)).unwrap_or_default();
+    growth_of(
+        &names,
+        choice(
+            "all visitors share them, as a catalogue",
+            options.join(" "),
+            |_| (),
+        ),
+    )
+}
+
+fn growth_of(names: &str, shared: Choice) -> Question {
+    let own = choice(
+        "all belong to one visitor each",
+        ALL_PER_VISITOR,
+        |scenario| {
+            (scenario.unknown_growth, scenario.shared) = (KeyGrowth::PerVisitor, Vec::new());
+        },
+    );
+    Question {
         option: "--growth",
         text: format!("Do the keys {names} belong to one visitor each, as sessions and carts do?"),
-        answers: [
-            all(
-                "all belong to one visitor each",
-                "per_visitor",
-                KeyGrowth::PerVisitor,
-            ),
-            all(
-                "all visitors share them, as a catalogue",
-                "same",
-                KeyGrowth::Same,
-            ),
-        ],
-    })
+        answers: [own, shared],
+    }
 }
 
 /// Asks for `maxmemory-policy`, unless it is known or the server also evicts keys without a TTL, as `allkeys-*` does.
@@ -185,14 +283,23 @@ fn repeats(fitted: &Fitted) -> Option<Question> {
 /// A missing session is usually created anew instead of being read from a database.
 fn database(fitted: &Fitted) -> Option<Question> {
     let is_doubtful = |one: &FittedPattern| {
-        one.options.growth == KeyGrowth::PerVisitor && one.options.reaches_database.is_none()
+        (one.options.growth == KeyGrowth::PerVisitor || one.lacks_misses)
+            && one.costs.queries > 0.0
+            && one.options.reaches_database.is_none()
     };
     let names = names(fitted, |_, one| is_doubtful(one))?;
     let doubtful: Vec<bool> = fitted.patterns.iter().map(is_doubtful).collect();
-    let others = fitted.patterns.iter().filter(|one| !is_doubtful(one));
-    let others: Vec<String> = others
-        .map(|one| with_pattern("--database", one, ""))
-        .collect();
+    let options = |with_doubtful: bool| {
+        let named = fitted
+            .patterns
+            .iter()
+            .filter(|one| one.costs.queries >= 0.5 && (with_doubtful || !is_doubtful(one)));
+        match Vec::from_iter(named.map(|one| with_pattern("--database", one, ""))) {
+            all if all.len() == fitted.patterns.len() => "--database '*'".to_owned(),
+            some => some.join(" "),
+        }
+    };
+    let others = options(false);
     let with = |text: &str, options: String, reach: bool| {
         let doubtful = doubtful.clone();
         choice(text, options, move |scenario| {
@@ -204,10 +311,30 @@ fn database(fitted: &Fitted) -> Option<Question> {
     };
     (!others.is_empty()).then(|| Question {
         option: "--database",
-        text: format!("Do the misses of {names} reach the database?"),
+        text: format!("Do new and missing keys {names} cost a query?"),
         answers: [
-            with("all misses do", "--database '*'".to_owned(), true),
-            with("these do not", others.join(" "), false),
+            with("they do", options(true), true),
+            with("they do not", others, false),
+        ],
+    })
+}
+
+/// Only the reactions in a log show whether the absence of a key is the answer.
+fn absent(fitted: &Fitted) -> Option<Question> {
+    let per_s = fitted.other_misses.median();
+    (per_s > 0.0).then(|| Question {
+        option: "--absent",
+        text: format!(
+            "After {} misses per second, no key is stored today. Do they cost a query?",
+            format::short(per_s)
+        ),
+        answers: [
+            choice("they do", "--absent query", |scenario| {
+                scenario.absent_is_query = None
+            }),
+            choice("the absence is the answer", "--absent answer", |scenario| {
+                scenario.absent_is_query = Some(false)
+            }),
         ],
     })
 }

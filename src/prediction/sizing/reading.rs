@@ -501,9 +501,7 @@ impl Reader<'_> {
 
     /// The misses per second that the log shows for a pattern.
     pub(super) fn logged_misses(&self, pattern: &Known<'_>) -> Option<f64> {
-        let logged = pattern.logged?;
-        let is_shown = pattern.usage.stores == 1.0 || logged.tallies.answered > 0.0;
-        self.log?.misses_per_s(logged).filter(|_| is_shown)
+        self.log?.misses_per_s(pattern.logged?)
     }
 
     fn lifetimes(&self, pattern: &Known<'_>, reading: Reading) -> Lifetimes {

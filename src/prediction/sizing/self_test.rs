@@ -1,6 +1,7 @@
 //! Tests the method on the user's own trace: predicts today's hit ratios from a random part of today's requests.
 
 use super::answer::SelfTestPoint;
+use super::bursts::Peaks;
 use super::evidence::{Given, PatternOptions, Sources};
 use super::fitted::Fitted;
 use super::footprint_curve::misses_with;
@@ -18,7 +19,9 @@ pub(super) fn self_test(
     traffic_factor: f64,
 ) -> Option<Vec<SelfTestPoint>> {
     let applies = traffic_factor > 1.0 && fitted.only_evicts() && !fitted.reading.uses_sample;
-    let log = sources.log.filter(|log| applies && !log.is_steady)?;
+    let log = sources
+        .log
+        .filter(|log| applies && !log.is_steady && fitted.today.further_misses_per_s == 0.0)?;
     let mut thinned = log.clone();
     let mut numbers = 0..;
     let limit = u64::MAX as f64 / traffic_factor;
@@ -27,12 +30,9 @@ pub(super) fn self_test(
             .next()
             .is_some_and(|number| (scattered(number) as f64) < limit)
     });
-    (thinned.is_of_server, thinned.has_rate, thinned.peak) = (false, true, 1.0);
+    (thinned.is_of_server, thinned.has_rate, thinned.peaks) = (false, true, Peaks::EVEN);
     for pattern in &mut thinned.patterns {
-        pattern.tallies.all.reads /= traffic_factor;
-        pattern.tallies.all.touches /= traffic_factor;
-        pattern.tallies.repeats /= traffic_factor;
-        pattern.tallies.repeats_of_misses /= traffic_factor;
+        pattern.habits.lookups /= traffic_factor;
     }
     // Thinning removes some requests of each visitor, not whole visitors. All keys therefore grow like a catalogue.
     let part = Sources {

@@ -37,21 +37,29 @@ impl Situation<'_> {
     pub(super) fn sale(&self, forecast: &Forecast) -> Sale {
         let (fitted, scenario) = (self.fitted, &forecast.scenario);
         let warming = forecast.warming(fitted);
-        let elsewhere = fitted
+        // An empty cache misses all lookups, but not all of them cost a query.
+        let spared = fitted
             .patterns
             .iter()
-            .zip(&scenario.reach_database)
-            .filter(|(_, reaches)| !**reaches);
-        let elsewhere: f64 = elsewhere.filter_map(|(one, _)| one.reads_per_s).sum();
+            .enumerate()
+            .filter_map(|(place, one)| {
+                let queries = scenario.queries(one, place);
+                Some(
+                    one.reads_per_s?
+                        - queries.others_per_s
+                        - queries.per_refill * one.costs.cached_per_s.or(one.reads_per_s)?,
+                )
+            });
+        let (today, reads_per_s) = (&fitted.today, forecast.reads_per_s * fitted.today.burst);
+        let requests_per_read = today.requests_per_s / today.busier / today.reads_per_s;
         Sale {
             curve: forecast.curve(fitted),
             warming,
             least_bytes: forecast.least_bytes,
-            reads_per_s: forecast.reads_per_s,
-            database_reads_per_s: forecast.reads_per_s
-                * (1.0 - elsewhere / fitted.today.reads_per_s).max(0.0),
-            writes_per_s: (fitted.today.requests_per_s * scenario.factor - forecast.reads_per_s)
-                .max(0.0),
+            reads_per_s,
+            database_reads_per_s: reads_per_s
+                * (1.0 - spared.sum::<f64>() / today.reads_per_s).max(0.0),
+            writes_per_s: reads_per_s * (requests_per_read - 1.0).max(0.0),
             loads: Rc::clone(&self.loads),
             hottest: fitted.popularity.hottest(),
             mean_key_bytes: fitted.basis.mean_key_bytes,

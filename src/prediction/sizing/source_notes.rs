@@ -11,8 +11,6 @@ use crate::model::stats::format;
 
 /// A note says so if a larger share of the misses belongs to no pattern.
 const UNEXPLAINED_MAX: f64 = 0.1;
-/// A note says so if a larger share of the reads repeats a miss.
-const REPEATED_MAX: f64 = 0.01;
 /// A note says so if the model's hit ratio for today differs more from that of the server.
 const HIT_RATIO_DIFFERENCE: f64 = 0.03;
 
@@ -28,6 +26,8 @@ pub(super) fn source_notes(reader: &Reader<'_>, attempt: &Attempt, fitted: &Fitt
         written(reader, fitted),
         unexplained(fitted),
         repeated_misses(fitted),
+        stale_hits(fitted),
+        bursts(fitted),
         unsampled(fitted),
         missing_fields(fitted),
         misfit(reader, attempt),
@@ -92,14 +92,34 @@ fn unexplained(fitted: &Fitted) -> Option<String> {
 }
 
 fn repeated_misses(fitted: &Fitted) -> Option<String> {
-    let per_s = fitted.today.repeated_misses_per_s;
-    (per_s > REPEATED_MAX * fitted.today.reads_per_s).then(|| {
+    let names = names(fitted, |_, one| one.costs.misses.round() > 1.0)?;
+    Some(format!(
+        "The reads of {names} look for a missing key a second time before it is stored. The hit ratio counts that miss, as INFO \
+         does, but the database gets no further request."
+    ))
+}
+
+fn stale_hits(fitted: &Fitted) -> Option<String> {
+    let stale = fitted
+        .patterns
+        .iter()
+        .map(|one| (&one.name, one.population.grid.usage.stale_s));
+    let stale = stale
+        .filter(|(_, stale_s)| stale_s.is_finite())
+        .map(|(name, stale_s)| format!("`{name}` after {}", format::seconds(stale_s)));
+    let stale = Vec::from_iter(stale);
+    (!stale.is_empty()).then(|| {
         format!(
-            "{} reads per second look for a missing key a second time before it is stored. The plan leaves them out, because the \
-             database gets no further request, so its hit ratios are higher than those of INFO.",
-            format::estimated_count(per_s)
+            "Hits cost queries too, because the application refills old values: {}.",
+            stale.join(", ")
         )
     })
+}
+
+fn bursts(fitted: &Fitted) -> Option<String> {
+    let burst = fitted.today.burst;
+    (burst > 1.0).then(|| format!("The traffic has bursts with {burst:.2} times its usual rate. The limit must hold in them, so the loads of the database \
+             and of the nodes are those of a burst."))
 }
 
 fn unsampled(fitted: &Fitted) -> Option<String> {
@@ -112,12 +132,13 @@ fn unsampled(fitted: &Fitted) -> Option<String> {
     })
 }
 
-/// No source shows whether a read of a hash has found its field.
+/// Only the refills in a log show whether a read of a hash has found its field.
 fn missing_fields(fitted: &Fitted) -> Option<String> {
     let names = names(fitted, |_, one| {
         one.shape.value_type == "hash"
             && one.options.growth != KeyGrowth::PerVisitor
             && one.fixed.is_none()
+            && one.costs.missing_per_s == 0.0
     })?;
     Some(format!(
         "Like INFO, the plan counts a read of the hashes {names} as a hit if only its field is missing. If their fields are cached \

@@ -2,6 +2,7 @@
 
 use thiserror::Error;
 
+use super::bursts::Peaks;
 use super::capture::Activity;
 use super::error::SizingError;
 use super::evidence::{Known, Sources};
@@ -108,14 +109,16 @@ fn next_step(has_both: bool) -> &'static str {
 /// Today's traffic.
 #[derive(Debug, Clone)]
 pub(super) struct Today {
-    /// Reads per second while the sources were recorded, without the repeated misses.
+    /// Reads per second while the sources were recorded.
     pub(super) reads_per_s: f64,
-    /// See [`Log::repeated_misses`].
-    pub(super) repeated_misses_per_s: f64,
+    /// The misses that the server counts beyond those of the model, as far as a log shows them.
+    pub(super) further_misses_per_s: f64,
     /// The requests at the busiest time, and how many times as many these are as during the recording.
     pub(super) requests_per_s: f64,
     pub(super) busier: f64,
-    /// The hit ratio that the server has counted or the user has given, without the repeated misses.
+    /// How many times those requests come in bursts.
+    pub(super) burst: f64,
+    /// The hit ratio that the server has counted or the user has given.
     pub(super) hit_ratio: Option<f64>,
     /// The time over which it was measured.
     pub(super) seconds: f64,
@@ -133,45 +136,52 @@ impl Today {
         let counted_ratio = sample.and_then(|sample| sample.hit_ratio).filter(is_ratio);
         let counted = counted_reads(sources).filter(is_rate);
         let is_counted = counted_ratio.is_some() && sources.given.hit_ratio.is_none();
-        let (reads_per_s, recorded, peak) = match log {
+        let activity = sources.capture.and_then(|one| one.activity.as_ref());
+        let (reads_per_s, recorded, peaks) = match log {
             Some(log) if log.has_rate || given.is_some() => (
                 log.per_s(log.reads()),
                 log.per_s(log.requests as f64),
-                log.peak,
+                if log.has_times {
+                    log.peaks
+                } else {
+                    Peaks {
+                        burst: 1.0,
+                        ..log.peaks
+                    }
+                },
             ),
             Some(_) => return Err(SizingError::NoRate),
             None => {
                 let reads = counted.filter(|_| is_counted).or(given).or(counted);
                 let reads = reads.ok_or(SizingError::NoRate)?;
-                (reads, reads, 1.0)
+                (
+                    reads,
+                    reads,
+                    activity.map_or(Peaks::EVEN, |one| Peaks::of(&one.reads_by_second)),
+                )
             }
         };
         if let (None, Some(capture)) = (log, sources.capture) {
             let lowest = given.unwrap_or(reads_per_s).min(reads_per_s);
             check_rate(&capture.sample, sources.sampled_share(), lowest)?;
         }
-        let activity = sources.capture.and_then(|one| one.activity.as_ref());
         let removed = |activity: &Activity| activity.evicted_per_s + activity.expired_per_s;
-        let repeated = |log: &Log| {
-            log.per_s(
-                log.patterns
-                    .iter()
-                    .map(|one| log.repeated_misses(one))
-                    .sum(),
-            )
+        let further = |log: &Log| {
+            log.patterns
+                .iter()
+                .map(|one| log.costs(one).further_misses_per_s())
+                .sum()
         };
-        let repeated_misses_per_s = log.map_or(0.0, repeated);
-        let all_reads = reads_per_s + repeated_misses_per_s;
         // MONITOR slows a server down, and all its rates with it.
-        let slower = counted.map(|counted| all_reads / counted / sources.coverage());
-        let requests_per_s = given.unwrap_or(recorded * peak);
+        let slower = counted.map(|counted| reads_per_s / counted / sources.coverage());
+        let requests_per_s = given.unwrap_or(recorded * peaks.minute);
         Ok(Self {
             reads_per_s,
-            repeated_misses_per_s,
+            further_misses_per_s: log.map_or(0.0, further),
+            burst: peaks.burst,
             requests_per_s,
             busier: requests_per_s / recorded,
-            hit_ratio: (sources.given.hit_ratio.or(counted_ratio))
-                .map(|ratio| (ratio * (all_reads / reads_per_s)).min(1.0)),
+            hit_ratio: sources.given.hit_ratio.or(counted_ratio),
             seconds: activity
                 .map(|one| one.seconds)
                 .filter(is_rate)
@@ -184,16 +194,17 @@ impl Today {
         })
     }
 
+    /// The misses that the model has to explain.
     pub(super) fn misses_per_s(&self) -> Option<f64> {
-        Some((1.0 - self.hit_ratio?) * self.reads_per_s)
+        Some(((1.0 - self.hit_ratio?) * self.reads_per_s - self.further_misses_per_s).max(0.0))
     }
 
     /// Returns the reads per second during the sample, if they differ so much from those of the log that the two show different
     /// traffic.
     pub(super) fn other_traffic(&self, sources: &Sources<'_>) -> Option<f64> {
         let counted = counted_reads(sources).filter(|_| sources.log.is_some())?;
-        let logged = self.reads_per_s + self.repeated_misses_per_s;
-        let is_same = (1.0 / SAME_TRAFFIC..SAME_TRAFFIC).contains(&(counted / logged));
+
+        let is_same = (1.0 / SAME_TRAFFIC..SAME_TRAFFIC).contains(&(counted / self.reads_per_s));
         (!is_same).then_some(counted)
     }
 

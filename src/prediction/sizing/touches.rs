@@ -1,24 +1,13 @@
-//! Joins the commands of a log into *touches*: a read with the writes that belong to it, or a write alone.
+//! Collects the *touches* of a log: a read with the writes that belong to it, or a write alone.
 //!
 //! The write after a miss depends on the size of today's cache. Joined with its read, it leaves traffic that is the same for any
 //! cache.
 
+use super::habits::Habits;
 use super::log::{Log, Touch};
 use super::popularity::scattered;
+use crate::model::reactions::{self, Found};
 
-/// A write belongs to a read of its key that was at most this long ago and has no write yet.
-const REFILL_MS: u64 = 1000;
-/// A slow database delays the write after a miss. In the log of a server, a write counts as that refill if it follows the read within
-/// half of the key's idle time, and within this limit. An unrelated write to a rarely used key is unlikely so soon.
-const SLOW_REFILL_MS: u64 = 5000;
-/// On a server, a read repeats one that was at most this long ago, as GET does after EXISTS or after taking a lock. The key must have
-/// been idle for so many times as long before, so that another visitor rarely reads it by chance.
-const REPEAT_MS: u64 = 100;
-const IDLE_PER_REPEAT: u64 = 50;
-/// A write belongs to another write of its key that was at most this long ago, as EXPIRE does to HSET.
-const BATCH_MS: u64 = 25;
-/// A key that was written at most this long ago is taken to be still stored.
-const SURELY_STORED_MS: u64 = 2000;
 /// Of a log with more touches, only those of a random part of the keys are kept.
 const TOUCHES_MAX: usize = 1 << 21;
 /// That part has at least this number of keys. If it would have fewer, the end of the log is left out instead.
@@ -29,10 +18,7 @@ const AGES_MAX: usize = 1000;
 /// What a command does with a key.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Action {
-    /// Only a trace with replies says whether the read has missed.
-    Read {
-        missed: Option<bool>,
-    },
+    Read,
     Write,
     /// Writes the key only if it is missing.
     Add,
@@ -57,6 +43,22 @@ pub(crate) struct KeyUse {
     pub(crate) ttl_s: Option<f64>,
     /// Memory of the key with its value, without the hash tables; 0 if unknown.
     pub(crate) bytes: u32,
+    /// Absent for a source without commands.
+    pub(crate) context: Option<Context>,
+}
+
+/// What the reactions in a log of commands show about the use of a key.
+#[derive(Debug, Clone, Copy, Default)]
+pub(crate) struct Context {
+    /// The touch that it begins.
+    pub(crate) touch: Option<reactions::Touch>,
+    /// For a deletion, whether the key has to be refilled afterwards.
+    pub(crate) invalidates: bool,
+    /// The pattern of another key on whose lookup it depends.
+    pub(crate) cause: Option<u8>,
+    /// Its part of the command and of the reply, and whether that also has a value whose size the log does not show.
+    pub(crate) network_bytes: u32,
+    pub(crate) returns_value: bool,
 }
 
 impl KeyUse {
@@ -69,153 +71,45 @@ impl KeyUse {
     }
 }
 
-/// What one touch does, and what is known about its key before it.
-#[derive(Debug, Clone, Copy, Default)]
-pub(super) struct TouchKind {
-    pub(super) reads: bool,
-    pub(super) writes: bool,
-    /// Whether it writes the value even if the key is there.
-    updates: bool,
-    sets_ttl: bool,
-    missed: Option<bool>,
-    /// The reads after its first one, and its writes of the value.
-    repeats: u8,
-    value_writes: u8,
-    /// For how many milliseconds the key was idle before, at most as many as matter. A key that the log has not shown yet is
-    /// taken to be rare.
-    idle_ms: u16,
-    is_first: bool,
-    follows_pause: bool,
-    was_just_written: bool,
-    /// Whether the log shows a write of the key whose TTL has not ended.
-    was_written: bool,
-}
-
-impl TouchKind {
-    /// Whether a read or a write belongs to this touch if it comes `pause_ms` after its last command.
-    fn is_joined(self, by_read: bool, pause_ms: u64, is_of_server: bool) -> bool {
-        let idle_ms = if is_of_server {
-            u64::from(self.idle_ms)
-        } else {
-            0
-        };
-        match (self.writes || self.sets_ttl, by_read) {
-            (true, true) => false,
-            (true, false) => pause_ms <= BATCH_MS,
-            (false, true) => pause_ms < (idle_ms / IDLE_PER_REPEAT).min(REPEAT_MS),
-            (false, false) => pause_ms <= (idle_ms / 2).clamp(REFILL_MS, SLOW_REFILL_MS),
-        }
-    }
-}
-
-/// How many of some touches do what.
-#[derive(Debug, Clone, Copy, Default)]
-pub(super) struct Tally {
-    pub(super) touches: f64,
-    pub(super) reads: f64,
-    pub(super) writes: f64,
-    pub(super) updates: f64,
-    pub(super) sets_ttl: f64,
-    pub(super) reads_and_writes: f64,
-}
-
-impl Tally {
-    /// The touches that write without reading first.
-    pub(super) fn writes_alone(self) -> f64 {
-        self.writes - self.reads_and_writes
-    }
-
-    pub(super) fn count(&mut self, touch: TouchKind) {
-        self.touches += 1.0;
-        self.reads += f64::from(touch.reads);
-        self.writes += f64::from(touch.writes);
-        self.updates += f64::from(touch.updates);
-        self.sets_ttl += f64::from(touch.sets_ttl);
-        self.reads_and_writes += f64::from(touch.reads && touch.writes);
-    }
-}
-
-/// The touches of a pattern, by what is known about their keys.
-#[derive(Debug, Clone, Default)]
-pub(super) struct Tallies {
-    pub(super) all: Tally,
-    /// Touches of keys that the log has shown before, and those of them that come after a pause.
-    pub(super) later: Tally,
-    pub(super) after_pause: Tally,
-    pub(super) just_written: Tally,
-    pub(super) written: Tally,
-    /// Reads that repeat the read of their touch, and those of them after a miss that no write of their own follows.
-    pub(super) repeats: f64,
-    pub(super) repeats_of_misses: f64,
-    /// Reads with a recorded reply, and those of them that have missed.
-    pub(super) answered: f64,
-    pub(super) missed: Tally,
-    pub(super) deletes: f64,
-    /// The deletions of keys that were just written, as locks are.
-    pub(super) releases: f64,
-    /// For some uses with [`Action::Removal`], the seconds since the key was stored.
-    pub(super) removal_ages: Vec<f64>,
-}
-
-impl Tallies {
-    fn count(&mut self, touch: TouchKind) {
-        self.answered += f64::from(touch.missed.is_some());
-        self.repeats += f64::from(touch.repeats);
-        if touch.missed.unwrap_or(touch.writes) {
-            let with_own_write = touch.value_writes.saturating_sub(1);
-            self.repeats_of_misses += f64::from(touch.repeats.saturating_sub(with_own_write));
-        }
-        for (tally, counts) in [
-            (&mut self.all, true),
-            (&mut self.later, !touch.is_first),
-            (&mut self.after_pause, touch.follows_pause),
-            (&mut self.just_written, touch.was_just_written),
-            (&mut self.written, touch.was_written),
-            (&mut self.missed, touch.missed == Some(true)),
-        ] {
-            if counts {
-                tally.count(touch);
-            }
-        }
-    }
-}
-
 /// What is remembered of a key.
 #[derive(Debug, Clone, Copy, Default)]
 pub(crate) struct Key {
     pub(super) pattern: u8,
     pub(super) requests: u32,
+    pub(super) touches: u32,
+    /// Its traffic on the network: a number of bytes, and so many times its value.
+    pub(super) network_bytes: u64,
+    pub(super) values_moved: u32,
     pub(crate) bytes: u32,
     /// The last TTL that the key has got; 0 if the log shows none.
     pub(super) ttl_s: f32,
     pub(super) first_ms: u64,
-    pub(super) first: TouchKind,
+    pub(super) first: reactions::Touch,
     /// The last touch, which further writes may still join.
-    open: Option<TouchKind>,
+    open: Option<reactions::Touch>,
     last_ms: u64,
-    /// When the key was last written, or first read after it was removed. Only valid with `is_written` or `is_stored`.
+    /// When the key was last written, or first read after it was removed. Only valid with `is_stored`.
     written_ms: u64,
-    is_written: bool,
+    pub(super) is_written: bool,
     is_stored: bool,
 }
 
-/// Collects the uses of keys in a log, in the order of time. Takes about 64 bytes for each key.
+/// Collects the uses of keys in a log, in the order of time. Takes about 96 bytes for each key.
 #[derive(Debug, Clone, Default)]
 pub(crate) struct TouchCollector {
     /// See [`Log::is_of_server`].
     pub(super) is_of_server: bool,
     pub(crate) keys: Vec<Key>,
-    pub(super) patterns: Vec<Tallies>,
+    pub(super) patterns: Vec<Habits>,
     /// The touches of the keys for which [`Self::is_sampled`] is true, with times in milliseconds.
     pub(super) touches: Vec<Touch>,
     /// How often the share of sampled keys was halved.
-    halvings: u32,
+    pub(super) halvings: u32,
     pub(super) requests: u64,
     first_ms: Option<u64>,
     pub(super) last_ms: u64,
-    /// The current minute with its requests, and the most requests of any minute.
-    minute: (u64, u64),
-    pub(super) busiest_minute: u64,
+    /// The touches that read in each second.
+    pub(super) reads_by_second: Vec<u32>,
 }
 
 impl TouchCollector {
@@ -239,24 +133,28 @@ impl TouchCollector {
         }
         if usize::from(key.pattern) >= self.patterns.len() {
             self.patterns
-                .resize(usize::from(key.pattern) + 1, Tallies::default());
+                .resize(usize::from(key.pattern) + 1, Habits::default());
         }
-        let tallies = &mut self.patterns[usize::from(key.pattern)];
+        let habits = &mut self.patterns[usize::from(key.pattern)];
         if matches!(one.action, Action::Delete | Action::Removal) {
-            return key.remove(one.action, at_ms, tallies);
+            if one.context.is_none_or(|context| context.invalidates) {
+                key.remove(one.action, at_ms, habits);
+            }
+            return;
         }
-        if key.accept(one, at_ms, self.is_of_server, tallies) {
+        let is_read = one.action == Action::Read;
+        if key.accept(one, at_ms, habits) {
             self.keep(Touch {
                 at: at_ms as f64,
                 key: one.key,
-                is_read: matches!(one.action, Action::Read { .. }),
+                is_read,
             });
+            let second = (at_ms / 1000) as usize;
+            if is_read && second < TOUCHES_MAX {
+                self.reads_by_second.resize(second + 1, 0);
+                self.reads_by_second[second] += 1;
+            }
         }
-        if at_ms / 60_000 != self.minute.0 {
-            self.minute = (at_ms / 60_000, 0);
-        }
-        self.minute.1 += 1;
-        self.busiest_minute = self.busiest_minute.max(self.minute.1);
         self.requests += 1;
         self.last_ms = at_ms;
     }
@@ -264,9 +162,9 @@ impl TouchCollector {
     /// Notes that a key is gone, at the time of the last request.
     pub(crate) fn remove(&mut self, key: u32) {
         if let Some(key) = self.keys.get_mut(key as usize).filter(|key| key.is_stored)
-            && let Some(tallies) = self.patterns.get_mut(usize::from(key.pattern))
+            && let Some(habits) = self.patterns.get_mut(usize::from(key.pattern))
         {
-            key.remove(Action::Removal, self.last_ms, tallies);
+            key.remove(Action::Removal, self.last_ms, habits);
         }
     }
 
@@ -294,92 +192,109 @@ impl TouchCollector {
     /// Ends the log. `names` are those of the patterns.
     pub(crate) fn finish(mut self, names: &[String]) -> Log {
         for key in &mut self.keys {
-            if let Some(tallies) = self.patterns.get_mut(usize::from(key.pattern)) {
-                key.close(tallies);
+            if let Some(habits) = self.patterns.get_mut(usize::from(key.pattern)) {
+                key.close(habits);
             }
         }
         Log::new(self, names)
     }
 }
 
-fn is_sampled(key: u32, halvings: u32) -> bool {
+pub(super) fn is_sampled(key: u32, halvings: u32) -> bool {
     scattered(u64::from(key)).leading_zeros() >= halvings
 }
 
 impl Key {
-    fn close(&mut self, tallies: &mut Tallies) {
+    fn close(&mut self, habits: &mut Habits) {
         if let Some(touch) = self.open.take() {
-            tallies.count(touch);
-            if touch.is_first {
+            habits.count(touch, self.touches == 1);
+            if self.touches == 1 {
                 self.first = touch;
             }
         }
     }
 
-    fn remove(&mut self, action: Action, at_ms: u64, tallies: &mut Tallies) {
-        self.close(tallies);
-        tallies.deletes += 1.0;
-        tallies.releases += f64::from(self.is_written && at_ms - self.written_ms <= REFILL_MS);
-        if action == Action::Removal && tallies.removal_ages.len() < AGES_MAX {
-            tallies
+    fn remove(&mut self, action: Action, at_ms: u64, habits: &mut Habits) {
+        self.close(habits);
+        habits.deletes += 1.0;
+        if action == Action::Removal && habits.removal_ages.len() < AGES_MAX {
+            habits
                 .removal_ages
                 .push((at_ms - self.written_ms) as f64 / 1000.0);
         }
-        (self.is_written, self.is_stored) = (false, false);
+        self.is_stored = false;
     }
 
-    /// Returns whether the use begins a new touch.
-    fn accept(
-        &mut self,
-        one: KeyUse,
-        at_ms: u64,
-        is_of_server: bool,
-        tallies: &mut Tallies,
-    ) -> bool {
-        let (reads, missed) = match one.action {
-            Action::Read { missed } => (true, missed),
-            _ => (false, None),
-        };
-        let pause_ms = at_ms - self.last_ms;
-        let joined = self
-            .open
-            .filter(|open| open.is_joined(reads, pause_ms, is_of_server));
-        let mut touch = joined.unwrap_or_else(|| {
-            self.close(tallies);
-            let since_ms = at_ms - self.written_ms;
-            let lasts = self.ttl_s == 0.0 || (since_ms as f32) < self.ttl_s * 1000.0;
-            TouchKind {
-                reads,
-                missed,
-                idle_ms: (u16::try_from(pause_ms).ok())
-                    .filter(|_| self.requests > 0)
-                    .unwrap_or(u16::MAX),
-                is_first: self.requests == 0,
-                follows_pause: self.requests == 0 || pause_ms > REFILL_MS,
-                was_just_written: self.is_written && lasts && since_ms < SURELY_STORED_MS,
-                was_written: self.is_written && lasts,
-                ..TouchKind::default()
-            }
-        });
-        let writes = matches!(one.action, Action::Write | Action::Add);
-        touch.repeats = touch
-            .repeats
-            .saturating_add(u8::from(reads && joined.is_some()));
-        touch.value_writes = touch.value_writes.saturating_add(u8::from(writes));
-        touch.writes |= writes;
-        touch.updates |= one.action == Action::Write;
-        let sets_ttl = one.ttl_s.is_some_and(f64::is_finite);
-        touch.sets_ttl |= sets_ttl && matches!(one.action, Action::Write | Action::Expire);
-        if writes || one.action == Action::Expire || !self.is_stored {
+    /// Returns whether the use begins a touch of a key that a cache can have.
+    fn accept(&mut self, one: KeyUse, at_ms: u64, habits: &mut Habits) -> bool {
+        self.is_stored &=
+            self.ttl_s == 0.0 || ((at_ms - self.written_ms) as f32) < self.ttl_s * 1000.0;
+        let (reads, context) = (
+            one.action == Action::Read,
+            one.context.unwrap_or_else(|| self.plain(one, at_ms)),
+        );
+        habits.lookups += f64::from(reads);
+        if !reads || !self.is_stored {
             self.written_ms = at_ms;
         }
+        (self.is_stored, self.last_ms) = (true, at_ms);
         self.is_written |= !reads;
-        self.is_stored = true;
-        self.open = Some(touch);
         self.ttl_s = one.ttl_s.map_or(self.ttl_s, |ttl_s| ttl_s as f32);
         self.bytes = if one.bytes > 0 { one.bytes } else { self.bytes };
         self.requests = self.requests.saturating_add(1);
-        self.last_ms = at_ms;
-        joined.is_none()
+        self.network_bytes += u64::from(context.network_bytes);
+        self.values_moved = self
+            .values_moved
+            .saturating_add(context.returns_value.into());
+        let Some(touch) = context.touch else {
+            return false;
+        };
+        if touch.found == Found::Absent {
+            habits.count(touch, false);
+            return false;
+        }
+        if let Some(cause) = context.cause {
+            *habits.causes.entry(cause).or_default() += 1.0;
+        }
+        self.close(habits);
+        (self.open, self.touches) = (Some(touch), self.touches.saturating_add(1));
+        true
+    }
+
+    /// A source without commands shows no reactions. Each of its misses is refilled from the database, and a write answers a read
+    /// in the same second, which is all that the clocks of some traces tell.
+    fn plain(&mut self, one: KeyUse, at_ms: u64) -> Context {
+        let reads = one.action == Action::Read;
+        let misses = reads && !self.is_stored;
+        let mut touch = Some(reactions::Touch {
+            found: match (reads, misses) {
+                (false, _) => Found::Unread,
+                (true, false) => Found::Fresh,
+                (true, true) => Found::Missing,
+            },
+            is_shown: false,
+            lookups: reads.into(),
+            misses: misses.into(),
+            stores: misses || matches!(one.action, Action::Write | Action::Add),
+            updates: one.action == Action::Write,
+            sets_ttl: matches!(one.action, Action::Write | Action::Expire)
+                && one.ttl_s.is_some_and(f64::is_finite),
+            is_query: misses,
+        });
+        if let Some(open) = &mut self.open
+            && !reads
+            && (at_ms == self.last_ms
+                || open.lookups > 0 && !open.updates && at_ms / 1000 == self.last_ms / 1000)
+            && let Some(write) = touch.take()
+        {
+            open.stores |= write.stores;
+            open.updates |= write.updates;
+            open.sets_ttl |= write.sets_ttl;
+        }
+        Context {
+            touch,
+            returns_value: one.action != Action::Expire,
+            ..Context::default()
+        }
     }
 }

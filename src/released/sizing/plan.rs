@@ -53,7 +53,7 @@ pub fn plan(source: &Source, request: &PlanRequest) -> Result<Answer, SizingErro
         .notes
         .extend(details.open_questions.iter().map(|open| {
             format!(
-                "{} The order is for the worse answer: {}.",
+                "{} The order is for this answer: {}.",
                 open.question, open.answers[0].answer
             )
         }));

@@ -17,7 +17,7 @@ pub(super) fn growth(pattern: &str) -> Option<KeyGrowth> {
     KeyGrowth::ALL.get(place).copied()
 }
 
-/// What the requests of a trace say about the memory that they need. Takes about 64 bytes for each key, and at most 32 MB besides.
+/// What the requests of a trace say about the memory that they need. Takes about 96 bytes for each key, and at most 32 MB besides.
 #[derive(Debug, Clone)]
 pub struct UsageProfile {
     traffic_factor: f64,
@@ -58,10 +58,11 @@ impl UsageProfile {
             key: access.key,
             pattern: access.growth as u8,
             action: match access.is_read {
-                true => Action::Read { missed: None },
+                true => Action::Read,
                 false => Action::Write,
             },
             ttl_s: None,
+            context: None,
             bytes: sizes.into_iter().find(|bytes| *bytes > 0).unwrap_or(0),
         });
     }

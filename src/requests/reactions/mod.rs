@@ -8,6 +8,7 @@
 //! 3. [`states`] finds what each lookup has found, also without replies.
 //! 4. [`table`] counts the reactions in each state, and chooses one for a state that was not recorded.
 //! 5. [`Script`] turns the log into commands with conditions, and the [`Outcomes`] of each cache decide which of them it gets.
+//! 6. For a plan, [`touches`] divides the log into the traffic that is the same for any cache, and what follows from it.
 
 mod choice;
 mod forms;
@@ -20,10 +21,12 @@ mod shares;
 mod states;
 mod summary;
 mod table;
+mod touches;
 mod uses;
 
 pub(crate) use outcomes::{Cue, Look, Outcomes, Verdict};
 pub(crate) use script::Script;
+pub(crate) use touches::{Role, Touches};
 
 use super::trace::Trace;
 use states::Inferred;

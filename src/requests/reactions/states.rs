@@ -64,6 +64,7 @@ pub(super) fn infer(log: &mut Log) -> Inferred {
         let tells = |refills: Share| {
             refills.some >= ENOUGH || log.kind(place).value_type() == Some(KeyType::String)
         };
+        let mut is_assumed = false;
         let is_hit = match one.replied {
             Some(is_hit) => is_hit,
             None if one.is_sure_miss() => false,
@@ -79,6 +80,7 @@ pub(super) fn infer(log: &mut Log) -> Inferred {
                 !began_empty && !is_excess(own.first)
             }
             None => {
+                is_assumed = true;
                 let value_type = log.kind(place).value_type().filter(|_| !one.is_in_script);
                 // An empty collection is no key, so its absence is an ordinary answer.
                 let is_value =
@@ -91,6 +93,7 @@ pub(super) fn infer(log: &mut Log) -> Inferred {
                 is_hit
             }
         };
+        log[place].is_assumed = is_assumed;
         log[place].state = match (is_hit, is_stale) {
             (false, _) => State::Missing,
             (true, false) => State::Fresh,

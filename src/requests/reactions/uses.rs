@@ -1,6 +1,6 @@
 //! Reads a log into a list of the uses of its keys. A server without a limit executes it, to tell which keys can exist at each use.
 
-use std::collections::HashMap;
+use std::collections::{HashMap, HashSet};
 use std::iter::successors;
 use std::ops::{Index, IndexMut, Range};
 
@@ -12,7 +12,7 @@ use crate::model::command_table::{Command, Flag, KeyType};
 use crate::model::plan::Effect;
 use crate::requests::key_pattern::of_traces::KeyNames;
 use crate::requests::numbered_keys::Keys;
-use crate::requests::trace::replayed::{Commands, Replayed, number};
+use crate::requests::trace::replayed::{Commands, Replayed, number, recorded_ttl_ms};
 use crate::requests::trace::{Outcome, Trace};
 
 /// Learning takes about 100 bytes for each use, and ends at this number of uses, or at so many bytes of different commands.
@@ -76,6 +76,9 @@ pub(super) struct Use {
     /// Whether the log has written or deleted the key before, so that it does not matter what the server had at first.
     pub(super) is_known: bool,
     pub(super) is_in_script: bool,
+    pub(super) sets_ttl: bool,
+    /// Whether the log shows nothing about what the lookup has found.
+    pub(super) is_assumed: bool,
     /// Whether the refill for an earlier lookup is under way.
     pub(super) overlaps: bool,
     pub(super) state: State,
@@ -152,6 +155,7 @@ impl Log {
             names: KeyNames::default(),
             keys: Vec::new(),
             connections: HashMap::new(),
+            samplers: HashSet::new(),
             flushed: Vec::new(),
         };
         let mut commands = Commands::default();
@@ -307,17 +311,31 @@ struct Reader {
     keys: Vec<(bool, u32)>,
     /// The last use of each connection.
     connections: HashMap<u64, u32>,
+    /// The connections that sample keys, as `cachebench capture` does.
+    samplers: HashSet<u64>,
     /// The databases that the log has emptied; none stands for all.
     flushed: Vec<Option<u32>>,
 }
 
 impl Reader {
+    fn is_sampling(&mut self, one: &Replayed<'_>) -> bool {
+        let connection = one.exchange.connection;
+        match one.command.name.split('|').next() {
+            Some("randomkey" | "object") => {
+                self.samplers.insert(connection);
+                true
+            }
+            Some("memory" | "pttl" | "type") => self.samplers.contains(&connection),
+            _ => false,
+        }
+    }
+
     fn add(&mut self, one: &Replayed<'_>) {
         self.log.commands += 1;
         self.server.advance_to(one.at_ns / 1_000_000);
         let (command, first) = (one.command, self.log.uses.len());
         let writes = command.has(Flag::Write);
-        let Some(executable) = Executable::of(one.words) else {
+        let Some(executable) = Executable::of(one.words).filter(|_| !self.is_sampling(one)) else {
             return;
         };
         let lookup = one
@@ -437,6 +455,7 @@ impl Reader {
             is_stored,
             is_known: *is_known,
             is_in_script: one.exchange.is_in_script,
+            sets_ttl: recorded_ttl_ms(one.words).is_some(),
             ..Use::default()
         };
         log.uses.push(added);

@@ -26,7 +26,7 @@ fn with_orders<T>(
     table
         .column("order", |row| match of(row).0 {
             order if order.satisfies_goal => Cell::from(either(words::order(order), layout(order))),
-            _ => Cell::from("none is enough"),
+            order => Cell::from(format!("at best {}", layout(order))),
         })
         .column(Column::figures("keys need").if_room(), |row| {
             Cell::or_missing(of(row).1.map(format::redis_memory))
@@ -69,7 +69,7 @@ pub(super) fn questions(answer: &Answer, details: &Details) -> Section {
         });
         section = section.with(prose(&open.question)).with(table);
     }
-    section.caption("No source shows this. The order is for the first answer to each question, which is the worse one.")
+    section.caption("No source shows this. The order is for the first answer to each question, which is the worse one among those for which an order is enough.")
 }
 
 /// `more` is a further row: its name, and the figures of the server and of the model.
@@ -163,6 +163,22 @@ pub(super) fn patterns(details: &Details) -> Section {
         "Lost keys are evicted although they are used again before their TTL ends. For a page that is one more miss; for a session or \
          a cart it is a visitor who has to start again.{without_log}"
     ))
+}
+
+/// Says how each pattern grows and why, unless the user has said it for all.
+pub(super) fn growth(details: &Details) -> Section {
+    if details
+        .patterns
+        .iter()
+        .all(|one| one.growth_reason == PatternResult::GIVEN)
+    {
+        return Section::default();
+    }
+    let table = TableOf::new(&details.patterns)
+        .column(Column::words("pattern"), |one| literal(&one.pattern))
+        .column(Column::words("growth"), |one| one.growth.name())
+        .column(Column::words("why"), |one| one.growth_reason);
+    Section::new("How the keys grow").with(table).caption("With `same`, more visitors use the same keys more often. With `per_visitor`, the keys multiply with the traffic. Correct a row with --growth.")
 }
 
 /// Names the cheapest change that satisfies the goal, with what else it does, if that is cheaper than no change.

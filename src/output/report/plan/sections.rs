@@ -15,8 +15,8 @@ use crate::prediction::sizing::answer::{
 };
 use crate::prediction::sizing::details::Details;
 
-const CAPTION: &str = "The hit ratio is the share of reads that find their key in the cache. All other reads reach the \
-    database, unless --database names only some keys. An interval such as 91.2 to 94.4 contains the true value nine times in ten. 1 GB is 1024³ bytes.";
+const CAPTION: &str = "The hit ratio is the share of reads that find their key in the cache. The database gets a query for each \
+    refill. An interval such as 91.2 to 94.4 contains the true value nine times in ten. 1 GB is 1024³ bytes.";
 
 pub(crate) fn describe(answer: &Answer, details: &Details, plots: &[Plot]) -> Document {
     let factor = words::traffic_factor(answer.question.traffic_factor);
@@ -42,6 +42,7 @@ pub(crate) fn describe(answer: &Answer, details: &Details, plots: &[Plot]) -> Do
             Section::plots(first),
             explanations::today(&details.today_check, None),
             explanations::patterns(details),
+            explanations::growth(details),
             explanations::changes(answer, details),
             explanations::warming(details),
             assumptions(answer).folded_if(true),

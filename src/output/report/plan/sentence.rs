@@ -39,7 +39,19 @@ pub(super) fn detailed_sentence(answer: &Answer, details: &Details) -> String {
         open.answers[1].order.node_bytes != answer.order.node_bytes
             || open.answers[1].order.masters != answer.order.masters
     });
-    let uncertain = match open {
+    let decisive = details
+        .open_questions
+        .iter()
+        .find(|open| answer.order.satisfies_goal && !open.answers[1].order.satisfies_goal);
+    let uncertain = match decisive.or(open) {
+        Some(open) if decisive.is_some() => Some(format!(
+            "One question decides whether that is enough: {} The order is for `{}`. With `{}`, even {} sends {} requests/s to the database.",
+            open.question,
+            open.answers[0].options,
+            open.answers[1].options,
+            words::order(&open.answers[1].order),
+            format::estimated_count(open.answers[1].order.database_per_s.value),
+        )),
         Some(open) => Some(format!(
             "This is for the worse answer to an open question; with `{}`, {}.",
             open.answers[1].options,

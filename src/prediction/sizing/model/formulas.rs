@@ -144,7 +144,13 @@ pub(in crate::prediction::sizing) struct Cached {
 }
 
 impl Cached {
-    pub(in crate::prediction::sizing) fn new(rates: Rates, usage: Usage, age: f64) -> Self {
+    pub(in crate::prediction::sizing) fn new(rates: Rates, mut usage: Usage, age: f64) -> Self {
+        if usage.stale_s.is_finite() {
+            // With this sliding TTL, a key is missing as often as if only stale hits restarted its own.
+            let stale_s = usage.stale_s.min(usage.ttl_s);
+            usage.ttl_s += (rates.touches * stale_s).ln_1p() / rates.touches - stale_s;
+        }
+
         let has_ttl = usage.ttl_s.is_finite();
         let renewing = if has_ttl { usage.renews } else { 0.0 } * rates.touches;
         let (deleting, storing) = (usage.deletes * rates.touches, usage.stores * rates.touches);

@@ -118,6 +118,25 @@ impl Grid {
         sum
     }
 
+    /// Returns the grid whose misses are the refills of this one, if stale hits are refilled too.
+    pub(in crate::prediction::sizing) fn until_stale(&self) -> Option<Self> {
+        let stale_s = self.usage.stale_s;
+        stale_s.is_finite().then(|| Self {
+            classes: self.classes.clone(),
+            usage: Usage {
+                ttl_s: self.usage.ttl_s.min(stale_s),
+                stale_s: f64::INFINITY,
+                renews: self.usage.updates,
+                ..self.usage
+            },
+            ttls: self
+                .ttls
+                .iter()
+                .map(|(ttl_s, share)| (ttl_s.min(stale_s), *share))
+                .collect(),
+        })
+    }
+
     /// Returns the grid for a server that has been filled for only `oldest_s` seconds, in which longer TTLs have not ended yet.
     pub(in crate::prediction::sizing) fn within(&self, oldest_s: f64) -> Self {
         let ttl = |&(ttl_s, share): &(f64, f64)| match ttl_s > oldest_s {

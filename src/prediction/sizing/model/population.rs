@@ -68,6 +68,8 @@ pub(crate) struct Usage {
     pub(crate) updates: f64,
     /// Deletions for each touch.
     pub(crate) deletes: f64,
+    /// The age in seconds above which a hit is refilled too; infinite if there is none. Only those hits restart the TTL then.
+    pub(crate) stale_s: f64,
 }
 
 impl Usage {
@@ -81,6 +83,7 @@ impl Usage {
         renews: 0.0,
         updates: 0.0,
         deletes: 0.0,
+        stale_s: f64::INFINITY,
     };
 }
 

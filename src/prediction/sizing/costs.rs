@@ -1,0 +1,76 @@
+//! Converts the misses of the model to what a server counts and to what the database gets.
+
+use super::fitted::FittedPattern;
+use super::forecast::Scenario;
+use super::key_growth::KeyGrowth;
+
+/// What the lookups of a pattern cause. The rates are those of the recording.
+#[derive(Debug, Clone, Copy, PartialEq)]
+pub(super) struct Costs {
+    /// For each miss of the model: the queries, the misses that a server counts, and its lookups beyond those of a hit.
+    pub(super) queries: f64,
+    pub(super) misses: f64,
+    pub(super) more_lookups: f64,
+    /// Such misses in the log, and as many as an empty cache would have.
+    pub(super) missing_per_s: f64,
+    pub(super) cached_per_s: Option<f64>,
+    /// The misses that no memory avoids, and those of them whose absence is the answer.
+    pub(super) absent_per_s: f64,
+    pub(super) unasked_per_s: f64,
+    /// The queries after such misses and after fresh hits.
+    pub(super) other_queries_per_s: f64,
+    /// New keys that are written without a lookup.
+    pub(super) births_per_s: f64,
+}
+
+impl Default for Costs {
+    /// Those of cache-aside.
+    fn default() -> Self {
+        Self {
+            queries: 1.0,
+            misses: 1.0,
+            more_lookups: 0.0,
+            missing_per_s: 0.0,
+            cached_per_s: None,
+            absent_per_s: 0.0,
+            unasked_per_s: 0.0,
+            other_queries_per_s: 0.0,
+            births_per_s: 0.0,
+        }
+    }
+}
+
+impl Costs {
+    /// The misses per second that the server has counted during the recording beyond those of the model.
+    pub(super) fn further_misses_per_s(&self) -> f64 {
+        self.absent_per_s + (self.misses - 1.0) * self.missing_per_s
+    }
+}
+
+/// The load of the database that a pattern causes.
+#[derive(Debug, Clone, Copy, Default)]
+pub(super) struct Queries {
+    /// For each lookup that finds its key missing or stale.
+    pub(super) per_refill: f64,
+    /// Per second with the recorded traffic, whatever the cache has.
+    pub(super) others_per_s: f64,
+}
+
+impl Scenario {
+    pub(super) fn queries(&self, pattern: &FittedPattern, place: usize) -> Queries {
+        let costs = pattern.costs;
+        if !self.reach_database[place] {
+            return Queries::default();
+        }
+        let is_named = pattern.options.reaches_database.is_some();
+        // A new visitor needs what a visitor with a lost key needs, such as a login.
+        let births_per_s =
+            f64::from(self.growth(pattern) == KeyGrowth::PerVisitor) * costs.births_per_s;
+        let absent_per_s =
+            f64::from(self.absent_is_query.unwrap_or(is_named)) * costs.unasked_per_s;
+        Queries {
+            per_refill: if is_named { 1.0 } else { costs.queries },
+            others_per_s: costs.other_queries_per_s + costs.queries * births_per_s + absent_per_s,
+        }
+    }
+}

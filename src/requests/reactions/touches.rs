@@ -1,0 +1,247 @@
+//! Divides a log into [`Touch`]es, and says which of them ask the database.
+
+use super::join::{AT_ONCE_NS, REACH, WAIT_NS};
+use super::shares::{ENOUGH, Share};
+use super::uses::{Act, Log, some};
+use super::{Reactions, Shape, State};
+use crate::model::command_table::{Flag, Write};
+use crate::model::reactions::{Found, Touch};
+
+/// Keys that are written after more than this share of their fresh hits are the application's own state, as sessions are. Rarer
+/// writes renew a cached value.
+const OWN_STATE: f64 = 0.2;
+
+/// What the use of a key is for a plan.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct Role<'a> {
+    pub(crate) key: &'a [u8],
+    /// The touch that it begins.
+    pub(crate) touch: Option<Touch>,
+    /// Whether it is a deletion after which the key has to be refilled.
+    pub(crate) invalidates: bool,
+    /// For a lookup, whether it finds its key on the recorded server, and on one that has only the keys of the log.
+    pub(crate) is_hit: bool,
+    pub(crate) is_stored: bool,
+    /// The other key on whose lookup it depends.
+    pub(crate) cause: Option<&'a [u8]>,
+}
+
+/// What the lookups of one kind have in common.
+#[derive(Debug, Clone, Copy)]
+struct Habit {
+    /// Whether the application mostly fetches what it has missed.
+    refills: bool,
+    is_own_state: bool,
+    /// Whether a refill is a sure sign of a miss.
+    shows_misses: bool,
+    /// Whether its keys are nearly always gone where the log can tell.
+    finds_nothing: bool,
+    stale_ms: Option<u32>,
+}
+
+pub(crate) struct Touches<'a> {
+    log: &'a Log,
+    habits: Vec<Habit>,
+    /// For each pattern, whether its keys are deleted by their writer as soon as its work is done.
+    are_locks: Vec<bool>,
+    /// For each pattern, whether its keys are only read after a hit of another key.
+    are_dependent: Vec<bool>,
+}
+
+impl Reactions {
+    pub(crate) fn touches(&self) -> Touches<'_> {
+        let log = &self.log;
+        let mut locks = vec![Share::default(); log.patterns.len()];
+        let mut dependent = locks.clone();
+        for place in log.places() {
+            let (one, pattern) = (&log[place], log.kind(place).pattern);
+            if one.act == Act::Store && !one.is_stored {
+                locks[pattern].add(is_released(log, place));
+            } else if one.act == Act::Lookup {
+                dependent[pattern]
+                    .add(some(one.cause).is_some_and(|cause| log[cause].state != State::Missing));
+            }
+        }
+        let lookups = log.lookups().into_iter().enumerate();
+        Touches {
+            log,
+            habits: lookups.map(|(kind, own)| self.habit(kind, &own)).collect(),
+            are_locks: locks.into_iter().map(Share::is_nearly_all).collect(),
+            are_dependent: dependent.into_iter().map(Share::is_most).collect(),
+        }
+    }
+
+    fn habit(&self, kind: usize, lookups: &[u32]) -> Habit {
+        let (log, table) = (&self.log, &self.tables[kind]);
+        let fresh = table.seen[State::Fresh as usize].iter().flatten();
+        let is_written = |one: &u32| of_own_key(log, *one).any(|part| log[part].act == Act::Store);
+        let is_own_state = Share::of(fresh.map(is_written)).value() > OWN_STATE;
+        let known = lookups
+            .iter()
+            .map(|one| &log[*one])
+            .filter(|one| one.is_known);
+        let missed = Share::of(known.map(|one| one.is_sure_miss()));
+        let refills = table.has_misses() && table.refills();
+        let stale_ms = self.inferred.stale_ms[kind];
+        Habit {
+            refills,
+            is_own_state,
+            shows_misses: refills && !is_own_state && stale_ms.is_none(),
+            finds_nothing: missed.some >= ENOUGH && missed.is_nearly_all(),
+            stale_ms: stale_ms.filter(|_| table.share(State::Stale, Shape::Refill).is_most()),
+        }
+    }
+}
+
+fn is_released(log: &Log, write: u32) -> bool {
+    let soon = log
+        .after(write)
+        .take(REACH)
+        .take_while(|one| log.delay_ns(write, *one) <= WAIT_NS);
+    let mut deletions = soon.filter(|one| log[*one].key == log[write].key);
+    deletions.any(|one| is_deletion(log, one))
+}
+
+/// A DEL that is followed by new elements only begins a write.
+fn is_deletion(log: &Log, place: u32) -> bool {
+    log[place].act == Act::Delete && log.group(place).all(|one| log[one].act != Act::Store)
+}
+
+/// The part of the reaction to a lookup that uses the same key.
+fn of_own_key(log: &Log, lookup: u32) -> impl Iterator<Item = u32> {
+    log.reaction(lookup)
+        .filter(move |one| log[*one].key == log[lookup].key)
+}
+
+/// Whether a lookup reads what its connection has just written on its own accord, as ZCARD does after ZADD.
+fn reads_back(log: &Log, lookup: u32) -> bool {
+    log[lookup].act == Act::Lookup
+        && log.before(lookup).next().is_some_and(|write| {
+            log[write].key == log[lookup].key
+                && matches!(log[write].act, Act::Store | Act::Change)
+                && some(log[write].cause).is_none()
+                && log.delay_ns(write, lookup) <= AT_ONCE_NS
+        })
+}
+
+impl<'a> Touches<'a> {
+    /// The number of commands that were examined, if the log has more.
+    pub(crate) fn end(&self) -> Option<u64> {
+        self.log.is_cut.then_some(self.log.commands)
+    }
+
+    /// The roles of the keys of the command with this number, in their order.
+    pub(crate) fn of(&self, command: u64) -> impl Iterator<Item = Role<'a>> {
+        let log = self.log;
+        let first = log
+            .uses
+            .partition_point(|one| u64::from(one.command) < command);
+        let own = (first as u32..log.places().end)
+            .take_while(move |place| u64::from(log[*place].command) == command);
+        own.map(move |place| {
+            let one = &log[place];
+            let cause = some(one.cause).map(|cause| log[cause].key);
+            let is_write = one.begins_group && cause != Some(one.key) && !is_deletion(log, place);
+            Role {
+                key: log.keys.name(one.key),
+                touch: match one.act {
+                    Act::Lookup => (!reads_back(log, place)).then(|| self.lookup(place)),
+                    _ => is_write.then(|| self.write(place)),
+                },
+                invalidates: is_deletion(log, place) && !self.are_locks[log.kind(place).pattern],
+                is_hit: !self.is_miss(place),
+                is_stored: one.is_stored,
+                cause: cause
+                    .filter(|cause| *cause != one.key)
+                    .map(|cause| log.keys.name(cause)),
+            }
+        })
+    }
+
+    fn is_miss(&self, read: u32) -> bool {
+        let log = self.log;
+        match some(log[read].cause).filter(|_| log[read].act == Act::Repeat) {
+            Some(first) => {
+                log[first].state == State::Missing
+                    && log.refill(first).is_none_or(|refill| read < refill)
+            }
+            None => log[read].state == State::Missing,
+        }
+    }
+
+    /// What the `uses` of one key do together.
+    fn sum(&self, uses: impl Iterator<Item = u32>) -> Touch {
+        let mut touch = Touch::default();
+        for place in uses {
+            let (one, kind) = (&self.log[place], self.log.kind(place));
+            let lasts = !self.are_locks[kind.pattern];
+            let stores = lasts && one.act == Act::Store;
+            touch.stores |= stores;
+            touch.updates |= stores && !kind.command.has(Flag::IfAbsent);
+            touch.sets_ttl |= lasts && one.sets_ttl;
+            touch.lookups = touch.lookups.saturating_add(one.reads().into());
+            touch.misses = touch
+                .misses
+                .saturating_add((one.reads() && self.is_miss(place)).into());
+        }
+        touch
+    }
+
+    fn write(&self, first: u32) -> Touch {
+        let log = self.log;
+        let next = log
+            .group(first)
+            .last()
+            .and_then(|last| log.after(last).next());
+        let read = next.filter(|next| reads_back(log, *next));
+        let rest = read.into_iter().flat_map(|read| of_own_key(log, read));
+        // The miss of another key has shown that this one is gone too.
+        let is_refill =
+            some(log[first].cause).is_some() && self.are_dependent[log.kind(first).pattern];
+        Touch {
+            found: if is_refill {
+                Found::Missing
+            } else {
+                Found::Unread
+            },
+            ..self.sum(log.group(first).chain(rest))
+        }
+    }
+
+    fn lookup(&self, place: u32) -> Touch {
+        let log = self.log;
+        let (one, habit) = (&log[place], self.habits[log[place].kind as usize]);
+        let touch = self.sum(of_own_key(log, place).chain([place]));
+        let found = match (one.state, habit.stale_ms) {
+            _ if one.is_assumed && !touch.stores && !habit.finds_nothing => Found::Unknown,
+            (State::Missing, _) if one.overlaps || !one.is_stored && !touch.stores => Found::Absent,
+            (State::Missing, _) => Found::Missing,
+            (State::Stale, Some(after_ms)) => Found::Stale { after_ms },
+            _ => Found::Fresh,
+        };
+        // A counter needs no value from anywhere.
+        let fetches = log.refill(place).is_some_and(|refill| {
+            !matches!(
+                log.kind(refill).command.write,
+                Some(Write::Increment | Write::Decrement)
+            )
+        });
+        let further = log
+            .reaction(place)
+            .filter(|next| log[*next].act == Act::Lookup && found == Found::Fresh);
+        Touch {
+            found,
+            is_shown: one.replied.is_some() || habit.shows_misses,
+            lookups: touch
+                .lookups
+                .saturating_add(u8::try_from(further.count()).unwrap_or(u8::MAX)),
+            is_query: match found {
+                // An application that refills its misses has also asked for the ids that its database lacks.
+                Found::Absent if !one.overlaps => habit.refills,
+                Found::Fresh => fetches && !habit.is_own_state,
+                _ => fetches,
+            },
+            ..touch
+        }
+    }
+}
