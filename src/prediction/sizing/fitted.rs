@@ -12,6 +12,7 @@ use super::forecast::Tables;
 use super::key_growth::KeyGrowth;
 use super::log::Log;
 use super::model::Shape;
+use super::model::day::Day;
 use super::model::fit::Quantity;
 use super::model::grid::Grid;
 use super::model::members::{MEMBERS, Members};
@@ -77,6 +78,7 @@ pub(crate) struct Fitted {
     pub(super) patterns: Vec<FittedPattern>,
     pub(super) other_misses: Members,
     pub(super) today: Today,
+    pub(super) day: Day,
     pub(super) basis: Basis,
     pub(super) popularity: Popularity,
     pub(super) server: ServerVersion,
@@ -183,6 +185,7 @@ impl Fitted {
                 None => attempt.fit.other_misses,
             },
             today: today.clone(),
+            day: Day::default(),
             basis: basis(reader, &patterns),
             popularity: popularity(reader, &patterns),
             server: sources.server,

@@ -4,6 +4,7 @@
 //! observed is linear in the numbers of keys in the classes ([`formulas`], [`rows`]), so only these numbers are fitted
 //! ([`fit`]). Many [`members`] are fitted at once to randomly changed observations, and their spread is the uncertainty.
 
+pub(super) mod day;
 pub(super) mod fit;
 pub(super) mod formulas;
 pub(super) mod grid;
