@@ -158,7 +158,7 @@ impl Fitted {
             }
         }
         let disagreement = today.contradiction(sources, &patterns);
-        let disagreement = disagreement.or_else(|| attempt.disagreement(&patterns));
+
         fitted.disagreement = disagreement.or_else(|| fitted.too_few_misses());
         fitted.check = fitted.compare(&reader, &attempt);
         fitted.notes = source_notes(&reader, &attempt, &fitted);
@@ -185,7 +185,7 @@ impl Fitted {
                 None => attempt.fit.other_misses,
             },
             today: today.clone(),
-            day: Day::default(),
+            day: reading.day,
             basis: basis(reader, &patterns),
             popularity: popularity(reader, &patterns),
             server: sources.server,

@@ -7,6 +7,7 @@ use super::footprint_curve::misses_with;
 use super::key_growth::KeyGrowth;
 use super::miss_curve::{MissCurve, MissPoint};
 use super::model::Class;
+use super::model::day::DAY_S;
 use super::model::formulas::{
     EXPIRED_KEPT, Rates, ages, sampled_eviction_age, with_sampled_eviction,
 };
@@ -15,8 +16,6 @@ use super::model::members::{Between, Members};
 use super::policy::Policy;
 use super::uncertainty::Extrapolation;
 
-/// The length of a sale if the user does not give one.
-pub(super) const DAY_S: f64 = 86_400.0;
 /// Approximated LRU sometimes evicts a recently used key. So `--keep` needs a cache in which the usual idle time at eviction is this
 /// multiple of the TTL of the kept keys.
 const KEPT_TTLS: f64 = 2.0;

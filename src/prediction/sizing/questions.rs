@@ -2,8 +2,9 @@
 
 use super::details::{OpenQuestion, PossibleAnswer};
 use super::fitted::{Fitted, FittedPattern};
-use super::forecast::{DAY_S, Scenario};
+use super::forecast::Scenario;
 use super::key_growth::KeyGrowth;
+use super::model::day::DAY_S;
 use super::plan::Wishes;
 use super::policy::Policy;
 use super::situation::{Outcome, Situation};

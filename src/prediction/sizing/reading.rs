@@ -4,12 +4,14 @@
 use super::evidence::{Known, Sources};
 use super::key_growth::KeyGrowth;
 use super::log::{Log, Logged};
+use super::model::day::Day;
+use super::model::day_fit::corrected;
 use super::model::fit::{Figure, Fit, Limit, Observed, Quantity, Server, fit};
 use super::model::formulas::EXPIRED_KEPT;
 use super::model::grid::{Grid, Lifetimes, Span};
 use super::model::members::{Members, quantile};
 use super::model::rows::{IdleTimes, Row, Touches};
-use super::today::{Disagreement, Today};
+use super::today::Today;
 
 /// Steps of the fit that is used, and of those that only compare readings. More steps change nothing.
 const STEPS: usize = 250;
@@ -37,8 +39,8 @@ const IMPORTANT: f64 = 0.05;
 const EXAMINED_PER_S: f64 = 200.0;
 /// Fewer new keys without a TTL during a capture are taken for chance.
 const NEW_KEYS_MIN: f64 = 30.0;
-/// A server is still filling if its keys have grown by this share during a capture.
-const FILLING: f64 = 0.05;
+/// The curve of the day is corrected this number of times.
+const DAY_ROUNDS: usize = 5;
 
 /// One way to read the sources.
 #[derive(Debug, Clone, Copy, PartialEq)]
@@ -54,6 +56,7 @@ pub(super) struct Reading {
     pub(super) has_fixed_keys: bool,
     /// Whether keys may be stored without a miss, which a sample does not show.
     pub(super) has_writes: bool,
+    pub(super) day: Day,
 }
 
 /// The sources with what was learned from them before the fit.
@@ -104,30 +107,15 @@ impl Attempt {
             + passing
     }
 
-    /// Says what the model does not reproduce.
-    pub(super) fn disagreement(&self, patterns: &[Known<'_>]) -> Option<Disagreement> {
-        let has_both = patterns.iter().any(|one| one.logged.is_some());
-        let mut of_all = self
+    /// Returns the figure of the whole server that the model misses most, with the model's value, unless all are close.
+    pub(super) fn missed_figure(&self) -> Option<(&Figure, f64)> {
+        let error = |(figure, model): &(&Figure, f64)| Self::error(figure, *model);
+        let of_all = self
             .figures()
             .filter(|(figure, _)| figure.pattern.is_none());
-        let wrong = of_all.find(|(figure, model)| Self::error(figure, *model) > FIGURE_ERROR_MAX);
-        if let Some((figure, model)) = wrong {
-            let what = match figure.quantity {
-                Quantity::Keys => "keys",
-                Quantity::Misses => "misses per second",
-                Quantity::Removed => "evicted and expired keys per second",
-            };
-            return Some(Disagreement::Figure {
-                what,
-                model,
-                server: figure.value,
-                has_both,
-            });
-        }
-        let (misfit, place) = self.misfit;
-        let pattern = patterns.get(place)?.name.clone();
-        (self.server.is_some() && (misfit > MISFIT_MAX || misfit.is_nan()))
-            .then_some(Disagreement::Misfit { pattern, has_both })
+        of_all
+            .filter(|one| error(one) > FIGURE_ERROR_MAX)
+            .max_by(|a, b| error(a).total_cmp(&error(b)))
     }
 }
 
@@ -138,8 +126,9 @@ impl Reader<'_> {
         if !first.uses_sample {
             return self.attempt(first, STEPS);
         }
-        let best = self.best_from(first);
-        let is_bad = |attempt: &Attempt| attempt.disagreement(self.patterns).is_some();
+        let best = self.best_from(self.with_day(first));
+        let is_bad =
+            |attempt: &Attempt| attempt.missed_figure().is_some() || attempt.misfit.0 > MISFIT_MAX;
         // The fit can also reach a wrong hit ratio by explaining the idle times badly.
         let is_doubted = self.log.is_none() && best.misfit.0 > MISFIT_DOUBTED;
         let other = match self.log {
@@ -159,6 +148,27 @@ impl Reader<'_> {
             .filter(|other| !is_bad(other))
             .filter(|other| is_bad(&best) || 4.0 * other.misfit.0 < best.misfit.0)
             .unwrap_or(best)
+    }
+
+    /// Adds the curve of the day that the sample shows.
+    fn with_day(&self, even: Reading) -> Reading {
+        if !Day::shows_in(self.idle_times(even).age) {
+            return even;
+        }
+        let improved = |reading: Reading, _| {
+            let (attempt, idle) = (self.attempt(reading, TRIAL_STEPS), self.idle_times(reading));
+            let sampled = |place: usize, grid: &Grid, day: &Day| {
+                self.sampled_rows(
+                    &self.patterns[place],
+                    grid,
+                    reading,
+                    IdleTimes { day: *day, ..idle },
+                )
+            };
+            let day = corrected(&attempt.observed, &attempt.server?, &attempt.fit, sampled)?;
+            Some(Reading { day, ..reading })
+        };
+        (0..DAY_ROUNDS).try_fold(even, improved).unwrap_or(even)
     }
 
     /// Changes one thing after the other in a reading, and keeps the changes that improve the fit.
@@ -225,6 +235,7 @@ impl Reader<'_> {
                 None => is_volatile,
             },
             has_writes: false,
+            day: Day::default(),
         }
     }
 
@@ -301,26 +312,20 @@ impl Reader<'_> {
     /// For how long a server that does not evict has been filled. Its uptime does not tell, because it may have loaded or flushed
     /// its keys. A TTL that the oldest keys have nearly reached counts as reached.
     fn oldest_s(&self) -> f64 {
-        let oldest_s = self.oldest_key_s() + 1.0;
-        let oldest_s = (oldest_s - self.growing_s()).max(oldest_s / 2.0);
+        let at_end_s = self.oldest_key_s() + 1.0;
+        let activity = self.sources.capture.and_then(|one| one.activity.as_ref());
+        // While a server fills, all figures are those of the middle of the sample.
+        let growing = activity.filter(|_| self.sources.new_keys() > NEW_KEYS_MIN);
+        let oldest_s = at_end_s - growing.map_or(0.0, |one| one.seconds.min(at_end_s) / 2.0);
+        let has_expired = activity.is_some_and(|one| one.expired_per_s > 0.0);
+        let reached_s = 1.1 * if has_expired { at_end_s } else { oldest_s };
         let ttls = self
             .patterns
             .iter()
             .flat_map(|one| &one.ttls)
             .map(|(ttl_s, _)| *ttl_s);
-        ttls.filter(|ttl_s| *ttl_s < 1.1 * oldest_s)
+        ttls.filter(|ttl_s| *ttl_s < reached_s)
             .fold(oldest_s, f64::max)
-    }
-
-    /// Half of the time that the sample took, if the server was still filling. All figures are then those of the middle of that time.
-    fn growing_s(&self) -> f64 {
-        let sources = self.sources;
-        let activity = sources.capture.and_then(|one| one.activity.as_ref());
-        let has_grown = sources.new_keys() > NEW_KEYS_MIN.max(FILLING * sources.keys());
-        // If all keys were replaced during the capture, their number only swings with the expired ones that are not removed yet.
-        activity
-            .filter(|one| has_grown && 2.0 * self.oldest_key_s() > one.seconds)
-            .map_or(0.0, |one| one.seconds / 2.0)
     }
 
     /// Returns the TTLs of each pattern with their shares of all its keys. A sample shows the shares of the recent misses instead, in
@@ -343,7 +348,7 @@ impl Reader<'_> {
                 );
                 let mut recent = vec![Members::ZERO; grid.ttls.len()];
                 for (class, keys) in grid.classes.iter().zip(keys) {
-                    let by_ttl = grid.cached(*class, idle.age).zip(&grid.ttls);
+                    let by_ttl = grid.histories(&idle.day, *class, idle.age).zip(&grid.ttls);
                     for (sum, ((_, cached), (ttl_s, _))) in recent.iter_mut().zip(by_ttl) {
                         sum.add_scaled(cached.idle_with_ttl(0.0, until_s, ttl_s - 1.0), keys);
                     }
@@ -365,10 +370,11 @@ impl Reader<'_> {
             growing_s: if reading.evicts {
                 0.0
             } else {
-                self.growing_s().min(oldest_s / 2.0)
+                (self.oldest_key_s() + 1.0 - oldest_s).clamp(0.0, oldest_s / 2.0)
             },
             trusted_s: f64::INFINITY,
             rounding_s: reading.rounding_s,
+            day: reading.day,
         };
         if reading.evicts {
             // A server that samples keys begins to evict at about this idle time.
@@ -478,7 +484,14 @@ impl Reader<'_> {
         let misses = misses.map(|all| (all - fixed_misses).max(0.0));
         figures
             .extend(misses.map(|misses| rate(Quantity::Misses, None, misses, self.today.seconds)));
-        let removed = self.today.removed_per_s.filter(|removed| *removed > 0.0);
+        let growth_per_s = self.growth_per_s(reading);
+        let is_current =
+            growth_per_s.is_some() || reading.evicts || !Day::shows_in(self.oldest_s());
+        let removed = self
+            .today
+            .removed_per_s
+            .filter(|removed| *removed > 0.0 && is_current);
+        let removed = removed.map(|removed| (removed + growth_per_s.unwrap_or(0.0)).max(0.0));
         figures.extend(
             removed.map(|removed| rate(Quantity::Removed, None, removed, self.today.seconds)),
         );
@@ -496,7 +509,26 @@ impl Reader<'_> {
             },
             figures,
             is_measured: self.today.removed_per_s.is_some(),
+            growth_per_s,
+            day: reading.day,
         }
+    }
+
+    /// See [`Server::growth_per_s`].
+    fn growth_per_s(&self, reading: Reading) -> Option<f64> {
+        let activity = self
+            .sources
+            .capture?
+            .activity
+            .as_ref()
+            .filter(|_| self.today.removed_per_s > Some(0.0))?;
+        let fixed = activity
+            .new_without_ttl_per_s
+            .filter(|_| reading.has_fixed_keys);
+        Some(
+            (activity.new_keys? as f64 / self.today.seconds - fixed.unwrap_or(0.0))
+                / self.sources.coverage(),
+        )
     }
 
     /// The misses per second that the log shows for a pattern.
@@ -538,19 +570,28 @@ impl Reader<'_> {
         if is_fixed {
             (idle.age, idle.trusted_s) = (self.oldest_s(), f64::INFINITY);
         }
-        let is_sampled = reading.uses_sample && !pattern.idle_s.is_empty();
-        if is_sampled && !(is_fixed && logged.is_some()) {
-            let grid = if reading.evicts {
-                observed.grid.clone()
-            } else {
-                observed.grid.within(idle.age)
-            };
-            let is_refilled = !reading.has_writes && lifetimes == Lifetimes::Mixed;
+        if reading.uses_sample && !(is_fixed && logged.is_some()) {
             observed
                 .rows
-                .extend(sampled_rows(pattern, &grid, idle, is_refilled));
+                .extend(self.sampled_rows(pattern, &observed.grid, reading, idle));
         }
         observed
+    }
+
+    fn sampled_rows(
+        &self,
+        pattern: &Known<'_>,
+        grid: &Grid,
+        reading: Reading,
+        idle: IdleTimes,
+    ) -> Vec<Row> {
+        let is_refilled =
+            !reading.has_writes && self.lifetimes(pattern, reading) == Lifetimes::Mixed;
+        match reading.evicts {
+            _ if pattern.idle_s.is_empty() => Vec::new(),
+            true => sampled_rows(pattern, grid, idle, is_refilled),
+            false => sampled_rows(pattern, &grid.within(idle.age), idle, is_refilled),
+        }
     }
 
     /// Fits a pattern to its log after `layers` parts of that were laid over each other. This is its traffic with `layers` times
@@ -576,18 +617,39 @@ fn sampled_rows(pattern: &Known<'_>, grid: &Grid, idle: IdleTimes, is_refilled: 
     let limits_s = sampled.limits_s(&grid.ttls);
     // On a server that evicts, the share of the keys that were hit depends mostly on its age, which only the fit finds.
     let shows_hits = is_refilled && usage.renews < 0.5 && idle.trusted_s.is_infinite();
-    if shows_hits && !limits_s.is_empty() && sampled.keys.len() == pattern.idle_s.len() {
-        let keys = sampled.keys.iter().map(|key| (key.idle_s, key.at_touch_s));
-        return idle.rows(grid, keys, &limits_s);
-    }
-    let mut rows = idle.rows(
-        grid,
-        pattern.idle_s.iter().map(|idle_s| (*idle_s, 0.0)),
-        &[],
-    );
-    let has_one_ttl = grid.ttls.len() == 1 && grid.longest_ttl_s().is_finite();
-    if has_one_ttl && is_refilled && usage.renews == 0.0 && usage.deletes == 0.0 {
-        rows.push(idle.stored_row(grid, &pattern.remaining_s));
+    let is_split = shows_hits && !limits_s.is_empty() && sampled.keys.len() == pattern.idle_s.len();
+    let mut rows = match is_split {
+        true => idle.rows(
+            grid,
+            sampled.keys.iter().map(|key| (key.idle_s, key.at_touch_s)),
+            &limits_s,
+        ),
+        false => idle.rows(
+            grid,
+            pattern.idle_s.iter().map(|idle_s| (*idle_s, 0.0)),
+            &[],
+        ),
+    };
+    let shows_ages = match Day::shows_in(grid.longest_ttl_s().min(idle.age)) {
+        true => usage.renews < 0.5,
+        false => {
+            !is_split
+                && grid.ttls.len() == 1
+                && is_refilled
+                && usage.renews == 0.0
+                && usage.deletes == 0.0
+        }
+    };
+    if shows_ages && grid.longest_ttl_s().is_finite() {
+        let mut ends = idle.remaining_ends(grid);
+        // A key with a random TTL does not tell its age.
+        ends.retain(|end| {
+            !sampled
+                .peaks
+                .iter()
+                .any(|peak| peak.is_range() && peak.contains(*end))
+        });
+        rows.extend(idle.stored_rows(grid, &pattern.remaining_s, &ends));
     }
     rows
 }

@@ -55,7 +55,7 @@ impl Peak {
         [middle_s - half_s, middle_s + half_s]
     }
 
-    fn is_range(self) -> bool {
+    pub(super) fn is_range(self) -> bool {
         self.until_s - self.from_s > 1.5 * ROUNDING_S
     }
 }

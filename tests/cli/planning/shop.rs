@@ -29,8 +29,9 @@ pub(super) struct Shop {
     pub(super) fashion_s: f64,
     /// A visitor reads a page this many times on average, 2 s apart.
     pub(super) views: f64,
-    /// New sessions per second. Each request of a session restarts its TTL of 60 s.
+    /// New sessions per second. Each request of a session restarts its TTL.
     pub(super) sessions_per_s: f64,
+    pub(super) session_ttl_s: f64,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -54,6 +55,7 @@ pub(super) struct Traffic {
     first_session: usize,
     keys: usize,
     ttls_s: Vec<f64>,
+    session_ttl_s: f64,
     seconds: f64,
 }
 
@@ -88,10 +90,27 @@ impl Shop {
             fashion_s: NEVER,
             views: 1.0,
             sessions_per_s: 0.0,
+            session_ttl_s: 60.0,
         }
     }
 
     pub(super) fn traffic(&self, factor: f64, seconds: f64) -> Traffic {
+        self.uneven_traffic(factor, seconds, |_| 1.0)
+    }
+
+    /// `share` returns which share of the visitors comes so many seconds before the end.
+    pub(super) fn uneven_traffic(
+        &self,
+        factor: f64,
+        seconds: f64,
+        share: impl Fn(f64) -> f64,
+    ) -> Traffic {
+        let mut chance = Random::seed_from_u64(0);
+        let mut arrivals = |per_s: f64, random: &mut Random| {
+            let mut times = arrivals(factor * per_s, seconds, random);
+            times.retain(|at_s| chance.random::<f64>() < share(seconds - at_s));
+            times
+        };
         let mut random = Random::seed_from_u64(factor.to_bits());
         let sums = self.weights.iter().scan(0.0, |sum, weight| {
             *sum += weight;
@@ -99,7 +118,7 @@ impl Shop {
         });
         let (sums, pages): (Vec<f64>, usize) = (sums.collect(), self.weights.len());
         let mut requests = Vec::new();
-        for mut at_s in arrivals(factor * self.pages_per_s / self.views, seconds, &mut random) {
+        for mut at_s in arrivals(self.pages_per_s / self.views, &mut random) {
             let drawn = random.random::<f64>() * sums[pages - 1];
             let rank = sums.partition_point(|sum| *sum < drawn);
             let key =
@@ -118,7 +137,7 @@ impl Shop {
             }
         }
         let first_session = pages * (2 + (seconds / self.fashion_s) as usize);
-        let begins = arrivals(factor * self.sessions_per_s, seconds, &mut random);
+        let begins = arrivals(self.sessions_per_s, &mut random);
         for (key, mut at_s) in (first_session..).zip(begins.iter().copied()) {
             // A few visits are very long.
             let clicks = (2.0 * random.random::<f64>().powf(-1.0 / 1.3) - 1.0).min(300.0);
@@ -139,6 +158,7 @@ impl Shop {
                 .iter()
                 .map(|factor| factor * self.ttl_s)
                 .collect(),
+            session_ttl_s: self.session_ttl_s,
             seconds,
         }
     }
@@ -238,7 +258,7 @@ impl Traffic {
             served.expired_per_s += weight * cache.expire(at_s);
             let (kind, before) = (usize::from(key >= self.first_session), cache.keys[key]);
             let (ttl_s, reads) = (
-                [self.ttls_s[key % self.ttls_s.len()], 60.0][kind],
+                [self.ttls_s[key % self.ttls_s.len()], self.session_ttl_s][kind],
                 matches!(action, Action::Read | Action::ReadAndRenew),
             );
             let missed = reads && !before.is_stored;

@@ -7,6 +7,7 @@ use rand::rngs::Xoshiro256PlusPlus as Random;
 use rand::{RngExt as _, SeedableRng as _};
 use rand_distr::Gamma;
 
+use super::day::Day;
 use super::formulas::{Effect, ages, with_sampled_eviction};
 use super::grid::Grid;
 use super::members::{Between, MEMBERS, Members};
@@ -36,6 +37,16 @@ pub(in crate::prediction::sizing) enum Quantity {
     Misses,
     /// Evicted and expired keys. Only their sum has a meaning, because a server also evicts keys that have expired.
     Removed,
+}
+
+impl Quantity {
+    pub(super) fn of(self, effect: &Effect) -> f64 {
+        match self {
+            Self::Keys => effect.keys,
+            Self::Misses => effect.misses_per_s,
+            Self::Removed => effect.evicted_per_s + effect.expired_per_s,
+        }
+    }
 }
 
 /// A number of keys, or a rate per second that was measured during `seconds`.
@@ -69,6 +80,45 @@ pub(in crate::prediction::sizing) struct Server {
     pub(in crate::prediction::sizing) figures: Vec<Figure>,
     /// Whether the figures were counted during the sample. Those that the user gives are less exact.
     pub(in crate::prediction::sizing) is_measured: bool,
+    /// By how many its keys grew per second, if that is known. It is then part of [`Quantity::Removed`]: expiries tell of the traffic
+    /// one TTL ago, but with the growth they add up to what is stored now.
+    pub(in crate::prediction::sizing) growth_per_s: Option<f64>,
+    pub(in crate::prediction::sizing) day: Day,
+}
+
+impl Server {
+    /// Returns the effect of one key of each class if it evicts at exactly this `age`, or has been filled for that long.
+    pub(super) fn effects_at(&self, grid: &Grid, day: &Day, age: f64) -> Vec<Effect> {
+        let filled = matches!(self.limit, Limit::Time(_)).then(|| grid.within(age));
+        let grid = filled.as_ref().unwrap_or(grid);
+        let effects = grid.classes.iter().map(|class| {
+            let mut sum = Effect::default();
+            for (share, history) in grid.histories(day, *class, age) {
+                sum.add(share, &history.effect());
+            }
+            sum.keys = sum.keys_with_expired(self.expired_kept);
+            // What would be evicted at this age is what the server still grows by.
+            if filled.is_some() && self.growth_per_s.is_none() {
+                sum.evicted_per_s = 0.0;
+            }
+            sum
+        });
+        effects.collect()
+    }
+
+    /// Has the number of keys among its figures even if that is its limit.
+    pub(super) fn with_count_of_keys(&self) -> Self {
+        let mut server = self.clone();
+        if let Limit::Keys(value) = self.limit {
+            server.figures.push(Figure {
+                quantity: Quantity::Keys,
+                pattern: None,
+                value,
+                seconds: 1.0,
+            });
+        }
+        server
+    }
 }
 
 /// The keys, misses per second and removals per second, in the order of [`Quantity`].
@@ -262,14 +312,11 @@ fn find_age(parts: &mut [Part], keys: &[Vec<Members>], limit: Limit) -> f64 {
     };
     for part in parts {
         for (class, per_key) in part.per_key.iter_mut().enumerate() {
-            let of = |quantity: fn(&Effect) -> f64| {
-                Members::of(|member| found[member].value(|row| quantity(&part.effects[row][class])))
-            };
-            *per_key = [
-                of(|effect| effect.keys),
-                of(|effect| effect.misses_per_s),
-                of(|effect| effect.evicted_per_s + effect.expired_per_s),
-            ];
+            *per_key = [Quantity::Keys, Quantity::Misses, Quantity::Removed].map(|quantity| {
+                Members::of(|member| {
+                    found[member].value(|row| quantity.of(&part.effects[row][class]))
+                })
+            });
         }
     }
     age
@@ -277,26 +324,15 @@ fn find_age(parts: &mut [Part], keys: &[Vec<Members>], limit: Limit) -> f64 {
 
 /// Returns the effect of one key of each class, for each age that `server` may have.
 fn effects(grid: &Grid, server: &Server) -> Vec<Vec<Effect>> {
-    let at = |grid: &Grid, age: f64| -> Vec<Effect> {
-        let effects = grid.classes.iter().map(|class| grid.effect(*class, age));
-        let counted = |effect: Effect| Effect {
-            keys: effect.keys_with_expired(server.expired_kept),
-            ..effect
-        };
-        effects.map(counted).collect()
-    };
+    let at = |age: f64| server.effects_at(grid, &server.day, age);
     if let Limit::Time(oldest_s) = server.limit {
-        // What would be evicted at this age is what the server still grows by.
-        let mut only = at(&grid.within(oldest_s), oldest_s);
-        only.iter_mut()
-            .for_each(|effect| effect.evicted_per_s = 0.0);
-        return vec![only];
+        return vec![at(oldest_s)];
     }
     let mut exact: Vec<Vec<Effect>> = Vec::new();
     let mut previous = 0.0;
     for age in ages() {
         let unchanged = exact.last().filter(|_| previous >= grid.longest_ttl_s());
-        exact.push(unchanged.cloned().unwrap_or_else(|| at(grid, age)));
+        exact.push(unchanged.cloned().unwrap_or_else(|| at(age)));
         previous = age;
     }
     if !server.samples_keys {

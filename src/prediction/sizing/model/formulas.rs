@@ -15,6 +15,22 @@ const PIECES: [f64; 11] = [
     0.015_625, 0.031_25, 0.0625, 0.125, 0.25, 0.375, 0.5, 0.625, 0.75, 0.875, 1.0,
 ];
 
+/// Cuts the idle times between two numbers of seconds into [`PIECES`].
+pub(super) fn pieces(
+    mut from_s: f64,
+    until_s: f64,
+    longest_s: f64,
+) -> impl Iterator<Item = (f64, f64)> {
+    PIECES.iter().filter_map(move |share| {
+        let end = (share * longest_s).min(until_s);
+        if end > from_s {
+            Some((std::mem::replace(&mut from_s, end), end))
+        } else {
+            None
+        }
+    })
+}
+
 /// The ages in seconds for which caches are computed: three for each doubling from 1/32 s to a year.
 pub(in crate::prediction::sizing) fn ages() -> impl Iterator<Item = f64> {
     (-15..=75).map(|third| (f64::from(third) / 3.0).exp2())
@@ -138,7 +154,7 @@ pub(in crate::prediction::sizing) struct Cached {
     /// Writes per second that start a TTL, or that store a missing key.
     pub(in crate::prediction::sizing) starts_per_s: f64,
     /// Other touches of the stored key per second, divided by the mean time of a stay.
-    keeping: f64,
+    pub(super) keeping: f64,
     /// The rate of touches, deletions and deaths together.
     events: f64,
 }
@@ -177,36 +193,39 @@ impl Cached {
         self.rates.deaths / self.events
     }
 
-    /// The stored keys whose idle time is between two numbers of seconds.
-    pub(in crate::prediction::sizing) fn idle_between(&self, from_s: f64, until_s: f64) -> f64 {
-        self.idle_with_ttl(from_s, until_s, 0.0)
+    /// The mean time of a stay that lasts at most `seconds`.
+    pub(super) fn stay_s(&self, seconds: f64) -> f64 {
+        self.stay.mean_s(seconds)
     }
 
-    /// The same for the keys that had a TTL of more than `least_s` seconds at their last touch.
-    pub(in crate::prediction::sizing) fn idle_with_ttl(
-        &self,
-        from_s: f64,
-        until_s: f64,
-        least_s: f64,
-    ) -> f64 {
-        if least_s >= self.usage.ttl_s {
-            return 0.0;
-        }
-        let longest = self.stay.age.min(self.usage.ttl_s);
-        let (last, mut begin, mut keys) = (self.last_touch(), from_s, 0.0);
-        for share in PIECES {
-            let end = (share * longest).min(until_s);
-            if end > begin {
-                let waiting = (-self.events * begin).exp() * ramp(self.events, end - begin);
-                let untouched = last * (end - begin) + (1.0 - last) * waiting;
-                keys += self.lasting_per_s(least_s.max(0.5 * (begin + end))) * untouched;
-                begin = end;
-            }
-        }
-        keys
+    /// Integrates between two times after a touch the chance that the key has been neither touched nor deleted.
+    pub(super) fn untouched_s(&self, from_s: f64, until_s: f64) -> f64 {
+        self.spared_s(self.events, from_s, until_s)
+    }
+
+    /// The same for the chance that a TTL has been neither restarted nor deleted.
+    pub(super) fn unchanged_s(&self, from_s: f64, until_s: f64) -> f64 {
+        self.spared_s(self.stay.ending, from_s, until_s)
+    }
+
+    /// The `events` per second include deaths, after which nothing happens to a key any more.
+    fn spared_s(&self, events: f64, from_s: f64, until_s: f64) -> f64 {
+        let dead = self.rates.deaths / events.max(f64::MIN_POSITIVE);
+        let waiting = (-events * from_s).exp() * ramp(events, until_s - from_s);
+        dead * (until_s - from_s) + (1.0 - dead) * waiting
     }
 
     pub(in crate::prediction::sizing) fn effect(&self) -> Effect {
+        let pieces = pieces(0.0, f64::INFINITY, self.stay.age.min(self.usage.ttl_s));
+        let keys = pieces.map(|(begin, end)| {
+            self.lasting_per_s(0.5 * (begin + end)) * self.untouched_s(begin, end)
+        });
+        self.effect_with(keys.sum(), 1.0)
+    }
+
+    /// The effect of a key that is missing `times` as often as usual.
+    pub(super) fn effect_with(&self, keys: f64, times: f64) -> Effect {
+        let absent = (self.absent * times).min(1.0);
         let (rates, usage, age) = (self.rates, self.usage, self.stay.age);
         let (mut evicted_per_s, mut lost_per_s) = (0.0, 0.0);
         if age < usage.ttl_s {
@@ -215,12 +234,11 @@ impl Cached {
             lost_per_s = reaching * waiting * rates.touches * ramp(self.events, usage.ttl_s - age);
         }
         let stored_per_s =
-            usage.stores * rates.touches * self.absent + usage.first_stores * rates.deaths;
-        let deleted_per_s = usage.deletes * rates.touches * (1.0 - self.absent);
+            usage.stores * rates.touches * absent + usage.first_stores * rates.deaths;
+        let deleted_per_s = usage.deletes * rates.touches * (1.0 - absent);
         Effect {
-            keys: self.idle_between(0.0, f64::INFINITY),
-            misses_per_s: rates.deaths * rates.first_reads
-                + rates.touches * usage.reads * self.absent,
+            keys,
+            misses_per_s: rates.deaths * rates.first_reads + rates.touches * usage.reads * absent,
             evicted_per_s,
             expired_per_s: match usage.ttl_s.is_finite() {
                 true => (stored_per_s - evicted_per_s - deleted_per_s).max(0.0),

@@ -1,7 +1,9 @@
 //! The classes among which a fit distributes the keys of a pattern.
 
 use super::Usage;
+use super::day::Day;
 use super::formulas::{Cached, Effect, Rates};
+use super::history::History;
 
 /// The slowest keys are touched this often in the longest time that the sources show.
 const SLOWEST: f64 = 0.001;
@@ -108,6 +110,29 @@ impl Grid {
             };
             (share, Cached::new(rates, usage, age))
         })
+    }
+
+    /// The same after days with this curve.
+    pub(in crate::prediction::sizing) fn histories<'a>(
+        &'a self,
+        day: &'a Day,
+        rates: Rates,
+        age: f64,
+    ) -> impl Iterator<Item = (f64, History<'a>)> {
+        let history = move |ttl_s| {
+            History::new(
+                day,
+                rates,
+                Usage {
+                    ttl_s,
+                    ..self.usage
+                },
+                age,
+            )
+        };
+        self.ttls
+            .iter()
+            .map(move |&(ttl_s, share)| (share, history(ttl_s)))
     }
 
     pub(in crate::prediction::sizing) fn effect(&self, rates: Rates, age: f64) -> Effect {

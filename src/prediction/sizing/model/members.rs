@@ -62,6 +62,10 @@ impl Members {
         quantile(&self.0, share)
     }
 
+    pub(in crate::prediction::sizing) fn mean(self) -> f64 {
+        self.0.iter().sum::<f64>() / MEMBERS as f64
+    }
+
     pub(in crate::prediction::sizing) fn median(self) -> f64 {
         self.quantile(0.5)
     }

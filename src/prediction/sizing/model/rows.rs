@@ -1,7 +1,9 @@
 //! What logs and samples show, as counts. Each count comes with what one key of each class is expected to add to it.
 
+use super::day::{Day, HOUR_S};
 use super::formulas::{Rates, ramp};
 use super::grid::Grid;
+use super::history::STEPS;
 
 /// The lower ends of the bins in which keys are counted by their number of touches.
 const TOUCH_BINS: [usize; 10] = [1, 2, 3, 4, 6, 9, 14, 22, 35, 64];
@@ -198,6 +200,7 @@ pub(in crate::prediction::sizing) struct IdleTimes {
     pub(in crate::prediction::sizing) trusted_s: f64,
     /// Servers count whole seconds. A key with the reported idle time i has been idle for less than i plus this.
     pub(in crate::prediction::sizing) rounding_s: f64,
+    pub(in crate::prediction::sizing) day: Day,
 }
 
 impl IdleTimes {
@@ -208,7 +211,10 @@ impl IdleTimes {
             .min(grid.longest_ttl_s() - 1.0)
             .min(self.age - self.growing_s);
         let last = last.floor().max(0.0);
-        let ends = (0..).map(|step| IDLE_STEP.powi(step).floor());
+        // Wider bins would hide the last nights.
+        let widest_s = |end: f64| if end < STEPS[1] * HOUR_S { HOUR_S } else { end };
+        let next = |end: &f64| Some((end * IDLE_STEP).min(end + widest_s(*end)));
+        let ends = std::iter::successors(Some(1.0), next).map(f64::floor);
         let mut ends: Vec<f64> = ends.take_while(|end| *end < last).collect();
         ends.dedup();
         ends.push(last);
@@ -234,7 +240,7 @@ impl IdleTimes {
         }
         let cached = grid.classes.iter();
         let cached: Vec<Vec<_>> = cached
-            .map(|one| grid.cached(*one, self.age).collect())
+            .map(|one| grid.histories(&self.day, *one, self.age).collect())
             .collect();
         let (mut from_s, mut rows) = (0.0, Vec::<Row>::new());
         for (end, observed) in ends.into_iter().zip(observed) {
@@ -271,25 +277,47 @@ impl IdleTimes {
         rows
     }
 
-    /// Counts the keys that were stored a short time ago, which their remaining TTLs show if all keys get the same fixed TTL.
-    pub(in crate::prediction::sizing) fn stored_row(self, grid: &Grid, remaining_s: &[f64]) -> Row {
+    /// Returns ascending remaining TTLs between which the keys show when they were stored.
+    pub(in crate::prediction::sizing) fn remaining_ends(self, grid: &Grid) -> Vec<f64> {
         let ttl_s = grid.longest_ttl_s();
-        let within_s = 0.9 * self.trusted_s.min(ttl_s).min(self.age);
-        let starts = |class: &Rates| {
-            let by_ttl = grid.cached(*class, self.age);
-            by_ttl
-                .map(|(share, one)| share * one.starts_per_s)
-                .sum::<f64>()
+        let within_s = self
+            .trusted_s
+            .min(ttl_s)
+            .min(self.age)
+            .min(STEPS[1] * HOUR_S);
+        let (within_s, bins) = match Day::shows_in(within_s) {
+            true => (within_s, (within_s / HOUR_S).max(STEPS[0]).round() as u32),
+            false => (0.9 * within_s, 1),
         };
-        let recent = remaining_s.iter().filter(|left| ttl_s - **left < within_s);
-        let per_key = grid.classes.iter();
-        Row {
-            observed: recent.count() as f64,
-            per_key: per_key
-                .map(|one| self.share * within_s * starts(one))
-                .collect(),
+        let ends = (1..=bins)
+            .rev()
+            .map(|bin| ttl_s - within_s * f64::from(bin) / f64::from(bins));
+        ends.chain([f64::INFINITY]).collect()
+    }
+
+    /// Counts the keys by their ascending remaining TTLs.
+    pub(in crate::prediction::sizing) fn stored_rows(
+        self,
+        grid: &Grid,
+        remaining_s: &[f64],
+        ends: &[f64],
+    ) -> Vec<Row> {
+        let below = |end: f64| remaining_s.partition_point(|left_s| *left_s <= end);
+        let rows = ends.windows(2).map(|pair| Row {
+            observed: (below(pair[1]) - below(pair[0])) as f64,
+            per_key: vec![0.0; grid.classes.len()],
             shows_popularity: true,
+        });
+        let mut rows: Vec<Row> = rows.collect();
+        for (class, rates) in grid.classes.iter().enumerate() {
+            for (share, history) in grid.histories(&self.day, *rates, self.age) {
+                for (row, pair) in rows.iter_mut().zip(ends.windows(2)) {
+                    row.per_key[class] +=
+                        self.share * share * history.remaining_between(pair[0], pair[1]);
+                }
+            }
         }
+        rows
     }
 }
 
