@@ -21,9 +21,10 @@ use super::popularity::Popularity;
 use super::reading::{Attempt, Reader, Reading};
 use super::sampled_keys::{bytes_per_request, check_sample};
 use super::source_notes::source_notes;
-use super::today::{Disagreement, Today};
+use super::today::{Disagreement, Today, rough};
 use super::uncertainty::Uncertainty;
 use crate::model::server_memory::ServerVersion;
+use crate::model::stats::format;
 
 /// If more than this share of a catalogue's touches goes to keys that are popular only for a while, it matters who repeats requests.
 const PASSING_MAX: f64 = 0.25;
@@ -113,6 +114,26 @@ impl Fitted {
     /// When the sources lack something that is needed.
     pub(crate) fn new(sources: &Sources<'_>, traffic_factor: f64) -> Result<Self, SizingError> {
         SizingError::check_traffic_factor(traffic_factor)?;
+        let Some(flaw) = flaw_of_log(sources, traffic_factor) else {
+            return Self::of_all(sources, traffic_factor);
+        };
+        let sample = Sources {
+            log: None,
+            ..sources.clone()
+        };
+        match Self::of_all(&sample, traffic_factor) {
+            Ok(mut fitted) if fitted.disagreement.is_none() => {
+                fitted.notes.insert(
+                    0,
+                    format!("The plan is made from the sample alone, because the log {flaw}."),
+                );
+                Ok(fitted)
+            }
+            _ => Self::of_all(sources, traffic_factor),
+        }
+    }
+
+    fn of_all(sources: &Sources<'_>, traffic_factor: f64) -> Result<Self, SizingError> {
         match (sources.log, sources.capture) {
             (Some(log), _) => log.check_length(traffic_factor)?,
             (None, Some(capture)) => check_sample(capture, &sources.given)?,
@@ -120,7 +141,7 @@ impl Fitted {
         }
         let stretched = at_given_rate(sources);
         let log = stretched.as_ref().or(sources.log);
-        let today = Today::new(sources, log)?;
+        let today = Today::new(sources, log)?.at_least_as_counted(sources);
         let mut patterns = evidence::patterns(sources)?;
         if patterns
             .iter()
@@ -161,7 +182,16 @@ impl Fitted {
 
         fitted.disagreement = disagreement.or_else(|| fitted.too_few_misses());
         fitted.check = fitted.compare(&reader, &attempt);
-        fitted.notes = source_notes(&reader, &attempt, &fitted);
+        if let Some((figure, model)) = attempt.missed_figure() {
+            let what = match figure.quantity {
+                Quantity::Keys => "keys",
+                Quantity::Misses => "misses per second",
+                Quantity::Removed => "new keys per second",
+            };
+            fitted.admit(what, model, figure.value);
+        }
+        let notes = source_notes(&reader, &attempt, &fitted);
+        fitted.notes.extend(notes);
         Ok(fitted)
     }
 
@@ -260,11 +290,15 @@ impl Fitted {
         })
     }
 
-    /// Writes explain a sample with few misses only if the keys were loaded recently. Otherwise the hit ratio may as well be wrong.
+    /// Writes explain a sample with few misses only if the keys were loaded recently. Otherwise the hit ratio may as well be wrong,
+    /// unless the server has counted it during the sample.
     fn too_few_misses(&self) -> Option<Disagreement> {
         let has_expired = |one: &FittedPattern| one.population.grid.longest_ttl_s() <= self.age_s;
         let is_turning_over = self.reading.evicts || self.patterns.iter().any(has_expired);
-        let misses_per_s = self.today.misses_per_s()?;
+        let misses_per_s = self
+            .today
+            .misses_per_s()
+            .filter(|_| self.today.removed_per_s.is_none())?;
         (is_turning_over && self.missed_share < MISSED_MIN).then_some(Disagreement::TooFewMisses {
             hit_ratio: self.today.hit_ratio?,
             misses_per_s,
@@ -283,6 +317,16 @@ impl Fitted {
             sum.median()
         });
         stored.sum()
+    }
+
+    /// Widens the intervals by as much as the model misses a figure of the server, and says so.
+    fn admit(&mut self, what: &str, model: f64, server: f64) {
+        self.uncertainty.widen(model, server);
+        self.notes.push(format!(
+            "The model has {} {what}, but today's server has {}, so the intervals are wider. Before you order, run the \
+             application's own load test on a server of this size.",
+            rough(model), rough(server)
+        ));
     }
 
     /// Puts the figures of the model next to those of the server.
@@ -310,9 +354,10 @@ impl Fitted {
                 server: keys,
                 model: expected(Quantity::Keys) + fixed.map(|one| one.keys_today).sum::<f64>(),
             });
+            let growth_per_s = attempt.server.as_ref().and_then(|one| one.growth_per_s);
             check.removed_per_s = self.today.removed_per_s.map(|server| Compared {
                 server,
-                model: expected(Quantity::Removed),
+                model: (expected(Quantity::Removed) - growth_per_s.unwrap_or(0.0)).max(0.0),
             });
             let of_patterns = self.patterns.iter().filter_map(|one| one.misses_per_s);
             Some(of_patterns.sum::<f64>() + self.other_misses.median())
@@ -326,8 +371,8 @@ impl Fitted {
         check
     }
 
-    /// Returns the misses per second that a model of a log has with today's memory, if that is known. Notes a disagreement if they
-    /// are far from the `counted` ones, or if no memory at all reaches those.
+    /// Returns the misses per second that a model of a log has with today's memory, if that is known. Widens the intervals if they
+    /// lack the `counted` ones, or if no memory at all reaches those.
     fn misses_without_sample(
         &mut self,
         reader: &Reader<'_>,
@@ -348,19 +393,14 @@ impl Fitted {
         let memory = check.memory_bytes.or(limit.map(|bytes| bytes as f64));
         let model = curve.at(memory.unwrap_or(f64::INFINITY)).misses;
         let ratio = counted / self.today.reads_per_s;
-        let is_wrong = ratio < model.low / 1.25 || (limit.is_some() && ratio > model.high * 1.25);
-        if is_given && is_wrong && (ratio - model.value).abs() > 0.01 && self.disagreement.is_none()
-        {
-            self.disagreement = Some(Disagreement::Figure {
-                what: if memory.is_some() {
-                    "misses per second"
-                } else {
-                    "misses per second even with unlimited memory"
-                },
-                model: model.value * self.today.reads_per_s,
-                server: counted,
-                has_both: false,
-            });
+        let is_too_high = ratio < model.low && (is_given || memory.is_some());
+        if is_too_high || memory.is_some() && ratio > model.high {
+            let what = if memory.is_some() {
+                "misses per second"
+            } else {
+                "misses per second even with unlimited memory"
+            };
+            self.admit(what, model.value * self.today.reads_per_s, counted);
         }
         check.memory_bytes = memory.or_else(|| curve.bytes_for(|point| point.misses.value, ratio));
         memory.map(|_| model.value * self.today.reads_per_s)
@@ -421,6 +461,21 @@ impl FittedPattern {
             .iter()
             .any(|(ttl_s, _)| ttl_s.is_finite())
     }
+}
+
+/// Says why the log would make a plan from the sample worse.
+fn flaw_of_log(sources: &Sources<'_>, traffic_factor: f64) -> Option<String> {
+    let log = sources
+        .log
+        .filter(|_| sources.capture.is_some() && !sources.is_for_sizes)?;
+    if log.check_length(traffic_factor).is_err() {
+        return Some("has too few requests".to_owned());
+    }
+    let share = Today::new(sources, Some(log)).ok()?.logged_share(sources)?;
+    Some(format!(
+        "has only {} of the reads per second that the server counted, so it lacks some nodes or is from a quieter time",
+        format::percent(share)
+    ))
 }
 
 /// Changes the slowest classes, which come first, so that there are `all` keys.

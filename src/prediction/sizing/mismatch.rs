@@ -1,4 +1,4 @@
-//! What is shown instead of an order if the model does not reproduce today's server.
+//! What is shown instead of an order if the sources contradict each other.
 
 use super::details::{Compared, Mismatch, Quantity};
 use super::fitted::Fitted;
@@ -16,9 +16,6 @@ impl Fitted {
                 keys_bytes,
                 limit_bytes,
             } => figure("memory", Quantity::Bytes, limit_bytes, keys_bytes),
-            Disagreement::QuietLog { logged, counted } => {
-                figure("reads", Quantity::PerSecond, counted, logged)
-            }
             Disagreement::TooFewMisses {
                 misses_per_s,
                 stored_per_s,
@@ -36,9 +33,7 @@ impl Fitted {
                 self.today.reads_per_s,
                 used_per_s,
             ),
-            Disagreement::Figure { .. }
-            | Disagreement::Misfit { .. }
-            | Disagreement::SlowedDown { .. } => None,
+            Disagreement::SlowedDown { .. } => None,
         };
         let today = plain.forecast(&self.scenario_of_today(1.0 / self.today.busier));
         Some(Mismatch {

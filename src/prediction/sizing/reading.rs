@@ -13,7 +13,7 @@ use super::model::members::{Members, quantile};
 use super::model::rows::{IdleTimes, Row, Touches};
 use super::today::Today;
 
-/// Steps of the fit that is used, and of those that only compare readings. More steps change nothing.
+/// Steps of a fit to a log, and of those that only compare readings. A sample alone gets the fewer ones too: more would fit its noise.
 const STEPS: usize = 250;
 const TRIAL_STEPS: usize = 120;
 /// In a log of commands, shorter gaps between touches show how clients batch their commands.
@@ -23,15 +23,11 @@ const FASTEST_SAMPLED: f64 = 4.0;
 /// Without a count of evictions, a server is first taken to evict if its keys take this share of `maxmemory`. With less than the
 /// second share, it is never taken to.
 pub(super) const FULL: [f64; 2] = [0.8, 0.3];
-/// The rounding of idle times in an RDB file matters if the median idle time is shorter than this.
-const ROUNDING_MATTERS_S: f64 = 100.0;
 /// A reading with a lower [`Attempt::score`] is not compared with others.
 const GOOD_SCORE: f64 = 3.0;
 /// The model may miss a figure of the server by this share, besides chance.
-const FIGURE_ERROR_MAX: f64 = 0.1;
-/// With a higher misfit, the model does not describe a pattern at all.
-const MISFIT_MAX: f64 = 200.0;
-/// With a higher misfit of a sample, it is also read without the hit ratio.
+pub(super) const FIGURE_ERROR_MAX: f64 = 0.1;
+/// With a higher misfit, readings are tried that leave a part of the sources unexplained.
 const MISFIT_DOUBTED: f64 = 20.0;
 /// The misfit of a pattern counts if it has this share of the keys.
 const IMPORTANT: f64 = 0.05;
@@ -57,6 +53,8 @@ pub(super) struct Reading {
     /// Whether keys may be stored without a miss, which a sample does not show.
     pub(super) has_writes: bool,
     pub(super) day: Day,
+    /// The mean idle time at which the server evicts, once a fit has found it.
+    age_s: Option<f64>,
 }
 
 /// The sources with what was learned from them before the fit.
@@ -126,9 +124,8 @@ impl Reader<'_> {
         if !first.uses_sample {
             return self.attempt(first, STEPS);
         }
-        let best = self.best_from(self.with_day(first));
-        let is_bad =
-            |attempt: &Attempt| attempt.missed_figure().is_some() || attempt.misfit.0 > MISFIT_MAX;
+        let best = self.best_from(self.with_day(self.with_age(first)));
+        let is_bad = |attempt: &Attempt| attempt.missed_figure().is_some();
         // The fit can also reach a wrong hit ratio by explaining the idle times badly.
         let is_doubted = self.log.is_none() && best.misfit.0 > MISFIT_DOUBTED;
         let other = match self.log {
@@ -137,8 +134,7 @@ impl Reader<'_> {
                 uses_sample: false,
                 ..first
             },
-            Some(_) => return best,
-            None => Reading {
+            _ => Reading {
                 has_writes: true,
                 evicts: first.evicts,
                 ..best.reading
@@ -150,6 +146,14 @@ impl Reader<'_> {
             .unwrap_or(best)
     }
 
+    fn with_age(&self, reading: Reading) -> Reading {
+        // The age only helps to read remaining TTLs.
+        let helps = reading.evicts && !self.patterns.iter().all(Known::has_no_ttl);
+        let attempt = helps.then(|| self.attempt(reading, TRIAL_STEPS));
+        let age_s = attempt.and_then(|one| Some(one.server?.mean_age(&one.fit)));
+        Reading { age_s, ..reading }
+    }
+
     /// Adds the curve of the day that the sample shows.
     fn with_day(&self, even: Reading) -> Reading {
         if !Day::shows_in(self.idle_times(even).age) {
@@ -157,16 +161,24 @@ impl Reader<'_> {
         }
         let improved = |reading: Reading, _| {
             let (attempt, idle) = (self.attempt(reading, TRIAL_STEPS), self.idle_times(reading));
-            let sampled = |place: usize, grid: &Grid, day: &Day| {
+            let sampled = |place: usize, grid: &Grid, day: &Day, older: f64| {
                 self.sampled_rows(
                     &self.patterns[place],
                     grid,
                     reading,
-                    IdleTimes { day: *day, ..idle },
+                    IdleTimes {
+                        day: *day,
+                        age: idle.age * older,
+                        ..idle
+                    },
                 )
             };
-            let day = corrected(&attempt.observed, &attempt.server?, &attempt.fit, sampled)?;
-            Some(Reading { day, ..reading })
+            let server = attempt.server?;
+            Some(Reading {
+                day: corrected(&attempt.observed, &server, &attempt.fit, sampled)?,
+                age_s: reading.age_s.map(|_| server.mean_age(&attempt.fit)),
+                ..reading
+            })
         };
         (0..DAY_ROUNDS).try_fold(even, improved).unwrap_or(even)
     }
@@ -174,8 +186,6 @@ impl Reader<'_> {
     /// Changes one thing after the other in a reading, and keeps the changes that improve the fit.
     fn best_from(&self, first: Reading) -> Attempt {
         let attempt = self.attempt(first, STEPS);
-        let is_rounded =
-            self.sources.is_dump && self.idle_quantile(0.5, first) < ROUNDING_MATTERS_S;
         // Whether a tenth of the keys has expired changes the misfit little, but the answer much.
         let has_expired =
             !first.evicts && self.counts_expired(first) && self.expired_share() > 0.02;
@@ -200,13 +210,17 @@ impl Reader<'_> {
             best
         };
         for rounding_s in [1.0, 0.75, 0.25] {
-            consider(is_rounded, &|other| other.rounding_s = rounding_s, 1.0);
+            consider(
+                self.sources.is_dump,
+                &|other| other.rounding_s = rounding_s,
+                1.0,
+            );
         }
         consider(self.evicts().1, &|other| other.evicts = !other.evicts, 1.5);
         let (_, score) = consider(true, &|other| other.is_exact = true, 1.1);
         // Fixed keys need not be explained, which improves any fit.
         let may_be_fixed =
-            score > MISFIT_MAX / 4.0 && !first.has_fixed_keys && self.may_have_fixed_keys(first);
+            score > MISFIT_DOUBTED && !first.has_fixed_keys && self.may_have_fixed_keys(first);
         match consider(may_be_fixed, &|other| other.has_fixed_keys = true, 4.0) {
             (reading, _) if reading == first => attempt,
             (reading, _) => self.attempt(reading, STEPS),
@@ -236,6 +250,7 @@ impl Reader<'_> {
             },
             has_writes: false,
             day: Day::default(),
+            age_s: None,
         }
     }
 
@@ -379,7 +394,10 @@ impl Reader<'_> {
         if reading.evicts {
             // A server that samples keys begins to evict at about this idle time.
             idle.trusted_s = (self.idle_quantile(0.75, reading) - 1.0).max(1.0);
-            idle.age = 1.3 * idle.trusted_s + 1.0;
+            idle.age = reading
+                .age_s
+                .unwrap_or(1.3 * idle.trusted_s + 1.0)
+                .max(idle.trusted_s + 1.0);
         } else if self.counts_expired(reading) {
             // The number of keys includes expired ones, which are never sampled.
             idle.share *= 1.0 + self.expired_share();
@@ -420,6 +438,7 @@ impl Reader<'_> {
             .map(|one| self.observed(one, reading, idle));
         let observed: Vec<Observed> = observed.collect();
         let server = reading.uses_sample.then(|| self.server(reading));
+        let steps = self.log.map_or(TRIAL_STEPS, |_| steps);
         let fit = fit(&observed, server.as_ref(), steps);
         let keys = |one: &Known<'_>| one.logged.map_or(0.0, |logged| logged.keys).max(one.keys);
         let least = IMPORTANT * self.counted(reading).map(keys).sum::<f64>();
@@ -474,7 +493,7 @@ impl Reader<'_> {
         for (place, pattern) in self.patterns.iter().enumerate() {
             match (self.logged_misses(pattern), self.log) {
                 (Some(misses), _) if Self::is_fixed(pattern, reading) => fixed_misses += misses,
-                (Some(misses), Some(log)) => {
+                (Some(misses), Some(log)) if !reading.has_writes => {
                     figures.push(rate(Quantity::Misses, Some(place), misses, log.seconds))
                 }
                 _ => {}
@@ -585,13 +604,54 @@ impl Reader<'_> {
         reading: Reading,
         idle: IdleTimes,
     ) -> Vec<Row> {
+        if pattern.idle_s.is_empty() {
+            return Vec::new();
+        }
+        // The remaining TTLs of keys that are stored after misses show these.
         let is_refilled =
             !reading.has_writes && self.lifetimes(pattern, reading) == Lifetimes::Mixed;
-        match reading.evicts {
-            _ if pattern.idle_s.is_empty() => Vec::new(),
-            true => sampled_rows(pattern, grid, idle, is_refilled),
-            false => sampled_rows(pattern, &grid.within(idle.age), idle, is_refilled),
+        let (sampled, usage) = (&pattern.sampled_ttls, grid.usage);
+        let grid = &grid.within(if reading.evicts {
+            f64::INFINITY
+        } else {
+            idle.age
+        });
+        let limits_s = sampled.limits_s(&grid.ttls, reading.evicts.then_some(idle.age));
+        // On a server that evicts, the share of the keys that were hit depends mostly on its age.
+        let knows_age = !reading.evicts || reading.age_s.is_some();
+        let is_fixed_ttl = usage.renews < 0.5 && grid.longest_ttl_s().is_finite();
+        let shows_hits = is_refilled
+            && is_fixed_ttl
+            && knows_age
+            && !limits_s.is_empty()
+            && sampled.keys.len() == pattern.idle_s.len();
+        let mut rows = match shows_hits {
+            true => idle.rows(
+                grid,
+                sampled.keys.iter().map(|key| (key.idle_s, key.at_touch_s)),
+                &limits_s,
+            ),
+            false => idle.rows(
+                grid,
+                pattern.idle_s.iter().map(|idle_s| (*idle_s, 0.0)),
+                &[],
+            ),
+        };
+        let shows_misses =
+            is_refilled && grid.ttls.len() == 1 && usage.renews + usage.deletes == 0.0;
+        let shows_day = Day::shows_in(grid.longest_ttl_s().min(idle.age));
+        if is_fixed_ttl && (shows_day || shows_misses && !shows_hits) {
+            let mut ends = idle.remaining_ends(grid);
+            // A key with a random TTL does not tell its age.
+            ends.retain(|end| {
+                !sampled
+                    .peaks
+                    .iter()
+                    .any(|peak| peak.is_range() && peak.contains(*end))
+            });
+            rows.extend(idle.stored_rows(grid, &pattern.remaining_s, &ends));
         }
+        rows
     }
 
     /// Fits a pattern to its log after `layers` parts of that were laid over each other. This is its traffic with `layers` times
@@ -609,49 +669,6 @@ impl Reader<'_> {
         let [observed] = observed;
         Some((observed.grid, fit))
     }
-}
-
-/// `is_refilled` says whether the keys are stored after misses, so that their remaining TTLs show these.
-fn sampled_rows(pattern: &Known<'_>, grid: &Grid, idle: IdleTimes, is_refilled: bool) -> Vec<Row> {
-    let (sampled, usage) = (&pattern.sampled_ttls, grid.usage);
-    let limits_s = sampled.limits_s(&grid.ttls);
-    // On a server that evicts, the share of the keys that were hit depends mostly on its age, which only the fit finds.
-    let shows_hits = is_refilled && usage.renews < 0.5 && idle.trusted_s.is_infinite();
-    let is_split = shows_hits && !limits_s.is_empty() && sampled.keys.len() == pattern.idle_s.len();
-    let mut rows = match is_split {
-        true => idle.rows(
-            grid,
-            sampled.keys.iter().map(|key| (key.idle_s, key.at_touch_s)),
-            &limits_s,
-        ),
-        false => idle.rows(
-            grid,
-            pattern.idle_s.iter().map(|idle_s| (*idle_s, 0.0)),
-            &[],
-        ),
-    };
-    let shows_ages = match Day::shows_in(grid.longest_ttl_s().min(idle.age)) {
-        true => usage.renews < 0.5,
-        false => {
-            !is_split
-                && grid.ttls.len() == 1
-                && is_refilled
-                && usage.renews == 0.0
-                && usage.deletes == 0.0
-        }
-    };
-    if shows_ages && grid.longest_ttl_s().is_finite() {
-        let mut ends = idle.remaining_ends(grid);
-        // A key with a random TTL does not tell its age.
-        ends.retain(|end| {
-            !sampled
-                .peaks
-                .iter()
-                .any(|peak| peak.is_range() && peak.contains(*end))
-        });
-        rows.extend(idle.stored_rows(grid, &pattern.remaining_s, &ends));
-    }
-    rows
 }
 
 /// `longest_s` is the longest time that other sources show.

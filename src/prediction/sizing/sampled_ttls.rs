@@ -202,7 +202,9 @@ impl SampledTtls {
 
     /// Returns ascending limits of [`Aged::at_touch_s`] that separate the keys of each peak from those that were touched later.
     /// Empty unless the peaks are those of `ttls`.
-    pub(super) fn limits_s(&self, ttls: &[(f64, f64)]) -> Vec<f64> {
+    ///
+    /// On a server that evicts at `age_s`, one more limit sets apart the popular keys that have stayed in use for longer than that.
+    pub(super) fn limits_s(&self, ttls: &[(f64, f64)], age_s: Option<f64>) -> Vec<f64> {
         let margin_s = ROUNDING_S / 2.0;
         let widened = self.peaks.iter().map(|peak| Peak {
             from_s: peak.from_s - margin_s.max(0.1 * (peak.until_s - peak.from_s)),
@@ -219,6 +221,8 @@ impl SampledTtls {
             .flat_map(|peak| [peak.from_s, peak.until_s])
             .collect();
         limits_s.pop();
+        let survived = age_s.zip(limits_s.last().copied());
+        limits_s.extend(survived.map(|(age_s, whole_s)| whole_s - age_s.min(whole_s / 2.0)));
         limits_s.retain(|limit_s| {
             *limit_s > 1.0 && !self.peaks.iter().any(|peak| peak.contains(*limit_s))
         });

@@ -4,17 +4,13 @@ use super::fitted::{Fitted, MISFIT_NOTED};
 use super::key_growth::KeyGrowth;
 use super::popularity::ASSUMED_HOTTEST;
 use super::questions::names;
-use super::reading::{Attempt, Reader};
+use super::reading::{Attempt, FIGURE_ERROR_MAX, Reader};
 use super::today::RECORD;
 use crate::model::server_memory::unmeasured;
 use crate::model::stats::format;
 
-/// A note says so if a larger share of the misses belongs to no pattern.
-const UNEXPLAINED_MAX: f64 = 0.1;
 /// A note says so if a larger share of the reads repeats a miss.
 const REPEATED_MAX: f64 = 0.01;
-/// A note says so if the model's hit ratio for today differs more from that of the server.
-const HIT_RATIO_DIFFERENCE: f64 = 0.03;
 
 pub(super) fn source_notes(reader: &Reader<'_>, attempt: &Attempt, fitted: &Fitted) -> Vec<String> {
     let sources = reader.sources;
@@ -25,6 +21,8 @@ pub(super) fn source_notes(reader: &Reader<'_>, attempt: &Attempt, fitted: &Fitt
     let own = [
         part_of_cluster("RDB files contain", sources.coverage()),
         part_of_cluster("logs contain", reader.log.map_or(1.0, |log| log.coverage)),
+        busier_hour(fitted),
+        quiet_log(reader),
         written(reader, fitted),
         unexplained(fitted),
         repeated_misses(fitted),
@@ -32,7 +30,6 @@ pub(super) fn source_notes(reader: &Reader<'_>, attempt: &Attempt, fitted: &Fitt
         missing_fields(fitted),
         misfit(reader, attempt),
         only_sizes(reader, attempt),
-        other_hit_ratio(fitted),
         sliding_catalogue(reader),
         short_log(reader, attempt),
         other_server(reader, fitted),
@@ -58,6 +55,25 @@ fn part_of_cluster(files_contain: &str, share: f64) -> Option<String> {
     })
 }
 
+fn busier_hour(fitted: &Fitted) -> Option<String> {
+    let (hours, traffic) = fitted.day.busiest(fitted.age_s);
+    // The traffic of both hours is uncertain.
+    (traffic > fitted.today.busier * (1.0 + FIGURE_ERROR_MAX).powi(2)).then(|| {
+        format!(
+            "The ages of the keys show about {traffic:.1} times the traffic {hours} h before the capture, and the plan is not for that \
+             time. If `--traffic` is meant for the busiest hour, capture then, or give its rate with `--rate`."
+        )
+    })
+}
+
+fn quiet_log(reader: &Reader<'_>) -> Option<String> {
+    Some(format!(
+        "The log has only {} of the reads per second that the server counted. The plan takes it to be from a quieter time, and is for \
+         the server's rate. If the log lacks some nodes instead, the order is too small: give the logs of all masters.",
+        format::percent(reader.today.logged_share(reader.sources)?)
+    ))
+}
+
 fn written(reader: &Reader<'_>, fitted: &Fitted) -> Option<String> {
     let hit_ratio = format::percent(fitted.today.hit_ratio?);
     if fitted.missed_share < 0.97 {
@@ -81,7 +97,7 @@ fn written(reader: &Reader<'_>, fitted: &Fitted) -> Option<String> {
 
 fn unexplained(fitted: &Fitted) -> Option<String> {
     let share = fitted.other_misses.median() / fitted.today.misses_per_s()?;
-    (share > UNEXPLAINED_MAX).then(|| {
+    (share > FIGURE_ERROR_MAX).then(|| {
         format!(
             "The stored keys do not explain {} of today's misses. The plan takes them for reads of keys that were deleted or are \
              never stored, which miss with any memory and grow with the traffic. Check the hit ratio; a trace of `cachebench \
@@ -163,22 +179,6 @@ fn only_sizes(reader: &Reader<'_>, attempt: &Attempt) -> Option<String> {
     Some(format!(
         "{why}, so only the sizes of the sampled keys are used. To use all of it, {RECORD}."
     ))
-}
-
-/// Without idle times, the server's hit ratio is not fitted, because its policy is not that of the model.
-fn other_hit_ratio(fitted: &Fitted) -> Option<String> {
-    let hit_ratio = fitted
-        .check
-        .hit_ratio
-        .filter(|_| !fitted.reading.uses_sample)?;
-    ((hit_ratio.model - hit_ratio.server).abs() > HIT_RATIO_DIFFERENCE).then(|| {
-        format!(
-            "With today's memory, the model of the log has a hit ratio of {}, but the server has {}. The prediction for the sale \
-             may be off by as much; a longer log helps.",
-            format::percent(hit_ratio.model),
-            format::percent(hit_ratio.server)
-        )
-    })
 }
 
 fn sliding_catalogue(reader: &Reader<'_>) -> Option<String> {

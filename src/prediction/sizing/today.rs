@@ -21,10 +21,18 @@ const RECENT_KEYS: usize = 400;
 const REUSE_MIN: f64 = 1.12;
 
 /// What to do if the model cannot explain a sample.
-pub(super) const RECORD: &str = "record a log together with a sample while the traffic is steady (`cachebench capture redis://HOST \
+pub(super) const RECORD: &str = "record a log together with a sample (`cachebench capture redis://HOST \
                                  --with-log --out keys.json`), and give both files";
 
-/// Why there is no order: the sources contradict each other, or the model does not reproduce them.
+/// Rounds a count or a rate, but never to 0.
+pub(super) fn rough(value: f64) -> String {
+    match value > 0.0 && value < 10.0 {
+        true => format!("{value:.*}", (1.0 - value.log10().floor()) as usize),
+        false => format::estimated_count(value),
+    }
+}
+
+/// Why there is no order: the sources contradict each other.
 #[derive(Debug, Clone, PartialEq, Error)]
 pub(crate) enum Disagreement {
     #[error(
@@ -40,19 +48,12 @@ pub(crate) enum Disagreement {
     )]
     SlowedDown { share: f64 },
     #[error(
-        "the log has {} reads per second, but the server counted {} during the sample, so the log lacks some nodes or is from a \
-         quieter time; {RECORD}, or give today's rate, as in `--rate 35k/s`",
-        format::estimated_count(*logged),
-        format::estimated_count(*counted)
-    )]
-    QuietLog { logged: f64, counted: f64 },
-    #[error(
         "the idle times in the RDB file do not show the hits: only {} different keys are used per second, and a hit ratio of {} \
          means {} misses per second. The file of a replica that serves no reads looks like this. Check `--rate` and \
          `--hit-ratio`, and use the file of a master, or sample it with `cachebench capture redis://HOST`",
-        format::estimated_count(*used_per_s),
+        rough(*used_per_s),
         format::percent(*hit_ratio),
-        format::estimated_count(*misses_per_s)
+        rough(*misses_per_s)
     )]
     NoReuse {
         used_per_s: f64,
@@ -63,46 +64,14 @@ pub(crate) enum Disagreement {
         "a hit ratio of {} means {} misses per second, but the idle times and TTLs show that about {} keys are stored per second. \
          Check the hit ratio and the rate. If most keys are written without a miss, {RECORD}",
         format::percent(*hit_ratio),
-        format::estimated_count(*misses_per_s),
-        format::estimated_count(*stored_per_s)
+        rough(*misses_per_s),
+        rough(*stored_per_s)
     )]
     TooFewMisses {
         hit_ratio: f64,
         misses_per_s: f64,
         stored_per_s: f64,
     },
-    #[error(
-        "the model does not reproduce today's server, so it cannot predict the sale: it has {} {what}, and the server has {}. \
-         Check the figures that you have given, and that all files are from the same masters at the same time; otherwise {}",
-        format::estimated_count(*model),
-        format::estimated_count(*server),
-        next_step(*has_both)
-    )]
-    Figure {
-        what: &'static str,
-        model: f64,
-        server: f64,
-        /// Whether there is a log and a sample.
-        has_both: bool,
-    },
-    #[error(
-        "the model does not reproduce how the keys `{}` are used today, so it cannot predict the sale. This happens after many \
-         keys were loaded at once, with the RDB file of a replica, and with files from different times; {}",
-        .pattern.escape_debug(),
-        next_step(*has_both)
-    )]
-    Misfit { pattern: String, has_both: bool },
-}
-
-/// Says what to do if the model does not reproduce the sources.
-fn next_step(has_both: bool) -> &'static str {
-    match has_both {
-        true => {
-            "capture again while the traffic is steady. If that fails too, the application does what the model lacks, such as \
-             rewriting keys in a job or caching a hash field by field; then run its own load test on a server of the size in question"
-        }
-        false => RECORD,
-    }
 }
 
 /// Today's traffic.
@@ -197,6 +166,21 @@ impl Today {
         (!is_same).then_some(counted)
     }
 
+    /// Returns the log's share of the counted reads, if it clearly lacks some and no option says why.
+    pub(super) fn logged_share(&self, sources: &Sources<'_>) -> Option<f64> {
+        let may_differ = sources.is_for_sizes || sources.given.requests_per_s.is_some();
+        Some(self.reads_per_s / self.other_traffic(sources)?)
+            .filter(|share| *share < 1.0 && !may_differ)
+    }
+
+    /// Takes a log with too few reads for one from a quieter time.
+    pub(super) fn at_least_as_counted(mut self, sources: &Sources<'_>) -> Self {
+        let share = self.logged_share(sources).unwrap_or(1.0);
+        self.requests_per_s /= share;
+        self.busier /= share;
+        self
+    }
+
     /// Returns a contradiction that shows without a model.
     pub(super) fn contradiction(
         &self,
@@ -217,17 +201,8 @@ impl Today {
                 limit_bytes,
             });
         }
-        let (logged, may_differ) = (
-            self.reads_per_s,
-            sources.is_for_sizes || sources.given.requests_per_s.is_some(),
-        );
-        match self.other_traffic(sources) {
-            Some(counted) if counted > logged && !may_differ => {
-                Some(Disagreement::QuietLog { logged, counted })
-            }
-            _ if sources.is_dump && sources.log.is_none() => self.missing_hits(sources, patterns),
-            _ => None,
-        }
+        let is_only_dump = sources.is_dump && sources.log.is_none();
+        is_only_dump.then(|| self.missing_hits(sources, patterns))?
     }
 
     /// On a replica that serves no reads, only writes reset idle times. Its keys then look as if each was used once.

@@ -1,6 +1,7 @@
 //! How far the true misses may be from those of the model, beyond the spread of the members of the fit.
 
 use super::answer::Estimate;
+use super::fitted::MISFIT_NOTED;
 use super::model::members::Members;
 use super::reading::{Attempt, Reader};
 
@@ -29,7 +30,6 @@ const UNKNOWN_REQUESTS: f64 = 30.0;
 /// If the model describes a sample only roughly and leaves more than this share of the misses unexplained, these may as well be
 /// misses that more memory avoids. The interval then reaches a hit ratio of 100% too.
 const UNEXPLAINED_MAX: f64 = 0.5;
-const MISFIT_MAX: f64 = 5.0;
 
 /// What a fit leaves open.
 #[derive(Debug, Clone, Copy)]
@@ -63,6 +63,12 @@ impl Uncertainty {
             least * attempt.misfit.0.clamp(1.0, 1000.0).cbrt(),
             PASSING_ERROR * attempt.passing.min(1.0),
             missed_share.max(0.6).ln(),
+            // All members share one curve of the day, and one count of the reads.
+            SAMPLE_ERROR * f64::from(!attempt.reading.day.is_even()),
+            2.0 / (reader.today.reads_per_s
+                * reader.log.map_or(reader.today.seconds, |log| log.seconds))
+            .max(1.0)
+            .sqrt(),
         ];
         let misses_per_s = reader.today.misses_per_s().unwrap_or(f64::INFINITY);
         let is_sample_of_full = attempt.reading.evicts && reader.log.is_none();
@@ -74,9 +80,14 @@ impl Uncertainty {
             sampled_keys: is_sample_of_full.then(|| reader.sources.keys()),
             evicts_soon: attempt.fit.age < SHOWN_AGE_MIN_S,
             is_unexplained: reader.log.is_none()
-                && attempt.misfit.0 > MISFIT_MAX
+                && attempt.misfit.0 > MISFIT_NOTED
                 && attempt.fit.other_misses.median() > UNEXPLAINED_MAX * misses_per_s,
         }
+    }
+
+    /// Allows for an error as large as that of a figure of today.
+    pub(super) fn widen(&mut self, model: f64, server: f64) {
+        self.error = self.error.hypot((model / server).clamp(0.1, 10.0).ln());
     }
 
     /// Returns the median of the members' miss `ratios` with its interval.

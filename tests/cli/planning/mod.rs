@@ -2,6 +2,7 @@
 
 mod accuracy;
 mod curve;
+mod days;
 mod habits;
 mod servers;
 mod shop;

@@ -6,7 +6,7 @@
 
 use super::day::{Day, WAVES};
 use super::fit::{Fit, Limit, Observed, Quantity, Server};
-use super::formulas::sampled_eviction_age;
+
 use super::grid::Grid;
 use super::least_squares::{Factored, dot};
 use super::rows::{Row, trust};
@@ -29,31 +29,32 @@ struct Major {
 }
 
 /// Returns a better curve than that of `server`, or nothing if even traffic is more likely. `sampled` returns for the place of a
-/// pattern the rows of its sample, which are its last ones.
+/// pattern the rows of its sample, which are its last ones, in a cache that is so many times as old.
 pub(in crate::prediction::sizing) fn corrected(
     patterns: &[Observed],
     server: &Server,
     fit: &Fit,
-    sampled: impl Fn(usize, &Grid, &Day) -> Vec<Row>,
+    sampled: impl Fn(usize, &Grid, &Day, f64) -> Vec<Row>,
 ) -> Option<Day> {
-    let (server, age) = (&server.with_count_of_keys(), fit.age * server.older());
+    let (server, age) = (&server.with_count_of_keys(), server.mean_age(fit));
     let (mut counts, majors) = Counts::new(patterns, server, fit, age);
-    let expected = |day: &Day, age: f64| {
+    let expected = |day: &Day, older: f64| {
         let (mut counts, mut figures) = (Vec::new(), vec![0.0; server.figures.len()]);
         for Major { place, grid, keys } in &majors {
-            let rows = sampled(*place, grid, day);
+            let rows = sampled(*place, grid, day, older);
             counts.resize(counts.len() + patterns[*place].rows.len() - rows.len(), 0.0);
             counts.extend(rows.iter().map(|row| dot(&row.per_key, keys)));
-            for (sum, per_key) in figures
-                .iter_mut()
-                .zip(counted(server, *place, grid, day, age))
+            for (sum, per_key) in
+                figures
+                    .iter_mut()
+                    .zip(counted(server, *place, grid, day, age * older))
             {
                 *sum += dot(&per_key, keys);
             }
         }
         [counts, figures].concat()
     };
-    let present = expected(&server.day, age);
+    let present = expected(&server.day, 1.0);
     let slope = |changed: Vec<f64>| -> Vec<f64> {
         changed
             .iter()
@@ -63,7 +64,7 @@ pub(in crate::prediction::sizing) fn corrected(
     };
     if let Limit::Keys(_) = server.limit {
         counts.allow(
-            slope(expected(&server.day, age * (1.0 + SLIGHT)))
+            slope(expected(&server.day, 1.0 + SLIGHT))
                 .into_iter()
                 .enumerate(),
         );
@@ -71,7 +72,7 @@ pub(in crate::prediction::sizing) fn corrected(
     let slopes = std::array::from_fn(|wave| {
         let mut waves = server.day.waves;
         waves[wave] += SLIGHT;
-        slope(expected(&Day::new(waves), age))
+        slope(expected(&Day::new(waves), 1.0))
     });
     counts.best_day(&server.day, &slopes)
 }
@@ -87,16 +88,6 @@ fn counted(server: &Server, place: usize, grid: &Grid, day: &Day, age: f64) -> V
             .collect()
     });
     figures.collect()
-}
-
-impl Server {
-    /// The mean age of its evictions, divided by the age of a fit.
-    fn older(&self) -> f64 {
-        match self.limit {
-            Limit::Keys(_) if self.samples_keys => sampled_eviction_age(),
-            _ => 1.0,
-        }
-    }
 }
 
 impl Counts {

@@ -8,7 +8,7 @@ use rand::{RngExt as _, SeedableRng as _};
 use rand_distr::Gamma;
 
 use super::day::Day;
-use super::formulas::{Effect, ages, with_sampled_eviction};
+use super::formulas::{Effect, ages, sampled_eviction_age, with_sampled_eviction};
 use super::grid::Grid;
 use super::members::{Between, MEMBERS, Members};
 use super::rows::{Row, deviance, trust, trust_in_counter};
@@ -87,6 +87,14 @@ pub(in crate::prediction::sizing) struct Server {
 }
 
 impl Server {
+    /// The age of the exact LRU cache that comes closest to it.
+    pub(in crate::prediction::sizing) fn mean_age(&self, fit: &Fit) -> f64 {
+        match self.limit {
+            Limit::Keys(_) if self.samples_keys => fit.age * sampled_eviction_age(),
+            _ => fit.age,
+        }
+    }
+
     /// Returns the effect of one key of each class if it evicts at exactly this `age`, or has been filled for that long.
     pub(super) fn effects_at(&self, grid: &Grid, day: &Day, age: f64) -> Vec<Effect> {
         let filled = matches!(self.limit, Limit::Time(_)).then(|| grid.within(age));
