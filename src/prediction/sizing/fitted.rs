@@ -18,7 +18,7 @@ use super::model::grid::Grid;
 use super::model::members::{MEMBERS, Members};
 use super::policy::Policy;
 use super::popularity::Popularity;
-use super::reading::{Attempt, Reader, Reading};
+use super::reading::{Attempt, FIGURE_ERROR_MAX, Reader, Reading};
 use super::sampled_keys::{bytes_per_request, check_sample};
 use super::source_notes::source_notes;
 use super::today::{Disagreement, Today, rough};
@@ -85,7 +85,7 @@ pub(crate) struct Fitted {
     pub(super) server: ServerVersion,
     /// The memory of one of today's nodes that belongs to no key, if it was measured.
     pub(super) other_bytes: Option<u64>,
-    /// The memory of large keys that the sample has missed.
+    /// The memory of large keys that the sample has missed, and of keys that the model lacks.
     pub(super) unsampled_bytes: f64,
     pub(super) policy: Option<Policy>,
     pub(super) maxmemory_bytes: Option<u64>,
@@ -182,16 +182,9 @@ impl Fitted {
 
         fitted.disagreement = disagreement.or_else(|| fitted.too_few_misses());
         fitted.check = fitted.compare(&reader, &attempt);
-        if let Some((figure, model)) = attempt.missed_figure() {
-            let what = match figure.quantity {
-                Quantity::Keys => "keys",
-                Quantity::Misses => "misses per second",
-                Quantity::Removed => "new keys per second",
-            };
-            fitted.admit(what, model, figure.value);
-        }
         let notes = source_notes(&reader, &attempt, &fitted);
         fitted.notes.extend(notes);
+        fitted.admit_misfit(&attempt);
         Ok(fitted)
     }
 
@@ -317,6 +310,33 @@ impl Fitted {
             sum.median()
         });
         stored.sum()
+    }
+
+    fn admit_misfit(&mut self, attempt: &Attempt) {
+        let Some((figure, model)) = attempt.missed_figure() else {
+            return;
+        };
+        let what = match figure.quantity {
+            Quantity::Keys => "keys",
+            Quantity::Misses => "misses per second",
+            Quantity::Removed => "new keys per second",
+        };
+        self.admit(what, model, figure.value);
+        let lacking = self
+            .check
+            .keys
+            .as_ref()
+            .map_or(0.0, |keys| 1.0 - keys.model / keys.server);
+        if lacking > FIGURE_ERROR_MAX
+            && let Some(all) = self.check.memory_bytes
+        {
+            let bytes = lacking * (all - self.unsampled_bytes);
+            self.unsampled_bytes += bytes;
+            self.notes.push(format!(
+                "The order includes {} for those of today's keys that the model lacks.",
+                format::redis_memory(bytes)
+            ));
+        }
     }
 
     /// Widens the intervals by as much as the model misses a figure of the server, and says so.

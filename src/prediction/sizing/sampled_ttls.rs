@@ -13,6 +13,8 @@ const DENSER: f64 = 2.5;
 const SHARE_MIN: f64 = 0.01;
 /// The TTL slides if this share of the keys had the whole TTL at their last touch.
 const SLIDING_MIN: f64 = 0.97;
+/// TTLs within this factor are counted together. One TTL looks like two if the clock of the idle times has lagged for a while.
+const SAME_TTL: f64 = 1.01;
 /// Maximum number of different TTLs in a pattern.
 pub(super) const TTLS_MAX: usize = 4;
 
@@ -210,7 +212,14 @@ impl SampledTtls {
             from_s: peak.from_s - margin_s.max(0.1 * (peak.until_s - peak.from_s)),
             until_s: peak.until_s + margin_s,
         });
-        let widened: Vec<Peak> = widened.collect();
+        let mut widened: Vec<Peak> = widened.collect();
+        widened.dedup_by(|longer, shorter| {
+            let is_same = longer.until_s < SAME_TTL * shorter.until_s;
+            if is_same {
+                shorter.until_s = longer.until_s;
+            }
+            is_same
+        });
         let is_peak = |(ttl_s, _): &(f64, f64)| widened.iter().any(|peak| peak.contains(*ttl_s));
         let is_ttl = |peak: &Peak| ttls.iter().any(|(ttl_s, _)| peak.contains(*ttl_s));
         if !ttls.iter().all(is_peak) || !widened.iter().all(is_ttl) {

@@ -29,9 +29,10 @@ fn after_days(shop: &Shop, peak_hours: f64, room: f64) -> Served {
 /// Plans for three times the traffic, and compares the plan with the ordered cache.
 #[track_caller]
 fn must_come_true(shop: &Shop, today: &Served, sources: &str) -> Value {
+    let rate: f64 = today.reads_per_s.iter().sum();
     let answer = plan(
         &place_with(today, 4000),
-        &format!("{sources} --traffic 3x {GROWTH}"),
+        &format!("{sources} --traffic 3x --rate {rate:.4}/s {GROWTH}"),
     );
     let sale = shop
         .traffic(3.0, 3.0 * shop.ttl_s)
@@ -51,6 +52,19 @@ fn a_catalogue_with_nights_gets_a_right_order() {
     for sources in ["keys.json", "keys.json today.monitor"] {
         assert!(!has_note(&must_come_true(&shop, &today, sources), BUSIER));
     }
+}
+
+#[test]
+fn idle_times_from_a_lagging_clock_are_no_second_ttl() {
+    let shop = catalogue(12.0 * HOUR_S);
+    let mut today = after_days(&shop, 0.0, UNLIMITED);
+    for (_, idle_s, _) in today.stored.iter_mut().filter(|key| key.1 > HOUR_S) {
+        *idle_s += 30.0;
+    }
+    assert!(!has_note(
+        &must_come_true(&shop, &today, "keys.json"),
+        "only roughly"
+    ));
 }
 
 #[test]

@@ -92,7 +92,7 @@ pub(super) fn today(check: &TodayCheck, more: Option<(&'static str, String, Stri
         .column("server", |(_, server, _)| server.clone())
         .column("model", |(.., model)| model.clone());
     Section::new("Check against today").with(table).caption(
-        "The model is fitted to today's traffic and must reproduce what the server has counted. This is necessary for a good \
+        "The model is fitted to today's traffic and should reproduce what the server has counted. This is necessary for a good \
          prediction, but does not prove it.",
     )
 }

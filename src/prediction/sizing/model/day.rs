@@ -3,7 +3,7 @@
 use std::f64::consts::TAU;
 
 pub(in crate::prediction::sizing) const DAY_S: f64 = 86_400.0;
-pub(in crate::prediction::sizing) const HOUR_S: f64 = 3600.0;
+pub(in crate::prediction::sizing) const HOUR_S: f64 = DAY_S / 24.0;
 /// The logarithm of the traffic is a sum of this number of waves: a cosine and a sine for each whole fraction of a day.
 pub(super) const WAVES: usize = 10;
 
