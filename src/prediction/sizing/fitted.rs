@@ -205,7 +205,7 @@ impl Fitted {
                 None if is_filling && attempt.fit.other_misses.median() < FILLING_LAG * stored => {
                     Members::ZERO
                 }
-                None => attempt.fit.other_misses,
+                None => beyond_chance(attempt.fit.other_misses, stored / today.seconds),
             },
             today: today.clone(),
             day: reading.day,
@@ -481,6 +481,12 @@ impl FittedPattern {
             .iter()
             .any(|(ttl_s, _)| ttl_s.is_finite())
     }
+}
+
+/// Shrinks the misses that no pattern explains, to nothing if they are within two standard deviations of the counted ones. They grow
+/// faster with the traffic than any others, so chance in a small count would weigh much.
+fn beyond_chance(misses: Members, variance: f64) -> Members {
+    misses.times((1.0 - 4.0 * variance / misses.median().powi(2)).max(0.0))
 }
 
 /// Says why the log would make a plan from the sample worse.
