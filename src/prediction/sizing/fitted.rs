@@ -16,6 +16,7 @@ use super::model::day::Day;
 use super::model::fit::Quantity;
 use super::model::grid::Grid;
 use super::model::members::{MEMBERS, Members};
+use super::model::rows::PRECISION;
 use super::policy::Policy;
 use super::popularity::Popularity;
 use super::reading::{Attempt, FIGURE_ERROR_MAX, Reader, Reading};
@@ -205,7 +206,7 @@ impl Fitted {
                 None if is_filling && attempt.fit.other_misses.median() < FILLING_LAG * stored => {
                     Members::ZERO
                 }
-                None => beyond_chance(attempt.fit.other_misses, stored / today.seconds),
+                None => beyond_chance(attempt.fit.other_misses, stored, today.seconds),
             },
             today: today.clone(),
             day: reading.day,
@@ -485,7 +486,9 @@ impl FittedPattern {
 
 /// Shrinks the misses that no pattern explains, to nothing if they are within two standard deviations of the counted ones. They grow
 /// faster with the traffic than any others, so chance in a small count would weigh much.
-fn beyond_chance(misses: Members, variance: f64) -> Members {
+fn beyond_chance(misses: Members, all_per_s: f64, seconds: f64) -> Members {
+    // In a large count, they make up for the errors of the model rather than for chance.
+    let variance = (all_per_s / seconds - (PRECISION * all_per_s).powi(2)).max(0.0);
     misses.times((1.0 - 4.0 * variance / misses.median().powi(2)).max(0.0))
 }
 

@@ -58,7 +58,7 @@ fn part_of_cluster(files_contain: &str, share: f64) -> Option<String> {
 fn busier_hour(fitted: &Fitted) -> Option<String> {
     let (hours, traffic) = fitted.day.busiest(fitted.age_s);
     // The traffic of both hours is uncertain.
-    (traffic > fitted.today.busier * (1.0 + FIGURE_ERROR_MAX).powi(2)).then(|| {
+    (traffic > fitted.today.busier.max(1.0) * (1.0 + FIGURE_ERROR_MAX).powi(2)).then(|| {
         format!(
             "The ages of the keys show about {traffic:.1} times the traffic {hours} h before the capture, and the plan is not for that \
              time. If `--traffic` is meant for the busiest hour, capture then, or give its rate with `--rate`."

@@ -29,7 +29,11 @@ fn after_days(shop: &Shop, peak_hours: f64, room: f64) -> Served {
 /// Plans for three times the traffic, and compares the plan with the ordered cache.
 #[track_caller]
 fn must_come_true(shop: &Shop, today: &Served, sources: &str) -> Value {
-    let rate: f64 = today.reads_per_s.iter().sum();
+    // The requests of a log include its writes.
+    let rate: f64 = match sources.contains("monitor") {
+        true => today.log.lines().count() as f64 / HOUR_S,
+        false => today.reads_per_s.iter().sum(),
+    };
     let answer = plan(
         &place_with(today, 4000),
         &format!("{sources} --traffic 3x --rate {rate:.4}/s {GROWTH}"),

@@ -16,7 +16,7 @@ const IDLE_STEP: f64 = 1.4;
 /// Fewer sampled keys are counted together with those that have the same idle time.
 const KEYS_MIN: f64 = 5.0;
 /// No count is trusted to better than this share, because no traffic follows the model exactly.
-const PRECISION: f64 = 0.02;
+pub(in crate::prediction::sizing) const PRECISION: f64 = 0.02;
 /// The counters of a server are sums over all keys, which depend less on the details of the traffic.
 const COUNTER_PRECISION: f64 = 0.01;
 
