@@ -4,14 +4,16 @@
 use super::evidence::{Known, Sources};
 use super::key_growth::KeyGrowth;
 use super::log::{Log, Logged};
+use super::model::day::Day;
+use super::model::day_fit::corrected;
 use super::model::fit::{Figure, Fit, Limit, Observed, Quantity, Server, fit};
 use super::model::formulas::EXPIRED_KEPT;
 use super::model::grid::{Grid, Lifetimes, Span};
 use super::model::members::{Members, quantile};
 use super::model::rows::{IdleTimes, Row, Touches};
-use super::today::{Disagreement, Today};
+use super::today::Today;
 
-/// Steps of the fit that is used, and of those that only compare readings. More steps change nothing.
+/// Steps of a fit to a log, and of those that only compare readings. A sample alone gets the fewer ones too: more would fit its noise.
 const STEPS: usize = 250;
 const TRIAL_STEPS: usize = 120;
 /// In a log of commands, shorter gaps between touches show how clients batch their commands.
@@ -21,15 +23,11 @@ const FASTEST_SAMPLED: f64 = 4.0;
 /// Without a count of evictions, a server is first taken to evict if its keys take this share of `maxmemory`. With less than the
 /// second share, it is never taken to.
 pub(super) const FULL: [f64; 2] = [0.8, 0.3];
-/// The rounding of idle times in an RDB file matters if the median idle time is shorter than this.
-const ROUNDING_MATTERS_S: f64 = 100.0;
 /// A reading with a lower [`Attempt::score`] is not compared with others.
 const GOOD_SCORE: f64 = 3.0;
 /// The model may miss a figure of the server by this share, besides chance.
-const FIGURE_ERROR_MAX: f64 = 0.1;
-/// With a higher misfit, the model does not describe a pattern at all.
-const MISFIT_MAX: f64 = 200.0;
-/// With a higher misfit of a sample, it is also read without the hit ratio.
+pub(super) const FIGURE_ERROR_MAX: f64 = 0.1;
+/// With a higher misfit, readings are tried that leave a part of the sources unexplained.
 const MISFIT_DOUBTED: f64 = 20.0;
 /// The misfit of a pattern counts if it has this share of the keys.
 const IMPORTANT: f64 = 0.05;
@@ -37,8 +35,8 @@ const IMPORTANT: f64 = 0.05;
 const EXAMINED_PER_S: f64 = 200.0;
 /// Fewer new keys without a TTL during a capture are taken for chance.
 const NEW_KEYS_MIN: f64 = 30.0;
-/// A server is still filling if its keys have grown by this share during a capture.
-const FILLING: f64 = 0.05;
+/// The curve of the day is corrected this number of times.
+const DAY_ROUNDS: usize = 5;
 
 /// One way to read the sources.
 #[derive(Debug, Clone, Copy, PartialEq)]
@@ -54,6 +52,9 @@ pub(super) struct Reading {
     pub(super) has_fixed_keys: bool,
     /// Whether keys may be stored without a miss, which a sample does not show.
     pub(super) has_writes: bool,
+    pub(super) day: Day,
+    /// The mean idle time at which the server evicts, once a fit has found it.
+    age_s: Option<f64>,
 }
 
 /// The sources with what was learned from them before the fit.
@@ -104,30 +105,15 @@ impl Attempt {
             + passing
     }
 
-    /// Says what the model does not reproduce.
-    pub(super) fn disagreement(&self, patterns: &[Known<'_>]) -> Option<Disagreement> {
-        let has_both = patterns.iter().any(|one| one.logged.is_some());
-        let mut of_all = self
+    /// Returns the figure of the whole server that the model misses most, with the model's value, unless all are close.
+    pub(super) fn missed_figure(&self) -> Option<(&Figure, f64)> {
+        let error = |(figure, model): &(&Figure, f64)| Self::error(figure, *model);
+        let of_all = self
             .figures()
             .filter(|(figure, _)| figure.pattern.is_none());
-        let wrong = of_all.find(|(figure, model)| Self::error(figure, *model) > FIGURE_ERROR_MAX);
-        if let Some((figure, model)) = wrong {
-            let what = match figure.quantity {
-                Quantity::Keys => "keys",
-                Quantity::Misses => "misses per second",
-                Quantity::Removed => "evicted and expired keys per second",
-            };
-            return Some(Disagreement::Figure {
-                what,
-                model,
-                server: figure.value,
-                has_both,
-            });
-        }
-        let (misfit, place) = self.misfit;
-        let pattern = patterns.get(place)?.name.clone();
-        (self.server.is_some() && (misfit > MISFIT_MAX || misfit.is_nan()))
-            .then_some(Disagreement::Misfit { pattern, has_both })
+        of_all
+            .filter(|one| error(one) > FIGURE_ERROR_MAX)
+            .max_by(|a, b| error(a).total_cmp(&error(b)))
     }
 }
 
@@ -138,8 +124,8 @@ impl Reader<'_> {
         if !first.uses_sample {
             return self.attempt(first, STEPS);
         }
-        let best = self.best_from(first);
-        let is_bad = |attempt: &Attempt| attempt.disagreement(self.patterns).is_some();
+        let best = self.best_from(self.with_day(self.with_age(first)));
+        let is_bad = |attempt: &Attempt| attempt.missed_figure().is_some();
         // The fit can also reach a wrong hit ratio by explaining the idle times badly.
         let is_doubted = self.log.is_none() && best.misfit.0 > MISFIT_DOUBTED;
         let other = match self.log {
@@ -148,8 +134,7 @@ impl Reader<'_> {
                 uses_sample: false,
                 ..first
             },
-            Some(_) => return best,
-            None => Reading {
+            _ => Reading {
                 has_writes: true,
                 evicts: first.evicts,
                 ..best.reading
@@ -161,11 +146,46 @@ impl Reader<'_> {
             .unwrap_or(best)
     }
 
+    fn with_age(&self, reading: Reading) -> Reading {
+        // The age only helps to read remaining TTLs.
+        let helps = reading.evicts && !self.patterns.iter().all(Known::has_no_ttl);
+        let attempt = helps.then(|| self.attempt(reading, TRIAL_STEPS));
+        let age_s = attempt.and_then(|one| Some(one.server?.mean_age(&one.fit)));
+        Reading { age_s, ..reading }
+    }
+
+    /// Adds the curve of the day that the sample shows.
+    fn with_day(&self, even: Reading) -> Reading {
+        if !Day::shows_in(self.idle_times(even).age) {
+            return even;
+        }
+        let improved = |reading: Reading, _| {
+            let (attempt, idle) = (self.attempt(reading, TRIAL_STEPS), self.idle_times(reading));
+            let sampled = |place: usize, grid: &Grid, day: &Day, older: f64| {
+                self.sampled_rows(
+                    &self.patterns[place],
+                    grid,
+                    reading,
+                    IdleTimes {
+                        day: *day,
+                        age: idle.age * older,
+                        ..idle
+                    },
+                )
+            };
+            let server = attempt.server?;
+            Some(Reading {
+                day: corrected(&attempt.observed, &server, &attempt.fit, sampled)?,
+                age_s: reading.age_s.map(|_| server.mean_age(&attempt.fit)),
+                ..reading
+            })
+        };
+        (0..DAY_ROUNDS).try_fold(even, improved).unwrap_or(even)
+    }
+
     /// Changes one thing after the other in a reading, and keeps the changes that improve the fit.
     fn best_from(&self, first: Reading) -> Attempt {
         let attempt = self.attempt(first, STEPS);
-        let is_rounded =
-            self.sources.is_dump && self.idle_quantile(0.5, first) < ROUNDING_MATTERS_S;
         // Whether a tenth of the keys has expired changes the misfit little, but the answer much.
         let has_expired =
             !first.evicts && self.counts_expired(first) && self.expired_share() > 0.02;
@@ -190,13 +210,17 @@ impl Reader<'_> {
             best
         };
         for rounding_s in [1.0, 0.75, 0.25] {
-            consider(is_rounded, &|other| other.rounding_s = rounding_s, 1.0);
+            consider(
+                self.sources.is_dump,
+                &|other| other.rounding_s = rounding_s,
+                1.0,
+            );
         }
         consider(self.evicts().1, &|other| other.evicts = !other.evicts, 1.5);
         let (_, score) = consider(true, &|other| other.is_exact = true, 1.1);
         // Fixed keys need not be explained, which improves any fit.
         let may_be_fixed =
-            score > MISFIT_MAX / 4.0 && !first.has_fixed_keys && self.may_have_fixed_keys(first);
+            score > MISFIT_DOUBTED && !first.has_fixed_keys && self.may_have_fixed_keys(first);
         match consider(may_be_fixed, &|other| other.has_fixed_keys = true, 4.0) {
             (reading, _) if reading == first => attempt,
             (reading, _) => self.attempt(reading, STEPS),
@@ -225,6 +249,8 @@ impl Reader<'_> {
                 None => is_volatile,
             },
             has_writes: false,
+            day: Day::default(),
+            age_s: None,
         }
     }
 
@@ -301,26 +327,20 @@ impl Reader<'_> {
     /// For how long a server that does not evict has been filled. Its uptime does not tell, because it may have loaded or flushed
     /// its keys. A TTL that the oldest keys have nearly reached counts as reached.
     fn oldest_s(&self) -> f64 {
-        let oldest_s = self.oldest_key_s() + 1.0;
-        let oldest_s = (oldest_s - self.growing_s()).max(oldest_s / 2.0);
+        let at_end_s = self.oldest_key_s() + 1.0;
+        let activity = self.sources.capture.and_then(|one| one.activity.as_ref());
+        // While a server fills, all figures are those of the middle of the sample.
+        let growing = activity.filter(|_| self.sources.new_keys() > NEW_KEYS_MIN);
+        let oldest_s = at_end_s - growing.map_or(0.0, |one| one.seconds.min(at_end_s) / 2.0);
+        let has_expired = activity.is_some_and(|one| one.expired_per_s > 0.0);
+        let reached_s = 1.1 * if has_expired { at_end_s } else { oldest_s };
         let ttls = self
             .patterns
             .iter()
             .flat_map(|one| &one.ttls)
             .map(|(ttl_s, _)| *ttl_s);
-        ttls.filter(|ttl_s| *ttl_s < 1.1 * oldest_s)
+        ttls.filter(|ttl_s| *ttl_s < reached_s)
             .fold(oldest_s, f64::max)
-    }
-
-    /// Half of the time that the sample took, if the server was still filling. All figures are then those of the middle of that time.
-    fn growing_s(&self) -> f64 {
-        let sources = self.sources;
-        let activity = sources.capture.and_then(|one| one.activity.as_ref());
-        let has_grown = sources.new_keys() > NEW_KEYS_MIN.max(FILLING * sources.keys());
-        // If all keys were replaced during the capture, their number only swings with the expired ones that are not removed yet.
-        activity
-            .filter(|one| has_grown && 2.0 * self.oldest_key_s() > one.seconds)
-            .map_or(0.0, |one| one.seconds / 2.0)
     }
 
     /// Returns the TTLs of each pattern with their shares of all its keys. A sample shows the shares of the recent misses instead, in
@@ -343,7 +363,7 @@ impl Reader<'_> {
                 );
                 let mut recent = vec![Members::ZERO; grid.ttls.len()];
                 for (class, keys) in grid.classes.iter().zip(keys) {
-                    let by_ttl = grid.cached(*class, idle.age).zip(&grid.ttls);
+                    let by_ttl = grid.histories(&idle.day, *class, idle.age).zip(&grid.ttls);
                     for (sum, ((_, cached), (ttl_s, _))) in recent.iter_mut().zip(by_ttl) {
                         sum.add_scaled(cached.idle_with_ttl(0.0, until_s, ttl_s - 1.0), keys);
                     }
@@ -365,15 +385,19 @@ impl Reader<'_> {
             growing_s: if reading.evicts {
                 0.0
             } else {
-                self.growing_s().min(oldest_s / 2.0)
+                (self.oldest_key_s() + 1.0 - oldest_s).clamp(0.0, oldest_s / 2.0)
             },
             trusted_s: f64::INFINITY,
             rounding_s: reading.rounding_s,
+            day: reading.day,
         };
         if reading.evicts {
             // A server that samples keys begins to evict at about this idle time.
             idle.trusted_s = (self.idle_quantile(0.75, reading) - 1.0).max(1.0);
-            idle.age = 1.3 * idle.trusted_s + 1.0;
+            idle.age = reading
+                .age_s
+                .unwrap_or(1.3 * idle.trusted_s + 1.0)
+                .max(idle.trusted_s + 1.0);
         } else if self.counts_expired(reading) {
             // The number of keys includes expired ones, which are never sampled.
             idle.share *= 1.0 + self.expired_share();
@@ -414,6 +438,7 @@ impl Reader<'_> {
             .map(|one| self.observed(one, reading, idle));
         let observed: Vec<Observed> = observed.collect();
         let server = reading.uses_sample.then(|| self.server(reading));
+        let steps = self.log.map_or(TRIAL_STEPS, |_| steps);
         let fit = fit(&observed, server.as_ref(), steps);
         let keys = |one: &Known<'_>| one.logged.map_or(0.0, |logged| logged.keys).max(one.keys);
         let least = IMPORTANT * self.counted(reading).map(keys).sum::<f64>();
@@ -468,7 +493,7 @@ impl Reader<'_> {
         for (place, pattern) in self.patterns.iter().enumerate() {
             match (self.logged_misses(pattern), self.log) {
                 (Some(misses), _) if Self::is_fixed(pattern, reading) => fixed_misses += misses,
-                (Some(misses), Some(log)) => {
+                (Some(misses), Some(log)) if !reading.has_writes => {
                     figures.push(rate(Quantity::Misses, Some(place), misses, log.seconds))
                 }
                 _ => {}
@@ -478,7 +503,14 @@ impl Reader<'_> {
         let misses = misses.map(|all| (all - fixed_misses).max(0.0));
         figures
             .extend(misses.map(|misses| rate(Quantity::Misses, None, misses, self.today.seconds)));
-        let removed = self.today.removed_per_s.filter(|removed| *removed > 0.0);
+        let growth_per_s = self.growth_per_s(reading);
+        let is_current =
+            growth_per_s.is_some() || reading.evicts || !Day::shows_in(self.oldest_s());
+        let removed = self
+            .today
+            .removed_per_s
+            .filter(|removed| *removed > 0.0 && is_current);
+        let removed = removed.map(|removed| (removed + growth_per_s.unwrap_or(0.0)).max(0.0));
         figures.extend(
             removed.map(|removed| rate(Quantity::Removed, None, removed, self.today.seconds)),
         );
@@ -496,7 +528,26 @@ impl Reader<'_> {
             },
             figures,
             is_measured: self.today.removed_per_s.is_some(),
+            growth_per_s,
+            day: reading.day,
         }
+    }
+
+    /// See [`Server::growth_per_s`].
+    fn growth_per_s(&self, reading: Reading) -> Option<f64> {
+        let activity = self
+            .sources
+            .capture?
+            .activity
+            .as_ref()
+            .filter(|_| self.today.removed_per_s > Some(0.0))?;
+        let fixed = activity
+            .new_without_ttl_per_s
+            .filter(|_| reading.has_fixed_keys);
+        Some(
+            (activity.new_keys? as f64 / self.today.seconds - fixed.unwrap_or(0.0))
+                / self.sources.coverage(),
+        )
     }
 
     /// The misses per second that the log shows for a pattern.
@@ -536,19 +587,69 @@ impl Reader<'_> {
         if is_fixed {
             (idle.age, idle.trusted_s) = (self.oldest_s(), f64::INFINITY);
         }
-        let is_sampled = reading.uses_sample && !pattern.idle_s.is_empty();
-        if is_sampled && !(is_fixed && logged.is_some()) {
-            let grid = if reading.evicts {
-                observed.grid.clone()
-            } else {
-                observed.grid.within(idle.age)
-            };
-            let is_refilled = !reading.has_writes && lifetimes == Lifetimes::Mixed;
+        if reading.uses_sample && !(is_fixed && logged.is_some()) {
             observed
                 .rows
-                .extend(sampled_rows(pattern, &grid, idle, is_refilled));
+                .extend(self.sampled_rows(pattern, &observed.grid, reading, idle));
         }
         observed
+    }
+
+    fn sampled_rows(
+        &self,
+        pattern: &Known<'_>,
+        grid: &Grid,
+        reading: Reading,
+        idle: IdleTimes,
+    ) -> Vec<Row> {
+        if pattern.idle_s.is_empty() {
+            return Vec::new();
+        }
+        // The remaining TTLs of keys that are stored after misses show these.
+        let is_refilled =
+            !reading.has_writes && self.lifetimes(pattern, reading) == Lifetimes::Mixed;
+        let (sampled, usage) = (&pattern.sampled_ttls, grid.usage);
+        let grid = &grid.within(if reading.evicts {
+            f64::INFINITY
+        } else {
+            idle.age
+        });
+        let limits_s = sampled.limits_s(&grid.ttls, reading.evicts.then_some(idle.age));
+        // On a server that evicts, the share of the keys that were hit depends mostly on its age.
+        let knows_age = !reading.evicts || reading.age_s.is_some();
+        let is_fixed_ttl = usage.renews < 0.5 && grid.longest_ttl_s().is_finite();
+        let shows_hits = is_refilled
+            && is_fixed_ttl
+            && knows_age
+            && !limits_s.is_empty()
+            && sampled.keys.len() == pattern.idle_s.len();
+        let mut rows = match shows_hits {
+            true => idle.rows(
+                grid,
+                sampled.keys.iter().map(|key| (key.idle_s, key.at_touch_s)),
+                &limits_s,
+            ),
+            false => idle.rows(
+                grid,
+                pattern.idle_s.iter().map(|idle_s| (*idle_s, 0.0)),
+                &[],
+            ),
+        };
+        let shows_misses =
+            is_refilled && grid.ttls.len() == 1 && usage.renews + usage.deletes == 0.0;
+        let shows_day = Day::shows_in(grid.longest_ttl_s().min(idle.age));
+        if is_fixed_ttl && (shows_day || shows_misses && !shows_hits) {
+            let mut ends = idle.remaining_ends(grid);
+            // A key with a random TTL does not tell its age.
+            ends.retain(|end| {
+                !sampled
+                    .peaks
+                    .iter()
+                    .any(|peak| peak.is_range() && peak.contains(*end))
+            });
+            rows.extend(idle.stored_rows(grid, &pattern.remaining_s, &ends));
+        }
+        rows
     }
 
     /// Fits a pattern to its log after `layers` parts of that were laid over each other. This is its traffic with `layers` times
@@ -566,28 +667,6 @@ impl Reader<'_> {
         let [observed] = observed;
         Some((observed.grid, fit))
     }
-}
-
-/// `is_refilled` says whether the keys are stored after misses, so that their remaining TTLs show these.
-fn sampled_rows(pattern: &Known<'_>, grid: &Grid, idle: IdleTimes, is_refilled: bool) -> Vec<Row> {
-    let (sampled, usage) = (&pattern.sampled_ttls, grid.usage);
-    let limits_s = sampled.limits_s(&grid.ttls);
-    // On a server that evicts, the share of the keys that were hit depends mostly on its age, which only the fit finds.
-    let shows_hits = is_refilled && usage.renews < 0.5 && idle.trusted_s.is_infinite();
-    if shows_hits && !limits_s.is_empty() && sampled.keys.len() == pattern.idle_s.len() {
-        let keys = sampled.keys.iter().map(|key| (key.idle_s, key.at_touch_s));
-        return idle.rows(grid, keys, &limits_s);
-    }
-    let mut rows = idle.rows(
-        grid,
-        pattern.idle_s.iter().map(|idle_s| (*idle_s, 0.0)),
-        &[],
-    );
-    let has_one_ttl = grid.ttls.len() == 1 && grid.longest_ttl_s().is_finite();
-    if has_one_ttl && is_refilled && usage.renews == 0.0 && usage.deletes == 0.0 {
-        rows.push(idle.stored_row(grid, &pattern.remaining_s));
-    }
-    rows
 }
 
 /// `longest_s` is the longest time that other sources show.

@@ -13,6 +13,8 @@ const DENSER: f64 = 2.5;
 const SHARE_MIN: f64 = 0.01;
 /// The TTL slides if this share of the keys had the whole TTL at their last touch.
 const SLIDING_MIN: f64 = 0.97;
+/// TTLs within this factor are counted together. One TTL looks like two if the clock of the idle times has lagged for a while.
+const SAME_TTL: f64 = 1.01;
 /// Maximum number of different TTLs in a pattern.
 pub(super) const TTLS_MAX: usize = 4;
 
@@ -55,7 +57,7 @@ impl Peak {
         [middle_s - half_s, middle_s + half_s]
     }
 
-    fn is_range(self) -> bool {
+    pub(super) fn is_range(self) -> bool {
         self.until_s - self.from_s > 1.5 * ROUNDING_S
     }
 }
@@ -202,13 +204,22 @@ impl SampledTtls {
 
     /// Returns ascending limits of [`Aged::at_touch_s`] that separate the keys of each peak from those that were touched later.
     /// Empty unless the peaks are those of `ttls`.
-    pub(super) fn limits_s(&self, ttls: &[(f64, f64)]) -> Vec<f64> {
+    ///
+    /// On a server that evicts at `age_s`, one more limit sets apart the popular keys that have stayed in use for longer than that.
+    pub(super) fn limits_s(&self, ttls: &[(f64, f64)], age_s: Option<f64>) -> Vec<f64> {
         let margin_s = ROUNDING_S / 2.0;
         let widened = self.peaks.iter().map(|peak| Peak {
             from_s: peak.from_s - margin_s.max(0.1 * (peak.until_s - peak.from_s)),
             until_s: peak.until_s + margin_s,
         });
-        let widened: Vec<Peak> = widened.collect();
+        let mut widened: Vec<Peak> = widened.collect();
+        widened.dedup_by(|longer, shorter| {
+            let is_same = longer.until_s < SAME_TTL * shorter.until_s;
+            if is_same {
+                shorter.until_s = longer.until_s;
+            }
+            is_same
+        });
         let is_peak = |(ttl_s, _): &(f64, f64)| widened.iter().any(|peak| peak.contains(*ttl_s));
         let is_ttl = |peak: &Peak| ttls.iter().any(|(ttl_s, _)| peak.contains(*ttl_s));
         if !ttls.iter().all(is_peak) || !widened.iter().all(is_ttl) {
@@ -219,6 +230,8 @@ impl SampledTtls {
             .flat_map(|peak| [peak.from_s, peak.until_s])
             .collect();
         limits_s.pop();
+        let survived = age_s.zip(limits_s.last().copied());
+        limits_s.extend(survived.map(|(age_s, whole_s)| whole_s - age_s.min(whole_s / 2.0)));
         limits_s.retain(|limit_s| {
             *limit_s > 1.0 && !self.peaks.iter().any(|peak| peak.contains(*limit_s))
         });
