@@ -16,6 +16,7 @@
 # Arguments: [--rounds N] [--keys N] [cpu] [server] [flood] [memory] [client] [memcached] [lateness] [cluster] [simulate] [proxy] [logs]. Without names, everything is measured.
 #
 # `scripts/bench.sh replay` instead measures the errors of replays against applications on three real servers, for docs/replay.md.
+# `plan` and `start` measure those of plans on Redis, in the steady state and at the start of a sale, for docs/capacity-planning.md.
 #
 # Further peers are taken from PATH, or from CACHEBENCH_MEMTIER (memtier_benchmark), CACHEBENCH_CACHECANNON (its program valkey-lab),
 # CACHEBENCH_REDIS_BENCHMARK, CACHEBENCH_VALKEY_BENCHMARK, CACHEBENCH_CACHESIM and CACHEBENCH_MRC_PROFILER.
@@ -23,13 +24,19 @@ set -euo pipefail
 cd "$(dirname "$0")/.."
 
 scripts/peers.sh
-if [[ ${1-} == replay ]]; then
+case ${1-} in
+replay) scorings=(redis:applications redis8:applications valkey:applications redis:further) ;;
+plan) scorings=(redis:applications redis:further) ;;
+start) scorings=(redis:days) ;;
+*) scorings=() ;;
+esac
+if ((${#scorings[@]} > 0)); then
     cargo build --quiet --locked --release
     export CB=target/release/cachebench REDIS8=target/peers/bin/redis8-server VALKEY=target/peers/bin/valkey-server
-    for scoring in redis:applications redis8:applications valkey:applications redis:further; do
+    for scoring in "${scorings[@]}"; do
         echo "== $scoring"
         # The exit code 1 says that a row is out of tolerance, which the table shows.
-        tests/applications/score.py replay --cache target/applications --record-again --server "${scoring%:*}" \
+        tests/applications/score.py "$1" --cache target/applications --record-again --server "${scoring%:*}" \
             --applications "tests/applications/${scoring#*:}.py" || [[ $? == 1 ]]
     done
     exit

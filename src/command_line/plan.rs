@@ -19,6 +19,7 @@ use crate::prediction::workload_writer::names;
 use crate::requests::workload::{self, objectives};
 use crate::support::input::BadInput;
 use crate::support::input::read_text;
+use crate::support::words;
 
 #[derive(Debug, clap::Args)]
 pub(super) struct Arguments {
@@ -48,6 +49,9 @@ pub(super) struct Arguments {
     /// How long the sale lasts, such as 6h [default: an hour or a day, whichever needs more]
     #[arg(long, value_name = "TIME", value_parser = objectives::length)]
     lasts: Option<Duration>,
+    /// How long the traffic takes to rise from today's to that of the sale, such as 30m [default: it jumps]
+    #[arg(long, value_name = "TIME", value_parser = objectives::length)]
+    rise: Option<Duration>,
     /// Who requests a key again within a short time [default: whichever needs more]
     #[arg(long, value_enum, value_name = "WHO")]
     repeats: Option<Repeats>,
@@ -151,6 +155,7 @@ fn planned(arguments: &Arguments) -> anyhow::Result<Result<Planned, Mismatch>> {
     let wishes = Wishes {
         policy: arguments.policy.clone().map(Policy),
         lasts_s: arguments.lasts.map(|time| time.as_secs_f64()),
+        rise_s: rise_s(arguments)?,
         visitors_repeat: arguments.repeats.map(|who| who == Repeats::Visitor),
         usable_bytes: prices.usable_bytes,
         node_requests_per_s: arguments
@@ -182,6 +187,21 @@ fn planned(arguments: &Arguments) -> anyhow::Result<Result<Planned, Mismatch>> {
         .and_then(|requests| plan_policy::note(&requests, &planned.answer));
     planned.answer.notes.extend(note);
     Ok(Ok(planned))
+}
+
+fn rise_s(arguments: &Arguments) -> Result<f64, BadInput> {
+    let (rise, lasts) = (
+        arguments.rise.unwrap_or_default(),
+        arguments.lasts.unwrap_or(Duration::from_secs(24 * 3600)),
+    );
+    match rise > lasts {
+        true => Err(BadInput(format!(
+            "--rise {} is longer than the sale, which lasts {}; shorten it, or give a longer --lasts",
+            words::time(rise),
+            words::time(lasts)
+        ))),
+        false => Ok(rise.as_secs_f64()),
+    }
 }
 
 fn factor(text: &str) -> Result<f64, BadInput> {

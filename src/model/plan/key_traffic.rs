@@ -3,6 +3,7 @@
 //! The [`Load`](super::Load) of such a phase has its commands, its rate and its end. Which key gets which command is decided here.
 
 use std::ops::Range;
+use std::time::Duration;
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -18,6 +19,19 @@ pub(crate) struct KeyTraffic {
     pub(crate) meanings: Vec<Meaning>,
     /// For each phase that sends the traffic, its index and the number of requests in earlier such phases.
     pub(crate) phases: Vec<(usize, u64)>,
+    /// Those of the phases that only write keys.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub(crate) fills: Vec<KeyFill>,
+}
+
+/// A phase that writes random living keys, in place of the long traffic that would leave them in the cache.
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+pub(crate) struct KeyFill {
+    pub(crate) phase: usize,
+    /// The place of a class among those of all key spaces, the index of an operation, and how often it is sent.
+    pub(crate) writes: Vec<(usize, u16, f64)>,
+    /// Writes per second of a virtual clock.
+    pub(crate) nominal_rate: f64,
 }
 
 /// The data and the traffic of one key space.
@@ -66,6 +80,9 @@ pub(crate) struct Meaning {
     pub(crate) request: KeyRequest,
     /// Whether a read restarts the TTL.
     pub(crate) slides: bool,
+    /// Whether a write sets the [`SpaceTraffic::aged_ttl`].
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub(crate) is_aged: bool,
 }
 
 /// What a request of a key space does with its key.
@@ -152,6 +169,23 @@ impl KeyType {
 }
 
 impl SpaceTraffic {
+    pub(crate) fn mean_ttl(&self) -> Option<Duration> {
+        match self.ttl {
+            Ttl::After(time) => Some(time),
+            Ttl::Uniform { min, max } => Some((min + max) / 2),
+            Ttl::None | Ttl::Lognormal { .. } | Ttl::Exponential { .. } => None,
+        }
+    }
+
+    /// What is left of the TTL of a key that was written at a random time.
+    pub(crate) fn aged_ttl(&self) -> Ttl {
+        let min = Duration::from_millis(1);
+        self.mean_ttl().map_or(Ttl::None, |max| Ttl::Uniform {
+            min,
+            max: max.max(min),
+        })
+    }
+
     /// The bytes that a key takes without its name if each of its values has `value` bytes. A collection counts as one listpack.
     pub(crate) fn data_bytes(&self, value: u64) -> u64 {
         // A listpack stores a length before and after each text. A hash adds `field0` to each value, a set `0:`, and a sorted set also
@@ -190,6 +224,10 @@ impl KeyClass {
 }
 
 impl KeyTraffic {
+    pub(crate) fn fill(&self, phase: usize) -> Option<&KeyFill> {
+        self.fills.iter().find(|fill| fill.phase == phase)
+    }
+
     pub(crate) fn classes(&self) -> impl Iterator<Item = &KeyClass> {
         self.spaces.iter().flat_map(|space| &space.classes)
     }

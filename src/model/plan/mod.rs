@@ -54,7 +54,7 @@ pub(crate) use deployment::{
 pub(crate) use deployment_url::{ADDRESSES_MAX, Listed, host_with_port};
 pub(crate) use existing_keys::{ExistingKeys, KeySearch};
 pub(crate) use key_traffic::{
-    KeyClass, KeyRequest, KeyTraffic, KeyType, Meaning, Members, SpaceTraffic,
+    KeyClass, KeyFill, KeyRequest, KeyTraffic, KeyType, Meaning, Members, SpaceTraffic,
 };
 pub use keys::{
     Contents, GeneratedValues, HistogramBucket, KeySpace, SizeDistribution, Space, Template, Values,
@@ -108,6 +108,10 @@ impl Plan {
     pub(crate) fn traces_mut(&mut self) -> impl Iterator<Item = &mut RecordedTrace> {
         let phases = self.phases.iter_mut();
         phases.filter_map(|phase| phase.load_mut()?.recorded.as_deref_mut())
+    }
+
+    pub(crate) fn key_fill(&self, index: usize) -> Option<&KeyFill> {
+        self.key_traffic.as_ref()?.fill(index)
     }
 
     pub(crate) fn is_traffic_phase(&self, index: usize) -> bool {

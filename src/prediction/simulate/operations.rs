@@ -169,7 +169,14 @@ impl Step {
 pub(super) fn steps_of_traffic(traffic: &KeyTraffic, operations: usize) -> Vec<Vec<Step>> {
     let mut all = vec![Vec::new(); operations];
     for meaning in &traffic.meanings {
-        let ttl = match traffic.spaces.get(meaning.space).map(|space| space.ttl) {
+        let space = traffic.spaces.get(meaning.space);
+        let ttl = match space.map(|one| {
+            if meaning.is_aged {
+                one.aged_ttl()
+            } else {
+                one.ttl
+            }
+        }) {
             Some(Ttl::After(time)) => NewTtl::Fixed(time.as_millis() as u64),
             Some(Ttl::Uniform { min, max }) => NewTtl::Between(min, max),
             _ => NewTtl::Fixed(0),

@@ -177,6 +177,10 @@ impl<'a> PlanRequests<'a> {
         let of_keys = of_keys.filter(|traffic| traffic.requests_before(index).is_some());
         let rate = of_keys.filter(|_| !self.plan.has_given_rate());
         let rate = rate.map_or_else(|| closed_loop_rate(self.plan), KeyTraffic::rate);
+        let rate = self
+            .plan
+            .key_fill(index)
+            .map_or(rate, |fill| fill.nominal_rate);
         let traffic = PhaseTraffic::of(self.plan, load, index, 0, 1);
         let clock = GeneratedClock::new(load, rate, traffic.arrivals(), began_ms);
         Source::Generated(Box::new(GeneratedSource {

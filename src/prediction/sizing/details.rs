@@ -40,6 +40,8 @@ pub(crate) struct Details {
     pub(crate) cheapest_change: Option<usize>,
     /// What happens if the sale begins with empty nodes.
     pub(crate) warming: Option<Warming>,
+    /// What happens if it begins with today's keys. All other figures describe the steady state that follows.
+    pub(crate) start: Option<Start>,
 }
 
 /// Today's server next to the model of it. A figure is absent if no source has the server's.
@@ -195,4 +197,82 @@ pub(crate) struct Warming {
     pub(crate) over_limit_s: Option<f64>,
     /// Seconds that the database needs at its limit for the `extra_requests`; absent without a limit.
     pub(crate) preload_s: Option<f64>,
+}
+
+/// The load of the database when the sale begins at the time of day of the capture, with today's keys in the ordered nodes, and then
+/// follows the usual day.
+#[derive(Debug, Clone, Default, Serialize, JsonSchema)]
+pub(crate) struct Start {
+    /// Seconds in which the traffic rises evenly from today's to that of the sale; 0 for a jump.
+    pub(crate) rise_s: f64,
+    /// Whether a source shows how large today's cache is. If not, it is taken to be as large as the ordered one.
+    pub(crate) knows_todays_memory: bool,
+    /// The highest load.
+    pub(crate) peak_per_s: f64,
+    /// The times in which the load exceeds the limit of the database, the earliest first.
+    pub(crate) overloads: Vec<Overload>,
+    /// The keys to load before the sale; absent without an overload, if no order satisfies the goal, or if no number is enough.
+    pub(crate) preload: Option<Preload>,
+    /// The shortest rise that helps without loaded keys; absent in the same cases.
+    pub(crate) slow_rise: Option<SlowRise>,
+    /// Today's load, and then that until the end of the sale, but for at most four days.
+    pub(crate) series: Vec<StartPoint>,
+}
+
+/// The load of the database at one time.
+#[derive(Debug, Clone, Copy, Serialize, JsonSchema)]
+pub(crate) struct StartPoint {
+    /// Seconds since the traffic began to rise.
+    pub(crate) at_s: f64,
+    /// Requests per second that reach the database.
+    pub(crate) database_per_s: f64,
+}
+
+/// A time in which the database gets more than its limit.
+#[derive(Debug, Clone, Copy, Serialize, JsonSchema)]
+pub(crate) struct Overload {
+    /// Its start in seconds since the traffic began to rise.
+    pub(crate) from_s: f64,
+    /// Its length, at most until the end of the series.
+    pub(crate) seconds: f64,
+    /// Its highest load.
+    pub(crate) peak_per_s: f64,
+}
+
+/// What a measure against an overload achieves.
+#[derive(Debug, Clone, Copy, Serialize, JsonSchema)]
+pub(crate) struct Relief {
+    /// The load stays below this: the limit or, if that is out of reach, 10 % more than the steady load.
+    pub(crate) peak_per_s: f64,
+    /// For how many seconds it does: for the whole series, or until the calm before a later overload.
+    pub(crate) holds_s: f64,
+}
+
+/// The most popular keys are written just before the sale, each with a random part of its TTL.
+#[derive(Debug, Clone, Serialize, JsonSchema)]
+pub(crate) struct Preload {
+    /// Their number, including those that the cache has anyway.
+    pub(crate) keys: f64,
+    /// Their patterns, the one with the most keys first.
+    pub(crate) patterns: Vec<LoadedKeys>,
+    #[serde(flatten)]
+    pub(crate) relief: Relief,
+}
+
+/// The keys of one pattern that are loaded before the sale.
+#[derive(Debug, Clone, Serialize, JsonSchema)]
+pub(crate) struct LoadedKeys {
+    /// Such as `product:*`.
+    pub(crate) pattern: String,
+    /// The number of its most popular keys.
+    pub(crate) keys: f64,
+}
+
+/// The traffic rises evenly from today's to that of the sale.
+#[derive(Debug, Clone, Copy, Serialize, JsonSchema)]
+pub(crate) struct SlowRise {
+    /// The length of the rise.
+    pub(crate) seconds: f64,
+    #[serde(flatten)]
+    pub(crate) relief: Relief,
 }

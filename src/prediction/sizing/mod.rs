@@ -44,6 +44,7 @@ mod sampled_ttls;
 mod self_test;
 mod situation;
 mod source_notes;
+pub(crate) mod start;
 pub(crate) mod today;
 pub(crate) mod touches;
 mod traffic_model;

@@ -19,6 +19,7 @@ use super::price_list::NodeType;
 use super::questions::worst_case;
 use super::self_test::self_test;
 use super::situation::{Outcome, Situation};
+use super::start::{Beginning, start};
 use super::warming::warming;
 use crate::model::server_memory::ServerMemory;
 
@@ -47,6 +48,8 @@ pub struct PlanRequest {
 pub(crate) struct Wishes {
     pub(crate) policy: Option<Policy>,
     pub(crate) lasts_s: Option<f64>,
+    /// The time in which the traffic rises to that of the sale.
+    pub(crate) rise_s: f64,
     pub(crate) visitors_repeat: Option<bool>,
     /// For each node type, the `maxmemory` that its provider allows.
     pub(crate) usable_bytes: Vec<Option<u64>>,
@@ -61,6 +64,7 @@ pub(crate) struct Planned {
     pub(crate) details: Details,
     /// The traffic of the sale for which the order is.
     pub(crate) sale: Model,
+    pub(crate) beginning: Beginning,
 }
 
 /// Computes the order from the model that was fitted to `sources`.
@@ -82,20 +86,7 @@ pub(crate) fn plan_with(
         loads: Load::all(&fitted.popularity),
     };
     let usual = fitted.scenario(request.traffic_factor);
-    let wished = Scenario {
-        visitors_repeat: wishes.visitors_repeat.unwrap_or(false),
-        policy: wishes
-            .policy
-            .clone()
-            .unwrap_or_else(|| usual.policy.clone()),
-        lasts_s: wishes.lasts_s.unwrap_or(usual.lasts_s),
-        ttls_s: fitted
-            .patterns
-            .iter()
-            .map(|one| one.options.new_ttl_s)
-            .collect(),
-        ..usual.clone()
-    };
+    let wished = wished(fitted, wishes, &usual);
     let requests_per_s = fitted.today.requests_per_s * request.traffic_factor;
     let (outcome, open_questions) =
         worst_case(&situation, wishes, wished).ok_or(SizingError::NoNodes { requests_per_s })?;
@@ -108,6 +99,7 @@ pub(crate) fn plan_with(
         ..fitted.scenario_of_today(1.0)
     });
     let (changes, cheapest_change) = changes(&situation, &outcome, unchanged_policy);
+    let (start, beginning) = start(&situation, &outcome, &today, wishes.rise_s);
     let details = Details {
         today_check: fitted.check.clone(),
         server_name: Some(fitted.server.name()),
@@ -120,6 +112,7 @@ pub(crate) fn plan_with(
         changes,
         cheapest_change,
         warming: Some(warming(&outcome.sale, situation.goal, &outcome.order)),
+        start: Some(start),
     };
     let mut answer = answer(&situation, &outcome, &details, request);
     answer.today = today.curve(fitted).shown();
@@ -129,7 +122,25 @@ pub(crate) fn plan_with(
         answer,
         details,
         sale,
+        beginning,
     })
+}
+
+fn wished(fitted: &Fitted, wishes: &Wishes, usual: &Scenario) -> Scenario {
+    Scenario {
+        visitors_repeat: wishes.visitors_repeat.unwrap_or(false),
+        policy: wishes
+            .policy
+            .clone()
+            .unwrap_or_else(|| usual.policy.clone()),
+        lasts_s: wishes.lasts_s.unwrap_or(usual.lasts_s),
+        ttls_s: fitted
+            .patterns
+            .iter()
+            .map(|one| one.options.new_ttl_s)
+            .collect(),
+        ..usual.clone()
+    }
 }
 
 /// Returns the answer without today's curve and the self-test.

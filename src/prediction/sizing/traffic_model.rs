@@ -12,8 +12,6 @@ use crate::model::server_memory::ServerVersion;
 const TOUCHES_MIN: f64 = 2e-5;
 /// A key that is touched this often per second is always in the cache, so the fit does not depend on its exact rate.
 const HOT: f64 = 1.0;
-/// Reads that no class explains go in equal parts to these numbers of hot keys.
-const HOT_KEYS: [f64; 3] = [8.0, 24.0, 72.0];
 
 /// Today's cache, as far as the sources show it.
 pub(crate) struct TodayCache {
@@ -44,8 +42,8 @@ impl Fitted {
         self.model_of(&self.forecast(&self.scenario(1.0)), bytes)
     }
 
-    /// Returns the traffic of a forecast, by the member whose misses with `bytes` of memory are nearest to the median.
-    pub(super) fn model_of(&self, forecast: &Forecast, bytes: f64) -> Model {
+    /// The member whose misses with `bytes` of memory are nearest to the median.
+    pub(super) fn typical_member(&self, forecast: &Forecast, bytes: f64) -> usize {
         let mut distance = Members::ZERO;
         for place in 0..self.patterns.len() {
             for size in [bytes / 2.0, bytes] {
@@ -54,9 +52,14 @@ impl Fitted {
                 distance.add_scaled(1.0, &Members::of(|member| (misses[member] - median).abs()));
             }
         }
-        let member = (0..MEMBERS)
+        (0..MEMBERS)
             .min_by(|a, b| distance[*a].total_cmp(&distance[*b]))
-            .unwrap_or(0);
+            .unwrap_or(0)
+    }
+
+    /// Returns the traffic of a forecast for a cache with `bytes` of memory.
+    pub(super) fn model_of(&self, forecast: &Forecast, bytes: f64) -> Model {
+        let member = self.typical_member(forecast, bytes);
         let factor = forecast.scenario.factor * self.today.busier;
         let other_misses_per_s = self.other_misses.median() * factor;
         let by_ttl = self
@@ -99,18 +102,23 @@ impl Fitted {
                     .for_each(|part| set_reads(part, part.reads_per_s() * wanted / has));
             }
         }
+        let patterns = by_ttl.into_iter().flatten();
+        let mut patterns = Vec::from_iter(patterns.filter(|one| !one.classes.is_empty()));
+        // The logged reads of the patterns include those that always miss, which the model has apart.
+        let excess = reads(&patterns) + other_misses_per_s - forecast.reads_per_s;
+        let hot_reads = |one: &Pattern| hot_touches(one) * one.usage.reads;
+        let share = excess.max(0.0) / patterns.iter().map(hot_reads).sum::<f64>().max(HOT);
+        for pattern in &mut patterns {
+            set_reads(pattern, pattern.reads_per_s() - share * hot_reads(pattern));
+        }
         Model {
-            patterns: by_ttl
-                .into_iter()
-                .flatten()
-                .filter(|one| !one.classes.is_empty())
-                .collect(),
+            patterns,
             other_misses_per_s,
         }
     }
 
     /// Returns a pattern once for each of its TTLs.
-    fn patterns_of(
+    pub(super) fn patterns_of(
         &self,
         forecast: &Forecast,
         (place, pattern): (usize, &FittedPattern),
@@ -180,30 +188,39 @@ impl Fitted {
     }
 }
 
+fn is_hot(class: &Class) -> bool {
+    class.touches_per_s >= HOT.max(100.0 * class.deaths_per_s)
+}
+
+fn hot_touches(pattern: &Pattern) -> f64 {
+    let hot = pattern.classes.iter().filter(|class| is_hot(class));
+    hot.map(|class| class.keys * class.touches_per_s).sum()
+}
+
 /// Changes the rates of the hot keys, or adds some, so that a pattern has this number of reads per second.
 fn set_reads(pattern: &mut Pattern, wanted: f64) {
     let missing = (wanted - pattern.reads_per_s()) / pattern.usage.reads;
-    let is_hot = |class: &Class| class.touches_per_s >= HOT.max(100.0 * class.deaths_per_s);
-    let hot = pattern.classes.iter().filter(|class| is_hot(class));
-    let hot_touches: f64 = hot.map(|class| class.keys * class.touches_per_s).sum();
+    let hot_touches = hot_touches(pattern);
     if hot_touches > 0.0 && missing < 10.0 * hot_touches {
-        let factor = (1.0 + missing / hot_touches).max(0.25);
+        let factor = 1.0 + missing / hot_touches;
         pattern
             .classes
             .iter_mut()
             .filter(|class| is_hot(class))
-            .for_each(|class| class.touches_per_s *= factor);
+            .for_each(|class| class.touches_per_s = (class.touches_per_s * factor).max(HOT));
     } else if missing.is_finite() && missing > 0.02 * wanted {
-        pattern.classes.extend(hot_classes(missing));
+        pattern.classes.push(hot_class(missing));
     }
 }
 
-fn hot_classes(touches_per_s: f64) -> [Class; HOT_KEYS.len()] {
-    HOT_KEYS.map(|keys| Class {
+/// Keys that are few enough to stay in the cache, and under much traffic many enough to spread over a cluster.
+fn hot_class(touches_per_s: f64) -> Class {
+    let keys = (touches_per_s / HOT).sqrt().ceil();
+    Class {
         keys,
-        touches_per_s: touches_per_s / HOT_KEYS.len() as f64 / keys,
+        touches_per_s: touches_per_s / keys,
         deaths_per_s: 0.0,
-    })
+    }
 }
 
 /// Returns hot keys for the `missing` reads per second of a pattern, if more touches of its own keys would mostly be writes, or
@@ -217,7 +234,7 @@ fn hits_apart(pattern: &Pattern, missing: f64, wanted: f64) -> Option<Pattern> {
             renews: 1.0,
             ..Usage::CACHE_ASIDE
         },
-        classes: hot_classes(missing).into(),
+        classes: vec![hot_class(missing)],
         ..pattern.clone()
     })
 }

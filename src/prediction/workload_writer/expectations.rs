@@ -3,7 +3,7 @@
 //! Loads are numbers of misses in the measured phase, because the small form runs faster than real time.
 
 use super::timing::{self, Timing};
-use super::{Prediction, Purpose, SALE, Space, Traffic};
+use super::{Prediction, Purpose, SALE, START, Space, Traffic};
 use crate::model::stats::format;
 use crate::prediction::sizing::model::Pattern;
 use crate::support::yaml_text::Yaml;
@@ -31,11 +31,12 @@ pub(super) fn of(
             prediction,
             share,
             SMALL_MARGIN,
-            ", 1 point wider for fewer keys",
+            ", widened for fewer keys and requests",
         ),
     };
     let (hit_ratio, database) = (prediction.order.hit_ratio, prediction.order.database_per_s);
     let counted_s = timing.measured_s * share;
+    let margin = margin + chance(traffic.requests_per_s() * counted_s, hit_ratio.value);
     let mut lines = vec![Yaml::comment(&format!(
         "The plan predicts {}. This is its 90% interval{widened}.",
         format::percent(hit_ratio.value)
@@ -68,12 +69,52 @@ pub(super) fn of(
     if spaces.len() > 1 {
         lines.extend(of_spaces.iter().flat_map(OfSpace::hit_ratio_lines));
     }
+    lines.extend(
+        start(traffic, prediction, timing.start_s, share)
+            .into_iter()
+            .flatten(),
+    );
     if let Purpose::Sale(_) = purpose {
         lines.push(Yaml::comment(&format!(
             "Add your limit for the latency, as in: - {SALE}.latency.p99 < 2ms"
         )));
     }
     Some(lines)
+}
+
+/// How much more a `hit_ratio` scatters in so few `requests` than in a phase that has enough of them.
+fn chance(requests: f64, hit_ratio: f64) -> f64 {
+    let variance =
+        hit_ratio * (1.0 - hit_ratio) * (1.0 / requests - 1.0 / timing::MEASURED_REQUESTS);
+    DEVIATIONS * variance.max(0.0).sqrt()
+}
+
+/// The misses in the first `seconds` of a `share` of the sale.
+fn start(
+    traffic: &Traffic<'_>,
+    prediction: Prediction<'_>,
+    seconds: f64,
+    share: f64,
+) -> Option<[Yaml; 2]> {
+    let (misses, hit_ratio) = (
+        traffic.beginning?.misses(seconds) * share,
+        prediction.order.hit_ratio,
+    );
+    let margin = (hit_ratio.value - hit_ratio.low + SPACE_MARGIN)
+        * traffic.requests_per_s()
+        * seconds
+        * share;
+    Some([
+        Yaml::comment(&format!(
+            "The plan predicts {} misses at the start.",
+            format::count(misses as u64)
+        )),
+        format!(
+            "{START}.misses <= {}",
+            (misses + margin + DEVIATIONS * misses.sqrt()).ceil()
+        )
+        .into(),
+    ])
 }
 
 fn between(subject: &str, low: f64, high: f64) -> [Yaml; 2] {

@@ -1,12 +1,13 @@
 //! Writes a fitted model of a cache's traffic as a workload file, with one key space for each key pattern.
 //!
 //! [`classes`] reduces the classes of keys to a few, [`requests`] says what their requests do, [`sizes`] chooses values that need the
-//! memory of the original ones, [`timing`] finds the length of the warm-up, and [`text`] writes the file with the [`names`] of
-//! the key spaces and the [`expectations`].
+//! memory of the original ones, [`timing`] finds the length of the warm-up, [`fills`] the keys that are written in its place, and
+//! [`text`] writes the file with the [`names`] of the key spaces and the [`expectations`].
 
 mod classes;
 pub(crate) mod collections;
 mod expectations;
+mod fills;
 pub(crate) mod names;
 mod requests;
 mod sizes;
@@ -20,6 +21,7 @@ use crate::prediction::sizing::fitted::Fitted;
 use crate::prediction::sizing::model::{Model, Pattern};
 use crate::prediction::sizing::plan::Planned;
 use crate::prediction::sizing::policy::Policy;
+use crate::prediction::sizing::start::Beginning;
 use crate::requests::workload::{self, permission};
 use classes::Line;
 use requests::Requests;
@@ -31,6 +33,8 @@ pub(crate) const SALE_FILE: &str = "sale.yaml";
 pub(crate) const SMALL_SALE_FILE: &str = "sale-small.yaml";
 /// The name of the workload of a sale, and of its measured phase.
 const SALE: &str = "sale";
+/// The phase that begins with today's keys.
+const START: &str = "start";
 /// The key space of the reads that always miss.
 const NEVER_STORED: &str = "never-stored";
 /// The longest warm-up for today's traffic is a day.
@@ -56,6 +60,8 @@ pub(crate) struct Traffic<'a> {
     length_s: f64,
     /// Whether the cache has room only for that long, and then rejects writes.
     rejects_writes: bool,
+    /// How a sale begins; none for today's traffic.
+    beginning: Option<&'a Beginning>,
 }
 
 /// What a plan has ordered and predicted.
@@ -89,6 +95,7 @@ struct Space<'a> {
     data: Data,
     requests: Requests,
     lines: Vec<Line>,
+    fills: fills::Fills,
 }
 
 impl<'a> Prediction<'a> {
@@ -124,6 +131,7 @@ impl<'a> Traffic<'a> {
                 .max(timing::FIXED_TTLS * longest_s)
                 .min(TODAY_MAX_S),
             rejects_writes: false,
+            beginning: None,
         }
     }
 
@@ -142,6 +150,7 @@ impl<'a> Traffic<'a> {
             cache_bytes: Some(answer.order.cache_bytes),
             length_s: planned.details.sale_lasts_s,
             rejects_writes: Policy(answer.question.policy.clone()).evicts_nothing(),
+            beginning: Some(&planned.beginning),
         }
     }
 
@@ -159,7 +168,10 @@ impl<'a> Traffic<'a> {
     /// memory, so each key is requested, evicted and expires as in the whole sale.
     pub(crate) fn small_sale(&self, prediction: Prediction<'_>) -> Result<String, TooLarge> {
         let timing = Timing::of(self);
-        let share = SMALL_REQUESTS / (self.requests_per_s() * timing.total_s());
+        let spaces = self.spaces(Purpose::Sale(prediction), timing, REUSE_IGNORED[0]);
+        let written = spaces.iter().flat_map(|space| space.fills.iter().flatten());
+        let written: f64 = written.map(|count| *count as f64).sum();
+        let share = SMALL_REQUESTS / (self.requests_per_s() * timing.total_s() + written);
         self.write(Purpose::SmallSale(
             prediction,
             text::rounded(share.min(1.0), 1),
@@ -197,7 +209,9 @@ impl<'a> Traffic<'a> {
             Purpose::SmallSale(_, share) => (share, 0),
         };
         let space = |(pattern, key_space): (&'a Pattern, &KeySpaceName)| {
-            let lines = classes::lines(pattern, share, timing.total_s(), reuse_ignored);
+            let mut lines =
+                classes::lines(pattern, share, timing.remembered_s(self), reuse_ignored);
+            let fills = fills::of(self, timing, (pattern, share), &mut lines);
             let keys: f64 = lines.iter().map(|line| line.keys(timing.total_s())).sum();
             let name = key_space.name.clone();
             Space {
@@ -206,6 +220,7 @@ impl<'a> Traffic<'a> {
                 pattern,
                 requests: Requests::of(&pattern.usage),
                 lines,
+                fills,
             }
         };
         let spaces = self.model.patterns.iter().zip(self.names).map(space);

@@ -6,7 +6,9 @@ use super::classes::Line;
 use super::expectations;
 use super::requests::Mix;
 use super::timing::Timing;
-use super::{NEVER_STORED, Prediction, Purpose, SALE, SALE_FILE, SMALL_SALE_FILE, Space, Traffic};
+use super::{
+    NEVER_STORED, Prediction, Purpose, SALE, SALE_FILE, SMALL_SALE_FILE, START, Space, Traffic,
+};
 use crate::model::limits;
 use crate::model::plan::{KeyRequest, KeyType};
 use crate::model::stats::format;
@@ -213,7 +215,7 @@ fn phases(
     purpose: Purpose<'_>,
     timing: Timing,
     spaces: &[Space<'_>],
-) -> [Yaml; 3] {
+) -> Vec<Yaml> {
     let clients =
         rounded(traffic.requests_per_s() / PER_CLIENT, 1).clamp(CLIENTS.0, CLIENTS.1) as u64;
     let largest =
@@ -237,12 +239,46 @@ fn phases(
             .with("for", time(seconds))
             .and(pace.clone())
     };
+    let fill = |name: &str, which: usize| {
+        let written = spaces
+            .iter()
+            .filter(|one| one.fills[which].iter().any(|count| *count > 0));
+        let writes = written.fold(Map::default(), |all, one| {
+            all.with(&one.name, one.fills[which].clone())
+        });
+        Some(
+            Map::of("name", name)
+                .and(pace.clone())
+                .with("warm_up", "true")
+                .with("fill", writes.if_any()?),
+        )
+    };
+    let all = [
+        (
+            "Today's keys, as a number of writes for each class.",
+            fill("today", 0),
+        ),
+        (
+            "The traffic jumps to that of the sale, which is the worst way to start.",
+            (timing.start_s > 0.0).then(|| phase(START, timing.start_s)),
+        ),
+        (
+            "The keys that the sale adds until its steady state, so that the run need not wait for them.",
+            fill("skip", 1),
+        ),
+        (
+            why,
+            Some(phase("warm", timing.warm_up_s).with("warm_up", "true")),
+        ),
+    ];
     let traffic = |phase: Map| Map::block().with("traffic", phase).into();
-    [
-        Yaml::comment(why),
-        traffic(phase("warm", timing.warm_up_s).with("warm_up", "true")),
-        traffic(phase(name, timing.measured_s)),
-    ]
+    let before = all
+        .into_iter()
+        .filter_map(|(why, phase)| Some([Yaml::comment(why), traffic(phase?)]));
+    before
+        .flatten()
+        .chain([traffic(phase(name, timing.measured_s))])
+        .collect()
 }
 
 fn mix(mix: &Mix) -> Yaml {

@@ -12,15 +12,21 @@ const REPLACED_TTLS: f64 = 4.0;
 /// A pattern with a smaller share of the memory and of the requests does not lengthen the warm-up.
 const SHARE_MIN: f64 = 0.01;
 /// So many requests give a hit ratio to about 0.3 points.
-const MEASURED_REQUESTS: f64 = 20_000.0;
+pub(super) const MEASURED_REQUESTS: f64 = 20_000.0;
 /// Each phase has several ticks of the LRU clock.
 const PHASE_MIN_S: f64 = 5.0;
 /// The measurement takes half as long as the warm-up, but only a fixed TTL makes it longer than this.
 const MEASURED_S: f64 = 600.0;
+/// A sale that needs a longer time to reach its steady state skips the rest.
+const WAITED_S: f64 = 600.0;
 
-/// The lengths of the two phases in seconds.
+/// The lengths of the phases in seconds.
 #[derive(Debug, Clone, Copy, PartialEq)]
 pub(super) struct Timing {
+    /// The start of a sale, which takes the place of the first half of the warm-up; 0 for today's traffic.
+    pub(super) start_s: f64,
+    /// Whether the keys of the steady state are written after the start.
+    pub(super) skips: bool,
     pub(super) warm_up_s: f64,
     pub(super) measured_s: f64,
     /// Whether keys still pile up at the end, because they neither expire nor are evicted in the time that the traffic lasts.
@@ -58,22 +64,37 @@ impl Timing {
                 period_s = period_s.max(ttl_s);
             }
         }
-        let warm_up_s = steady_s.min(length_s);
+        let mut warm_up_s = steady_s.min(length_s);
+        let skips = traffic.beginning.is_some() && warm_up_s > WAITED_S;
+        if skips {
+            // The written keys do not expire together.
+            (warm_up_s, period_s) = (WAITED_S, 0.0);
+        }
         let counted_s = MEASURED_REQUESTS / traffic.requests_per_s();
         let measured_s = (warm_up_s / 2.0).max(counted_s).min(MEASURED_S);
         let measured_s = round_up(measured_s.max(period_s));
+        let all_s = match traffic.rejects_writes && warm_up_s + measured_s > length_s {
+            true => (length_s - measured_s).floor().max(PHASE_MIN_S),
+            false => round_up(warm_up_s),
+        };
+        let start_s = traffic.beginning.map_or(0.0, |_| (all_s / 2.0).ceil());
         Self {
-            warm_up_s: match traffic.rejects_writes && warm_up_s + measured_s > length_s {
-                true => (length_s - measured_s).floor().max(PHASE_MIN_S),
-                false => round_up(warm_up_s),
-            },
+            start_s,
+            skips,
+            warm_up_s: all_s - start_s,
             measured_s,
             is_cut_short: steady_s > length_s,
         }
     }
 
+    /// The time of the traffic whose keys the cache can have in the end.
+    pub(super) fn remembered_s(self, traffic: &Traffic<'_>) -> f64 {
+        let skipped = traffic.beginning.filter(|_| self.skips);
+        self.total_s().max(skipped.map_or(0.0, |one| one.ages_s[1]))
+    }
+
     pub(super) fn total_s(self) -> f64 {
-        self.warm_up_s + self.measured_s
+        self.start_s + self.warm_up_s + self.measured_s
     }
 }
 
@@ -138,7 +159,7 @@ fn bytes(traffic: &Traffic<'_>, pattern: &Pattern, age_s: f64) -> f64 {
     pattern.stored_keys(age_s) * pattern.shape.memory_bytes
 }
 
-fn is_evicted(traffic: &Traffic<'_>, pattern: &Pattern) -> bool {
+pub(super) fn is_evicted(traffic: &Traffic<'_>, pattern: &Pattern) -> bool {
     let policy = &traffic.policy;
     policy.evicts_all() || policy.evicts_only_with_ttl() && pattern.usage.ttl_s.is_finite()
 }

@@ -179,9 +179,11 @@ impl<'a> PhaseTraffic<'a> {
     fn classes(&self, worker: u64) -> Option<Box<KeyClasses>> {
         let (traffic, workers) = (self.key_traffic?, self.worker_count());
         let before = traffic.requests_before(self.phase as usize)?;
-        Some(Box::new(KeyClasses::new(
-            traffic, before, self.seed, worker, workers,
-        )))
+        let mut classes = KeyClasses::new(traffic, before, self.seed, worker, workers);
+        if let Some(fill) = traffic.fill(self.phase as usize) {
+            classes.only_write(fill);
+        }
+        Some(Box::new(classes))
     }
 
     fn cycle(&self, worker: u64) -> Option<Box<CycleRequests>> {

@@ -4,7 +4,7 @@ use std::ops::Range;
 
 use super::rng::below;
 use super::{Alias, Keys, Stream};
-use crate::model::plan::{KeyClass, KeyTraffic, Members};
+use crate::model::plan::{KeyClass, KeyFill, KeyTraffic, Members};
 
 /// The most lifetimes that stand for the exponential distribution, and the fewest living keys for each of them.
 const LIFETIMES_MAX: u64 = 64;
@@ -71,6 +71,21 @@ impl KeyClasses {
             requests,
             classes: traffic.classes().map(class).collect(),
         }
+    }
+
+    pub(crate) fn only_write(&mut self, fill: &KeyFill) {
+        let request = |&(class, operation, count): &(usize, u16, f64)| {
+            (
+                Request {
+                    class,
+                    operation,
+                    is_first: false,
+                },
+                count,
+            )
+        };
+        let (requests, counts): (Vec<_>, Vec<_>) = fill.writes.iter().map(request).unzip();
+        (self.requests, self.picks) = (requests, Alias::new(&counts));
     }
 
     /// Draws the index of the next request's operation, and the number of its key.

@@ -133,6 +133,9 @@ fn phases(plan: &Plan) -> Vec<String> {
             ""
         };
         let action = match (phase.load(), traffic.requests_before(index)) {
+            (Some(load), _) if traffic.fill(index).is_some() => {
+                format!("writes random keys of the key spaces{}", extent(load))
+            }
             (Some(load), Some(_)) => format!("the traffic of the key spaces{}", extent(load)),
             _ => action(phase, &plan.keys.spaces, phase.options()),
         };

@@ -404,6 +404,9 @@ settings! {
         /// When requests are sent. By default, at random times with the total rate of the key spaces. Another rate sends the same
         /// requests faster or slower, and `closed` as fast as possible. Lifetimes then change with the speed, and times to live do not.
         rate: Rate;
+        /// Replaces a long warm-up: the phase only writes random living keys, as fast as possible and with a part of their time to live.
+        /// For each key space, this lists the number of writes for each class, as in `{ pages: [500, 20k] }`.
+        fill: Entries<Vec<Spanned<Count>>>;
         /// The servers that receive read-only commands: `masters`, `replicas` or `any`.
         read_from: ReadFrom = "masters";
     }

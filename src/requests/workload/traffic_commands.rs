@@ -42,15 +42,50 @@ impl TrafficCommands {
                 None,
             ),
         } as u16;
-        if self.meanings.iter().all(|one| one.operation != operation) {
-            self.meanings.push(Meaning {
-                operation,
-                space: space.index,
-                request,
-                slides,
-            });
+        self.note(Meaning {
+            operation,
+            space: space.index,
+            request,
+            slides,
+            is_aged: false,
+        })
+    }
+
+    /// Returns the index of the operation that writes a key with a random part of its TTL.
+    pub(super) fn aged_write(&mut self, space: NamedSpace<'_>) -> u16 {
+        let data = SpaceTraffic {
+            ttl: space.data.aged_ttl(),
+            classes: Vec::new(),
+            ..*space.data
+        };
+        let name = format!("{}-aged", space.name);
+        let operation = self.write(
+            NamedSpace {
+                name: &name,
+                data: &data,
+                ..space
+            },
+            "write",
+            false,
+        ) as u16;
+        self.note(Meaning {
+            operation,
+            space: space.index,
+            request: KeyRequest::Write,
+            slides: false,
+            is_aged: true,
+        })
+    }
+
+    fn note(&mut self, meaning: Meaning) -> u16 {
+        if self
+            .meanings
+            .iter()
+            .all(|one| one.operation != meaning.operation)
+        {
+            self.meanings.push(meaning);
         }
-        operation
+        meaning.operation
     }
 
     fn read(&mut self, space: NamedSpace<'_>, request: KeyRequest, slides: bool) -> usize {

@@ -84,7 +84,8 @@ impl Experiment {
             let output = cachebench(folder, &format!("run sale.yaml --target {url} --out sale"));
             let recording =
                 cachebench::recording::read::read(&folder.join("sale")).expect("a recording");
-            let measured = &recording.variants[0].repetitions[0].phases[1..];
+            let phases = &recording.variants[0].repetitions[0].phases;
+            let measured = &phases[phases.len() - 1 - usize::from(self.longer_s > 0)..];
             let hits: u64 = measured.iter().map(|phase| phase.hits).sum();
             let misses: u64 = measured.iter().map(|phase| phase.misses).sum();
             Some((hits as f64 / (hits + misses) as f64, output.status.code()))

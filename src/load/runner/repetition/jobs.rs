@@ -40,6 +40,10 @@ pub(in crate::load::runner) fn job<'a>(
     };
     // With the keys of an earlier trial, a trial would have too many hits.
     let draws = u64::from(state.number) + (state.trial << 32);
+    let mut virtual_time = state.server.virtual_time_of(plan);
+    if let Some((time, fill)) = virtual_time.as_mut().zip(plan.key_fill(index)) {
+        time.nominal_rate = fill.nominal_rate;
+    }
     Job {
         data: Default::default(),
         access: state.server.access(),
@@ -49,7 +53,7 @@ pub(in crate::load::runner) fn job<'a>(
         limits: Limits::of(&plan.timeouts),
         origin: state.origin,
         subscribers: state.subscribers,
-        virtual_time: state.server.virtual_time_of(plan),
+        virtual_time,
     }
 }
 

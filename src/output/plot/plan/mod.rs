@@ -14,6 +14,7 @@ mod node_loss;
 mod node_memory;
 pub(crate) mod selection;
 mod self_test;
+mod start;
 #[cfg(test)]
 mod tests;
 pub(crate) mod words;
@@ -45,9 +46,10 @@ pub(crate) fn all(answer: &Answer) -> Result<Vec<Plot>, PlotError> {
 }
 
 pub(crate) fn with_details(answer: &Answer, details: &Details) -> Result<Vec<Plot>, PlotError> {
+    let start = details.start.as_ref().map(|one| start::draw(answer, one));
+    let mut plots = Vec::from_iter(start.map(|svg| Plot { name: "start", svg }));
     let name = "hit_ratio_by_memory";
-    let mut plots =
-        Vec::from_iter(hit_ratio_by_memory::draw(answer, details)?.map(|svg| Plot { name, svg }));
+    plots.extend(hit_ratio_by_memory::draw(answer, details)?.map(|svg| Plot { name, svg }));
     for (name, draw) in PLOTS {
         if let Some(svg) = draw(answer)? {
             plots.push(Plot { name, svg });

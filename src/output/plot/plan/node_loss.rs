@@ -155,14 +155,18 @@ fn how_to_read(answer: &Answer) -> String {
     peak + &stampede.unwrap_or_default()
 }
 
-/// Returns the upper end of the vertical axis: the highest load, or the limit if it is not far above.
+/// Returns the upper end of the vertical axis.
 fn largest(answer: &Answer, ways: &[Way]) -> f64 {
     let loads = answer
         .node_loss
         .series
         .iter()
         .flat_map(|point| ways.iter().map(|(_, _, load)| load(point)));
-    let load = loads.fold(0.0, f64::max);
+    with_limit(answer, loads.fold(0.0, f64::max))
+}
+
+/// Returns the highest `load`, or a little more than the limit if that is not far above.
+pub(super) fn with_limit(answer: &Answer, load: f64) -> f64 {
     match answer.question.goal {
         Goal::DatabaseLimitPerS(limit) if limit < 2.0 * load => load.max(limit * 1.1),
         _ => load,
@@ -170,7 +174,7 @@ fn largest(answer: &Answer, ways: &[Way]) -> f64 {
 }
 
 /// Draws the limit of the database if the user gave one.
-fn draw_limit(canvas: &mut Canvas, panel: &Panel, answer: &Answer) {
+pub(super) fn draw_limit(canvas: &mut Canvas, panel: &Panel, answer: &Answer) {
     let (Goal::DatabaseLimitPerS(limit), area) = (answer.question.goal, panel.area) else {
         return;
     };
@@ -184,7 +188,7 @@ fn draw_limit(canvas: &mut Canvas, panel: &Panel, answer: &Answer) {
 }
 
 /// Returns the legend entry of the line that [`draw_limit`] draws.
-fn limit_entry(answer: &Answer) -> Option<Entry> {
+pub(super) fn limit_entry(answer: &Answer) -> Option<Entry> {
     let Goal::DatabaseLimitPerS(limit) = answer.question.goal else {
         return None;
     };

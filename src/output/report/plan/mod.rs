@@ -6,6 +6,7 @@ pub(crate) mod mismatch;
 pub(crate) mod page;
 pub(crate) mod sections;
 pub(crate) mod sentence;
+mod start;
 mod steps;
 #[cfg(test)]
 mod tests;

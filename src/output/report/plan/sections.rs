@@ -1,8 +1,8 @@
 //! Describes the answer of `cachebench plan`: the sentence, the possible orders, the assumptions, and what to do next.
 
-use super::explanations;
 use super::sentence::{detailed_sentence, duration, recovery_s, second_answer};
 use super::steps::steps;
+use super::{explanations, start};
 use crate::model::stats::format;
 use crate::output::plot::Plot;
 use crate::output::plot::plan::{selection, words};
@@ -29,16 +29,18 @@ pub(crate) fn describe(answer: &Answer, details: &Details, plots: &[Plot]) -> Do
         .iter()
         .map(|step| prose(step))
         .collect();
+    let (of_start, plots) = plots.split_at(plots.len().min(details.start.iter().len()));
     let (first, others) = plots.split_at(plots.len().min(2));
     Document {
         title: detail(&title),
         name: title,
         answer: with_strong_order(answer, details),
         sections: vec![
-            Section::default().detail(Block::Tiles(tiles(answer))),
+            Section::default().detail(Block::Tiles(tiles(answer, details))),
             Section::notices(notes),
             orders(answer, details),
             explanations::questions(answer, details),
+            start::section(answer, details).with_plots(of_start),
             Section::plots(first),
             explanations::today(&details.today_check, None),
             explanations::patterns(details),
@@ -67,7 +69,7 @@ fn with_strong_order(answer: &Answer, details: &Details) -> Text {
 }
 
 /// Returns the most important numbers of the recommended order.
-fn tiles(answer: &Answer) -> Vec<Tile> {
+fn tiles(answer: &Answer, details: &Details) -> Vec<Tile> {
     let order = &answer.order;
     let limit = match answer.question.goal {
         Goal::DatabaseLimitPerS(limit) => format!("limit: {}", rate(limit)),
@@ -99,13 +101,14 @@ fn tiles(answer: &Answer) -> Vec<Tile> {
             interval(order),
         ),
         tile("database", rate(order.database_per_s.value), limit),
-        tile(
-            "if a node is lost",
-            rate(answer.node_loss.peak_per_s),
-            recovery,
-        ),
     ];
-    price.into_iter().chain(others).collect()
+    let lost = tile(
+        "if a node is lost",
+        rate(answer.node_loss.peak_per_s),
+        recovery,
+    );
+    let all = price.into_iter().chain(others).chain(start::tile(details));
+    all.chain([lost]).collect()
 }
 
 pub(super) fn rate(per_s: f64) -> String {

@@ -49,7 +49,8 @@ pub(super) fn detailed_sentence(answer: &Answer, details: &Details) -> String {
     };
     let change = super::explanations::cheapest_change(answer, details)
         .filter(|_| !answer.order.satisfies_goal);
-    [Some(main), change.or(uncertain)]
+    let start = super::start::sentence(answer, details);
+    [Some(main), start, change.or(uncertain)]
         .into_iter()
         .flatten()
         .collect::<Vec<_>>()

@@ -78,7 +78,7 @@ fn node_loss(answer: &Answer) -> Option<String> {
 }
 
 /// Formats a ratio with two significant digits: `5.4`, `16`.
-fn times(ratio: f64) -> String {
+pub(super) fn times(ratio: f64) -> String {
     if ratio < 9.95 {
         format!("{ratio:.1}")
     } else {

@@ -83,7 +83,7 @@ impl Effect {
 }
 
 /// The integral of exp(-rate t) from 0 to `time`.
-pub(super) fn ramp(rate: f64, time: f64) -> f64 {
+pub(in crate::prediction::sizing) fn ramp(rate: f64, time: f64) -> f64 {
     let rate = rate.max(1e-15);
     -(-rate * time).exp_m1() / rate
 }

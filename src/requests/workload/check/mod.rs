@@ -15,6 +15,7 @@ mod existing_keys;
 mod expectations;
 mod fan_out;
 mod key_classes;
+mod key_fill;
 mod keys;
 mod load;
 mod memcached;

@@ -4,6 +4,7 @@ use std::ops::Range;
 use std::time::Duration;
 
 use super::key_classes::{setting_for_traffic, space_traffic};
+use super::key_fill;
 use super::load::{Named, check_bytes_in_flight, clients};
 use super::values::largest;
 use crate::model::limits;
@@ -16,7 +17,7 @@ use crate::requests::workload::context::Context;
 use crate::requests::workload::from_yaml::Spanned;
 use crate::requests::workload::problem::Span;
 use crate::requests::workload::syntax::{self, Workload};
-use crate::requests::workload::traffic_commands::TrafficCommands;
+use crate::requests::workload::traffic_commands::{NamedSpace, TrafficCommands};
 
 /// Key numbers beyond the expected births of a class, in standard deviations and in keys. If they do not suffice, the numbers of the
 /// class's first keys are used again.
@@ -30,6 +31,8 @@ pub(super) struct Described {
     operations: Vec<Operation>,
     /// The position of the first `traffic` phase.
     span: Option<Span>,
+    /// The position of the phase of each fill.
+    fill_spans: Vec<Span>,
 }
 
 impl Described {
@@ -58,9 +61,20 @@ impl Described {
         if let Some(span) = span.filter(|_| cx.problems.count() == before) {
             check_rate(rate, span, workload, cx);
         }
-        let mut requests = 0_u64;
-        for (index, phase, _) in phases {
+        let named = spaces(workload).iter().zip(&traffic.spaces).enumerate();
+        let named = Vec::from_iter(named.map(|(index, ((name, _), data))| NamedSpace {
+            index,
+            name: name.get().map_or("", |(name, _)| name),
+            data,
+        }));
+        let (mut requests, mut fill_spans) = (0_u64, Vec::new());
+        for (index, phase, span) in phases {
             traffic.phases.push((index, requests));
+            if let Some(fill) = key_fill::checked((index, phase), &named, &mut commands, cx) {
+                traffic.fills.push(fill);
+                fill_spans.push(span);
+                continue;
+            }
             let (pace, until) = pace_and_end(phase, rate);
             requests = requests.saturating_add(expected_requests(&pace, until));
         }
@@ -77,6 +91,7 @@ impl Described {
             traffic,
             operations: commands.operations,
             span,
+            fill_spans,
         }
     }
 
@@ -101,7 +116,8 @@ impl Described {
         cx: &Context<'_>,
     ) -> Load {
         let (pace, until) = pace_and_end(phase, self.traffic.rate());
-        let has_end = phase.count.is_written() || phase.for_.is_written();
+        let has_end =
+            phase.count.is_written() || phase.for_.is_written() || phase.fill.is_written();
         if !has_end && !matches!(pace, Rate::Profile(_)) {
             cx.report(span, format!("`{name}` has no end; write a time or a number of requests, as in for: 30s or count: 100k"));
         }
@@ -112,8 +128,27 @@ impl Described {
             pipeline: phase.pipeline.value().0 as u32,
             pace,
             read_from: phase.read_from.value(),
-            ..Load::of(self.operations.clone(), 0..keys)
+            ..Load::of(self.operations_at(span), 0..keys)
         }
+    }
+
+    /// The operations with their shares in the phase at `span`.
+    fn operations_at(&self, span: Span) -> Vec<Operation> {
+        let mut operations = self.operations.clone();
+        if let Some((fill, _)) = self
+            .traffic
+            .fills
+            .iter()
+            .zip(&self.fill_spans)
+            .find(|(_, at)| **at == span)
+        {
+            let all: f64 = fill.writes.iter().map(|(.., count)| count).sum();
+            operations.iter_mut().for_each(|one| one.share = 0.0);
+            for (_, index, count) in &fill.writes {
+                operations[usize::from(*index)].share += count / all;
+            }
+        }
+        operations
     }
 
     /// Reports a phase whose values in flight need too much memory. Only the largest request counts, because many elements and large
@@ -203,7 +238,9 @@ impl Described {
         let (own, others): (Vec<_>, Vec<_>) =
             loads.partition(|(index, ..)| self.traffic.requests_before(*index).is_some());
         let has_ttl = self.traffic.spaces.iter().any(|one| one.ttl != Ttl::None);
-        let closed = own.iter().find(|(.., load)| load.pace == Rate::Closed);
+        let closed = own.iter().find(|(index, _, load)| {
+            load.pace == Rate::Closed && self.traffic.fill(*index).is_none()
+        });
         if let Some((_, name, _)) = closed
             && has_ttl
             && !plan.target.has_virtual_clock()
@@ -288,6 +325,12 @@ fn check_rate(rate: f64, span: Span, workload: &Workload, cx: &Context<'_>) {
 
 /// The rate and the end of a phase, if the key spaces get `rate` requests per second.
 fn pace_and_end(phase: &syntax::Traffic, rate: f64) -> (Rate, PhaseEnd) {
+    if let Some(writes) = key_fill::count(phase) {
+        return (
+            phase.rate.value_or(|| Rate::Closed),
+            PhaseEnd::Count(writes.clamp(1, limits::REQUESTS)),
+        );
+    }
     let pace = phase.rate.value_or(|| Rate::Poisson(rate));
     let count = phase.count.get().map(|(count, _)| count.0);
     let length = phase.for_.get().map(|(length, _)| length.0);

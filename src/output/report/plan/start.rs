@@ -1,0 +1,202 @@
+//! Says what the database gets at the start of the sale, and what helps if that is too much.
+
+use std::time::Duration;
+
+use super::sections::rate;
+use super::sentence::duration;
+use super::steps::times;
+use crate::model::stats::format;
+use crate::output::report::document::{Section, Tile, prose};
+use crate::prediction::sizing::answer::{Answer, Goal};
+use crate::prediction::sizing::details::{Details, Overload, Relief, Start};
+use crate::support::words;
+
+/// The start of a sale whose order is enough for the steady state, but not for all times.
+struct Overloaded<'a> {
+    start: &'a Start,
+    first: Overload,
+    limit: f64,
+    end_s: f64,
+}
+
+impl<'a> Overloaded<'a> {
+    fn of(answer: &Answer, start: &'a Start) -> Option<Self> {
+        let Goal::DatabaseLimitPerS(limit) = answer.question.goal else {
+            return None;
+        };
+        let (first, end_s) = (*start.overloads.first()?, start.series.last()?.at_s);
+        answer.order.satisfies_goal.then_some(Self {
+            start,
+            first,
+            limit,
+            end_s,
+        })
+    }
+
+    /// As in "for 3 h, with up to 7,200/s (2.4 times the limit)".
+    fn extent(&self, one: Overload) -> String {
+        let excess = match one.peak_per_s / self.limit {
+            ratio if ratio < 1.5 => format!("{:.0}% too much", (100.0 * (ratio - 1.0)).ceil()),
+            ratio => format!("{} times the limit", times(ratio)),
+        };
+        let at_least = if one.seconds >= self.end_s - one.from_s {
+            "at least "
+        } else {
+            ""
+        };
+        format!(
+            "for {at_least}{}, with up to {} ({excess})",
+            duration(one.seconds.max(1.0)),
+            rate(one.peak_per_s)
+        )
+    }
+
+    fn highest_later(&self) -> Option<Overload> {
+        let later = self.start.overloads.iter().skip(1).copied();
+        later.max_by(|a, b| a.peak_per_s.total_cmp(&b.peak_per_s))
+    }
+
+    fn again(&self, later: Overload) -> String {
+        format!(
+            "After {}, the database is above its limit again {}.",
+            duration(later.from_s),
+            self.extent(later)
+        )
+    }
+
+    fn achieves(&self, relief: Relief) -> String {
+        let bound = match relief.peak_per_s > self.limit {
+            true => format!(
+                "at most {:.0}% above its limit",
+                (100.0 * (relief.peak_per_s / self.limit - 1.0)).ceil()
+            ),
+            false => "within its limit".to_owned(),
+        };
+        match relief.holds_s < self.end_s {
+            true => format!(
+                "The database then stays {bound} for at least {}.",
+                duration(relief.holds_s)
+            ),
+            false => format!("The database then stays {bound}."),
+        }
+    }
+
+    fn preload(&self) -> String {
+        let Some(preload) = &self.start.preload else {
+            return "Loading keys beforehand is not enough.".to_owned();
+        };
+        let patterns = preload
+            .patterns
+            .iter()
+            .map(|one| format!("{} of `{}`", format::estimated_count(one.keys), one.pattern));
+        format!(
+            "Write the most popular keys just before the sale: {}. Give each a random part of its TTL, or they all expire together. {}",
+            format::list(&Vec::from_iter(patterns), preload.patterns.len()),
+            self.achieves(preload.relief)
+        )
+    }
+
+    fn slow_rise(&self) -> String {
+        let Some(rise) = self.start.slow_rise else {
+            return format!("No rise of up to {} is slow enough.", duration(self.end_s));
+        };
+        format!(
+            "{} the traffic rise evenly over {} (`--rise {}`). {}",
+            if self.start.preload.is_some() {
+                "Or let"
+            } else {
+                "Let"
+            },
+            format::long_seconds(rise.seconds),
+            words::time(Duration::from_secs_f64(rise.seconds)),
+            self.achieves(rise.relief)
+        )
+    }
+}
+
+/// The part of the answer on top.
+pub(super) fn sentence(answer: &Answer, details: &Details) -> Option<String> {
+    let start = details.start.as_ref()?;
+    let Some(over) = Overloaded::of(answer, start) else {
+        return Some(format!(
+            "Starting from today's keys, the database gets up to {}.",
+            rate(start.peak_per_s)
+        ));
+    };
+    let measures = [
+        start.preload.as_ref().map(|one| {
+            format!(
+                "load the {} most popular keys first",
+                format::estimated_count(one.keys)
+            )
+        }),
+        start.slow_rise.map(|one| {
+            format!(
+                "let the traffic rise over {}",
+                format::long_seconds(one.seconds)
+            )
+        }),
+    ];
+    let advice = match Vec::from_iter(measures.into_iter().flatten()).join(", or ") {
+        none if none.is_empty() => "neither loaded keys nor a slow rise prevent that".to_owned(),
+        some => some,
+    };
+    let when = match over.first.from_s < 1.0 {
+        true => "at the start".to_owned(),
+        false => format!("{} after the start", duration(over.first.from_s)),
+    };
+    let worse = over
+        .highest_later()
+        .filter(|later| later.peak_per_s > over.first.peak_per_s);
+    let worse = worse.map(|later| format!(" {}", over.again(later)));
+    Some(format!(
+        "But {when}, the database is above its limit {}: {advice}.{}",
+        over.extent(over.first),
+        worse.unwrap_or_default()
+    ))
+}
+
+pub(super) fn tile(details: &Details) -> Option<Tile> {
+    let start = details.start.as_ref()?;
+    let (peak_per_s, note) = match start.overloads.first() {
+        Some(first) => (
+            first.peak_per_s,
+            format!("above the limit for {}", duration(first.seconds.max(1.0))),
+        ),
+        None => (start.peak_per_s, "to the database, at most".to_owned()),
+    };
+    Some(Tile {
+        name: "at the start".to_owned(),
+        value: rate(peak_per_s),
+        note,
+        is_bad: !start.overloads.is_empty(),
+    })
+}
+
+pub(super) fn section(answer: &Answer, details: &Details) -> Section {
+    let Some(start) = &details.start else {
+        return Section::default();
+    };
+    let begins = match start.rise_s > 0.0 {
+        true => format!("with a rise of {}", format::long_seconds(start.rise_s)),
+        false => "at once (see `--rise`)".to_owned(),
+    };
+    let unknown = match start.knows_todays_memory {
+        true => "",
+        false => {
+            " No source shows the size of today's cache; if it is smaller than the order, the start is worse."
+        }
+    };
+    let mut texts = vec![format!(
+        "The sale is taken to begin {begins}, at the time of day of the capture and with today's keys in the ordered nodes, and then to \
+         follow the usual day.{unknown}"
+    )];
+    if let Some(over) = Overloaded::of(answer, start) {
+        texts[0].extend(
+            over.highest_later()
+                .map(|later| format!(" {}", over.again(later))),
+        );
+        texts.extend([over.preload(), over.slow_rise()]);
+    }
+    Section::headed("The start of the sale").with_all(texts.iter().map(|text| prose(text)))
+}

@@ -1,0 +1,244 @@
+//! Follows all patterns through the sale, from today's keys on.
+
+use super::followed::{Followed, Step};
+use super::past::Past;
+use super::room::Room;
+use super::{DAYS, STEP_MAX_S, STEP_SHARE};
+use crate::prediction::sizing::fitted::Fitted;
+use crate::prediction::sizing::forecast::Forecast;
+use crate::prediction::sizing::model::day::DAY_S;
+use crate::prediction::sizing::model::formulas::sampled_eviction_age;
+use crate::prediction::sizing::situation::Outcome;
+
+/// Misses and requests to the database per second.
+#[derive(Debug, Clone, Copy, Default)]
+pub(super) struct Load {
+    pub(super) misses: f64,
+    pub(super) database: f64,
+}
+
+/// How the sale begins.
+#[derive(Debug, Clone, Copy, Default)]
+pub(super) struct Way {
+    pub(super) rise_s: f64,
+    /// So many of the most popular keys are written before.
+    pub(super) loaded_keys: f64,
+}
+
+pub(super) struct Course<'a> {
+    fitted: &'a Fitted,
+    outcome: &'a Outcome,
+    room: Room,
+    pub(super) past: Past,
+    /// Today's classes with the places of their patterns, the most popular keys first.
+    classes: Vec<(usize, Followed)>,
+    /// For each pattern, the misses per second of the sale that no class has.
+    fixed_misses: Vec<f64>,
+    today: Load,
+    steady: Load,
+    /// The age of the ordered cache in the steady sale, and that of one which evicts nothing.
+    pub(super) ages_s: [f64; 2],
+}
+
+impl<'a> Course<'a> {
+    /// `today` is the forecast for today's traffic.
+    pub(super) fn new(fitted: &'a Fitted, outcome: &'a Outcome, today: &Forecast) -> Self {
+        let (sale, scenario, bytes) = (
+            &outcome.forecast,
+            outcome.scenario(),
+            outcome.order.cache_bytes as f64,
+        );
+        let older = if fitted.reading.is_exact {
+            1.0
+        } else {
+            sampled_eviction_age()
+        };
+        let today_s = match (fitted.reading.uses_sample, fitted.reading.evicts) {
+            (true, false) => fitted.age_s,
+            (true, true) => fitted.age_s * older,
+            (false, _) => {
+                today
+                    .curve(fitted)
+                    .at(fitted.check.memory_bytes.unwrap_or(bytes))
+                    .seconds
+                    * older
+            }
+        };
+        let room = Room::new(fitted, sale, bytes, older);
+        let oldest_s = scenario.lasts_s + fitted.age_s / scenario.factor;
+        let mut course = Self {
+            fitted,
+            outcome,
+            past: Past::new(
+                &fitted.day,
+                1.0 / scenario.factor,
+                today_s.max(sale.ages[0]),
+                scenario.lasts_s,
+            ),
+            classes: Vec::new(),
+            fixed_misses: vec![0.0; fitted.patterns.len()],
+            today: Load::default(),
+            steady: Load::default(),
+            ages_s: [room.age_s(oldest_s, |_| 1.0, |_| 0.0), oldest_s],
+            room,
+        };
+        course.add_classes();
+        course
+    }
+
+    fn add_classes(&mut self) {
+        let (fitted, sale, bytes) = (
+            self.fitted,
+            &self.outcome.forecast,
+            self.outcome.order.cache_bytes as f64,
+        );
+        let member = fitted.typical_member(sale, bytes);
+        let (mut today, mut steady) = (self.fixed_misses.clone(), self.fixed_misses.clone());
+        for (place, pattern) in fitted.patterns.iter().enumerate() {
+            if pattern.fixed.is_some() {
+                self.fixed_misses[place] = sale
+                    .of_pattern(place, bytes, |row| &row.misses_per_s)
+                    .median();
+                continue;
+            }
+            let always = self
+                .past
+                .steady(self.ages_s[usize::from(sale.protected[place])]);
+            for part in fitted.patterns_of(sale, (place, pattern), member) {
+                for class in &part.classes {
+                    let (followed, misses) = self.past.follow(&part, *class);
+                    today[place] += misses;
+                    steady[place] += always.follow(&part, *class).1;
+                    self.classes.push((place, followed));
+                }
+            }
+        }
+        self.classes
+            .sort_by(|(_, a), (_, b)| b.class.touches_per_s.total_cmp(&a.class.touches_per_s));
+        self.today = self.load(&today, 1.0 / sale.scenario.factor);
+        self.steady = self.load(&steady, 1.0);
+    }
+
+    /// Converts the `misses` per second of each pattern's classes, at a `level` of the sale's traffic.
+    fn load(&self, misses: &[f64], level: f64) -> Load {
+        let (fitted, scenario) = (self.fitted, self.outcome.scenario());
+        let other = fitted.other_misses.median() * fitted.today.busier * scenario.factor * level;
+        let mut load = Load {
+            misses: other,
+            database: other,
+        };
+        for (place, misses) in misses.iter().enumerate() {
+            let misses = misses + self.fixed_misses[place] * level;
+            load.misses += misses;
+            load.database += f64::from(scenario.reach_database[place]) * misses;
+        }
+        load
+    }
+
+    /// The classes are those of one member of the fit in an exact LRU cache, so their steady load differs a little from the order's.
+    /// A factor would magnify that difference at the peak.
+    fn corrected(&self, load: Load) -> Load {
+        let (order, reads_per_s) = (&self.outcome.order, self.outcome.forecast.reads_per_s);
+        let shifted = |own: f64, steady: f64, ordered: f64| {
+            own + (ordered - steady) * (own / steady).min(1.0)
+        };
+        Load {
+            misses: shifted(
+                load.misses,
+                self.steady.misses,
+                (1.0 - order.hit_ratio.value) * reads_per_s,
+            ),
+            database: shifted(
+                load.database,
+                self.steady.database,
+                order.database_per_s.value,
+            ),
+        }
+    }
+
+    pub(super) fn today(&self) -> Load {
+        self.corrected(self.today)
+    }
+
+    pub(super) fn length_s(&self) -> f64 {
+        self.outcome.scenario().lasts_s.min(DAYS * DAY_S)
+    }
+
+    fn key_bytes(&self, place: usize) -> f64 {
+        self.fitted.patterns[place].shape.memory_bytes
+    }
+
+    /// For each class, the place of its pattern and its part of the most popular `keys` that spare the database and fit into the cache.
+    pub(super) fn most_popular(&self, mut keys: f64) -> impl Iterator<Item = (usize, f64)> {
+        let mut bytes = self.room.bytes;
+        self.classes.iter().map(move |(place, class)| {
+            let useful =
+                class.loadable() * f64::from(self.outcome.scenario().reach_database[*place]);
+            let own = useful
+                .min(keys)
+                .min(bytes / self.key_bytes(*place))
+                .max(0.0);
+            keys -= own;
+            bytes -= own * self.key_bytes(*place);
+            (*place, own)
+        })
+    }
+
+    /// Returns the start and the end of each step with its load. A step is only computed when it is asked for.
+    pub(super) fn run(&self, way: Way) -> impl Iterator<Item = ([f64; 2], Load)> {
+        let (mut classes, mut timeline) = (self.classes.clone(), self.past.timeline.clone());
+        let loaded = classes.iter_mut().zip(self.most_popular(way.loaded_keys));
+        loaded
+            .filter(|(_, (_, keys))| *keys > 0.0)
+            .for_each(|((_, class), (_, keys))| class.load(keys));
+        let (sale, mut horizon_s) = (&self.outcome.forecast, -self.past.age_s);
+        steps(way.rise_s, self.length_s().max(way.rise_s)).map(move |[from_s, to_s]| {
+            let (middle_s, factor) = (from_s.midpoint(to_s), sale.scenario.factor);
+            let level = self.fitted.day.at(middle_s)
+                * (1.0 + (factor - 1.0) * (middle_s / way.rise_s).min(1.0))
+                / factor;
+            let times_s = timeline.extend(to_s, level);
+            let untouched = classes
+                .iter()
+                .map(|(place, class)| class.untouched(to_s) * self.key_bytes(*place));
+            let untouched: f64 = untouched.sum();
+            let loaded = |age_s: f64| untouched * (age_s - to_s).clamp(0.0, 1.0);
+            let age_s =
+                self.room
+                    .age_s(to_s - horizon_s, |seconds| timeline.level(seconds), loaded);
+            let step = Step {
+                times_s,
+                horizons_s: [horizon_s, to_s - age_s],
+                level,
+                level_since_horizon: timeline.level(age_s),
+            };
+            let protected = Step {
+                horizons_s: [-self.past.age_s; 2],
+                ..step
+            };
+            horizon_s = to_s - age_s;
+            let mut misses = vec![0.0; sale.protected.len()];
+            for (place, class) in &mut classes {
+                misses[*place] += class.advance(if sale.protected[*place] {
+                    protected
+                } else {
+                    step
+                });
+            }
+            (times_s, self.corrected(self.load(&misses, level)))
+        })
+    }
+}
+
+/// The load changes fastest just after the traffic has reached its height. No step is shorter than the second that a limit counts.
+fn steps(rise_s: f64, length_s: f64) -> impl Iterator<Item = [f64; 2]> {
+    let next = move |&[_, from_s]: &[f64; 2]| {
+        let (scale_s, end_s) = match from_s < rise_s {
+            true => (STEP_SHARE * rise_s, rise_s),
+            false => ((from_s - rise_s).max(STEP_SHARE * rise_s), length_s),
+        };
+        let to_s = from_s + (STEP_SHARE * scale_s).clamp(1.0, STEP_MAX_S);
+        (from_s < length_s).then_some([from_s, if to_s + 1.0 > end_s { end_s } else { to_s }])
+    };
+    std::iter::successors(next(&[0.0; 2]), next)
+}
