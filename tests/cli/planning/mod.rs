@@ -5,6 +5,7 @@ mod curve;
 mod habits;
 mod servers;
 mod shop;
+mod start;
 
 use std::fs;
 
