@@ -215,7 +215,7 @@ pub(crate) struct Start {
     pub(crate) preload: Option<Preload>,
     /// The shortest rise that helps without loaded keys; absent in the same cases.
     pub(crate) slow_rise: Option<SlowRise>,
-    /// Today's load, and then that until the end of the sale, but for at most four days.
+    /// Today's load, and then that until the end of the sale, but for at most five days.
     pub(crate) series: Vec<StartPoint>,
 }
 

@@ -98,7 +98,10 @@ impl<'a> Overloaded<'a> {
 
     fn slow_rise(&self) -> String {
         let Some(rise) = self.start.slow_rise else {
-            return format!("No rise of up to {} is slow enough.", duration(self.end_s));
+            return format!(
+                "No rise of up to {} is slow enough.",
+                duration(self.end_s / 2.0)
+            );
         };
         format!(
             "{} the traffic rise evenly over {} (`--rise {}`). {}",

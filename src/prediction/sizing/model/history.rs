@@ -8,7 +8,7 @@ use super::day::{Day, HOUR_S};
 use super::formulas::{Cached, Effect, Rates, pieces, ramp};
 
 /// The steps begin this number of TTLs before the capture, with keys of all ages.
-const GENERATIONS: usize = 5;
+pub(in crate::prediction::sizing) const GENERATIONS: usize = 5;
 /// A TTL is divided into hours, but into at least and at most these numbers of steps.
 pub(super) const STEPS: [f64; 2] = [8.0, 48.0];
 

@@ -10,7 +10,7 @@ pub(super) mod day_fit;
 pub(super) mod fit;
 pub(super) mod formulas;
 pub(super) mod grid;
-mod history;
+pub(super) mod history;
 mod least_squares;
 pub(super) mod members;
 mod population;

@@ -17,10 +17,9 @@ impl<'a> Adviser<'a> {
     pub(super) fn new(course: &'a Course<'a>, start: &Start, limit: f64, steady: f64) -> Self {
         // What is done at the start cannot prevent the overload of the next morning.
         let calm_s = start.overloads.first_chunk().and_then(|[first, second]| {
-            let between = start
-                .series
-                .iter()
-                .filter(|point| (first.from_s..second.from_s).contains(&point.at_s));
+            let between = start.series.iter().filter(|point| {
+                (first.from_s + first.seconds..second.from_s).contains(&point.at_s)
+            });
             Some(
                 between
                     .min_by(|a, b| a.database_per_s.total_cmp(&b.database_per_s))?
@@ -30,15 +29,18 @@ impl<'a> Adviser<'a> {
         // The cheapest order leaves so little room below the limit that only an endless rise might stay within it.
         let warm = Some(WARM * steady)
             .filter(|warm| (limit..start.overloads[0].peak_per_s).contains(warm));
-        let aims = [limit].into_iter().chain(warm).flat_map(|peak_per_s| {
-            [course.length_s()]
-                .into_iter()
-                .chain(calm_s)
-                .map(move |holds_s| Relief {
-                    peak_per_s,
-                    holds_s,
-                })
-        });
+        let aims = [course.length_s()]
+            .into_iter()
+            .chain(calm_s)
+            .flat_map(|holds_s| {
+                [limit]
+                    .into_iter()
+                    .chain(warm)
+                    .map(move |peak_per_s| Relief {
+                        peak_per_s,
+                        holds_s,
+                    })
+            });
         Self {
             course,
             aims: aims.collect(),
@@ -91,7 +93,9 @@ impl<'a> Adviser<'a> {
             rise_s: typable(seconds).min(self.course.length_s()),
             loaded_keys: 0.0,
         };
-        let (seconds, relief) = self.least([self.rise_s.max(1.0), self.course.length_s()], way)?;
+        // A longer rise would leave little of the sale.
+        let (seconds, relief) =
+            self.least([self.rise_s.max(1.0), self.course.length_s() / 2.0], way)?;
         Some(SlowRise {
             seconds: way(seconds).rise_s,
             relief,

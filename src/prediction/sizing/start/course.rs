@@ -3,11 +3,12 @@
 use super::followed::{Followed, Step};
 use super::past::Past;
 use super::room::Room;
-use super::{DAYS, STEP_MAX_S, STEP_SHARE};
+use super::{STEP_MAX_S, STEP_SHARE};
 use crate::prediction::sizing::fitted::Fitted;
 use crate::prediction::sizing::forecast::Forecast;
 use crate::prediction::sizing::model::day::DAY_S;
 use crate::prediction::sizing::model::formulas::sampled_eviction_age;
+use crate::prediction::sizing::model::history::GENERATIONS;
 use crate::prediction::sizing::situation::Outcome;
 
 /// Misses and requests to the database per second.
@@ -161,7 +162,10 @@ impl<'a> Course<'a> {
     }
 
     pub(super) fn length_s(&self) -> f64 {
-        self.outcome.scenario().lasts_s.min(DAYS * DAY_S)
+        self.outcome
+            .scenario()
+            .lasts_s
+            .min(GENERATIONS as f64 * DAY_S)
     }
 
     fn key_bytes(&self, place: usize) -> f64 {

@@ -13,6 +13,7 @@ mod stays;
 use super::answer::Goal;
 use super::details::{Overload, Start, StartPoint};
 use super::forecast::Forecast;
+use super::model::day::HOUR_S;
 use super::situation::{Outcome, Situation};
 use advice::Adviser;
 use course::{Course, Load, Way};
@@ -20,9 +21,8 @@ use past::Past;
 
 /// A step of time, or of a search, is this share of the way so far.
 const STEP_SHARE: f64 = 0.125;
-const STEP_MAX_S: f64 = 1800.0;
-/// After so many days, a cache has forgotten how it began.
-const DAYS: f64 = 4.0;
+/// The daily curve is straight within each hour, and gets two steps there.
+const STEP_MAX_S: f64 = HOUR_S / 2.0;
 
 /// What a workload needs to run the start, and to skip from there to the steady state.
 #[derive(Debug, Clone)]

@@ -1,10 +1,11 @@
 //! The traffic before the sale, and the keys that it leaves in the cache.
 
 use super::followed::{Followed, Step};
-use super::{DAYS, STEP_MAX_S, between};
+use super::{STEP_MAX_S, between};
 use crate::prediction::sizing::key_growth::KeyGrowth;
 use crate::prediction::sizing::model::day::{DAY_S, Day};
 use crate::prediction::sizing::model::formulas::ages;
+use crate::prediction::sizing::model::history::GENERATIONS;
 use crate::prediction::sizing::model::{Class, Pattern};
 
 /// The traffic up to each time, in seconds of the sale's.
@@ -52,10 +53,10 @@ pub(crate) struct Held {
 impl Past {
     /// `level` is the traffic at the time 0, and `lasts_s` the length of the sale.
     pub(super) fn new(day: &Day, level: f64, age_s: f64, lasts_s: f64) -> Self {
-        let count = if *day == Day::default() {
+        let count = if day.is_even() {
             0
         } else {
-            (DAYS * DAY_S / STEP_MAX_S) as u32
+            (GENERATIONS as f64 * DAY_S / STEP_MAX_S) as u32
         };
         let mut timeline = Timeline(vec![(-ages().fold(0.0, f64::max), 0.0)]);
         let ends_s = (0..=count).rev().map(|back| -f64::from(back) * STEP_MAX_S);
