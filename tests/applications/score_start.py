@@ -12,7 +12,7 @@ from scoring import Refusal, Row, ask
 
 APPLICATIONS = "days.py"
 HEADINGS = ["application", "sources", "limit", "peak", "minutes above", "loaded keys", "then", "rise, min", "then"]
-LEGEND = "Queries per second and minutes: said/real. `then` is the real load in the busiest half hour with that advice, divided by the limit."
+LEGEND = "Queries per second and minutes: said/real. `then` is the peak, really that of the busiest half hour with that advice."
 
 FACTOR = 6
 PEAK_MINUTES = 5  # shorter times have too few queries
@@ -48,9 +48,9 @@ def compare(experiments: Experiments, plan: Any, limit: float) -> Row:
             cells += ["-", "-"]
             continue
         keys, rise_s = round(advice.get("keys", 0)), round(advice.get("seconds", 0))
-        then = busiest(run(advice["holds_s"], rise_s=rise_s, loaded=keys, ttl_s=ttl_s, usual_bytes=PRODUCT_BYTES), 30) / limit
-        cells += [f"{keys or rise_s // 60}", f"{then:.2f}"]
-        faults += [name] if then > 1 + PEAK_SHARE else []
+        then = busiest(run(advice["holds_s"], rise_s=rise_s, loaded=keys, ttl_s=ttl_s, usual_bytes=PRODUCT_BYTES), 30)
+        cells += [f"{keys or rise_s // 60}", f"{advice['peak_per_s']:.3g}/{then:.3g}"]
+        faults += [name] if then > (1 + PEAK_SHARE) * max(limit, advice["peak_per_s"]) else []
     return Row(cells, faults, {f"error of the {name}, %": [100 * error] for name, error in errors.items()})
 
 

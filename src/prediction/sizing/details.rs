@@ -211,7 +211,7 @@ pub(crate) struct Start {
     pub(crate) peak_per_s: f64,
     /// The times in which the load exceeds the limit of the database, the earliest first.
     pub(crate) overloads: Vec<Overload>,
-    /// The keys to load before the sale; absent without an overload, if no order satisfies the goal, or if no number is enough.
+    /// The keys to load before the sale; absent without an overload, if no order satisfies the goal, or if no number clearly helps.
     pub(crate) preload: Option<Preload>,
     /// The shortest rise that helps without loaded keys; absent in the same cases.
     pub(crate) slow_rise: Option<SlowRise>,
@@ -242,10 +242,12 @@ pub(crate) struct Overload {
 /// What a measure against an overload achieves.
 #[derive(Debug, Clone, Copy, Serialize, JsonSchema)]
 pub(crate) struct Relief {
-    /// The load stays below this: the limit or, if that is out of reach, 10 % more than the steady load.
+    /// The highest load in the first `holds_s` seconds. It exceeds the limit only if more of this measure does not keep it either.
     pub(crate) peak_per_s: f64,
-    /// For how many seconds it does: for the whole series, or until the calm before a later overload.
+    /// The time for which the measure was chosen: until the next night, or under even traffic the whole series.
     pub(crate) holds_s: f64,
+    /// The highest load after that time; 0 if the series ends there.
+    pub(crate) later_peak_per_s: f64,
 }
 
 /// The most popular keys are written just before the sale, each with a random part of its TTL.

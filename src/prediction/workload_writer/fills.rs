@@ -27,16 +27,20 @@ pub(super) fn of(
     let [evicted_s, oldest_s] = beginning.ages_s;
     // Keys that pile up must reach their planned number only at the end of the run.
     let piled_s = (oldest_s - timing.warm_up_s - timing.measured_s).max(1.0);
-    let steady = beginning.past.steady(if is_evicted(traffic, pattern) {
-        evicted_s.min(piled_s)
+    let age_s = if is_evicted(traffic, pattern) {
+        evicted_s
     } else {
-        piled_s
-    });
+        oldest_s
+    };
+    let steady = |age_s: f64| state(&beginning.past.steady(age_s), (pattern, share), lines);
     let (today, idle_today) = state(&beginning.past, (pattern, share), lines);
-    let (later, idle_later) = if timing.skips {
-        state(&steady, (pattern, share), lines)
-    } else {
-        (today.clone(), idle_today)
+    // An order that is smaller than today's cache would evict the written keys at random.
+    let (most, idle_most) = steady(age_s);
+    let today = Vec::from_iter(today.into_iter().zip(most).map(|(own, most)| own.min(most)));
+    let idle_today = idle_today.min(idle_most);
+    let (later, idle_later) = match timing.skips {
+        true => steady(age_s.min(piled_s)),
+        false => (today.clone(), idle_today),
     };
     let (mut writes, mut idle_of_start) = (Vec::new(), 0.0);
     for (line, (today, later)) in lines.iter().zip(today.into_iter().zip(later)) {

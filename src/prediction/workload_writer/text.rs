@@ -159,7 +159,13 @@ fn space(space: &Space<'_>) -> Map {
     let mut lines = space.lines.iter();
     let has_new_keys = lines.any(|line| matches!(line, Line::Passing { .. } | Line::Born { .. }));
     let (key_type, ttl_s) = (data.key_type, space.pattern.usage.ttl_s);
-    let classes = space.lines.iter().map(|line| class(*line, space));
+    let classes = space.lines.iter().map(|line| match line {
+        Line::Lasting { per_s: 0.0, .. } => Yaml::remarked(
+            class(*line, space),
+            "stored keys that nobody asks for again",
+        ),
+        _ => class(*line, space).into(),
+    });
     Map::block()
         .with("name", format!("{}:{{i:0{}}}", space.name, data.digits))
         .maybe(
@@ -229,6 +235,7 @@ fn phases(
         Purpose::SmallSale(..) => (SALE, Map::of("rate", "closed")),
     };
     let why = match timing.is_cut_short {
+        _ if timing.skips => "The keys that stay only for a short time settle in this warm-up.",
         true => {
             "Some keys neither expire nor are evicted in this time, so a longer warm-up leaves more of them in the cache."
         }

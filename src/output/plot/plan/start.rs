@@ -22,7 +22,7 @@ const STEADY: (Ink, &str) = (Ink::Series(2), "steady state");
 
 pub(super) fn draw(answer: &Answer, start: &Start) -> Svg {
     let how_to_read = format!(
-        "The cache lacks keys that the sale asks for, so up to {} requests/s reach the database. The steady state has {}.",
+        "Up to {} requests/s reach the database. The steady state, after a long time at the sale's full traffic, has {}.",
         format::estimated_count(start.peak_per_s),
         format::estimated_count(answer.order.database_per_s.value)
     );

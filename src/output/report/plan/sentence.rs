@@ -124,7 +124,7 @@ pub(super) fn duration(seconds: f64) -> String {
     match seconds {
         short if short < 90.0 => format!("{short:.0} s"),
         middle if middle < 3570.0 => format!("{:.0} min", middle / 60.0),
-        long => format!("{} h", format::short(long / 3600.0)),
+        long => format!("{} h", format::short((long / 360.0).round() / 10.0)),
     }
 }
 

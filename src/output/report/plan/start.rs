@@ -65,41 +65,52 @@ impl<'a> Overloaded<'a> {
     }
 
     fn achieves(&self, relief: Relief) -> String {
-        let bound = match relief.peak_per_s > self.limit {
+        let first = match relief.peak_per_s > self.limit {
             true => format!(
-                "at most {:.0}% above its limit",
-                (100.0 * (relief.peak_per_s / self.limit - 1.0)).ceil()
+                "The database then still gets up to {}",
+                rate(relief.peak_per_s)
             ),
-            false => "within its limit".to_owned(),
+            false => "The database then stays within its limit".to_owned(),
         };
-        match relief.holds_s < self.end_s {
+        match relief.later_peak_per_s > self.limit.max(relief.peak_per_s) {
             true => format!(
-                "The database then stays {bound} for at least {}.",
-                duration(relief.holds_s)
+                "{first} in the first {}, and later gets up to {}.",
+                duration(relief.holds_s),
+                rate(relief.later_peak_per_s)
             ),
-            false => format!("The database then stays {bound}."),
+            false => format!("{first}."),
+        }
+    }
+
+    /// What follows a measure in the answer if it does not keep the limit.
+    fn remainder(&self, relief: Relief) -> String {
+        match relief.peak_per_s > self.limit {
+            true => format!(" (still {})", rate(relief.peak_per_s)),
+            false => String::new(),
         }
     }
 
     fn preload(&self) -> String {
         let Some(preload) = &self.start.preload else {
-            return "Loading keys beforehand is not enough.".to_owned();
+            return "Loading keys beforehand hardly helps.".to_owned();
         };
         let patterns = preload
             .patterns
             .iter()
             .map(|one| format!("{} of `{}`", format::estimated_count(one.keys), one.pattern));
         format!(
-            "Write the most popular keys just before the sale: {}. Give each a random part of its TTL, or they all expire together. {}",
+            "Write the most popular keys just before the sale: {}. Give each a random part of its TTL, or they all expire together. {} \
+             With one query for each key, the database needs {} for them at its limit.",
             format::list(&Vec::from_iter(patterns), preload.patterns.len()),
-            self.achieves(preload.relief)
+            self.achieves(preload.relief),
+            duration((preload.keys / self.limit).max(1.0))
         )
     }
 
     fn slow_rise(&self) -> String {
         let Some(rise) = self.start.slow_rise else {
             return format!(
-                "No rise of up to {} is slow enough.",
+                "A rise of up to {} hardly helps.",
                 duration(self.end_s / 2.0)
             );
         };
@@ -129,19 +140,21 @@ pub(super) fn sentence(answer: &Answer, details: &Details) -> Option<String> {
     let measures = [
         start.preload.as_ref().map(|one| {
             format!(
-                "load the {} most popular keys first",
-                format::estimated_count(one.keys)
+                "load the {} most popular keys first{}",
+                format::estimated_count(one.keys),
+                over.remainder(one.relief)
             )
         }),
         start.slow_rise.map(|one| {
             format!(
-                "let the traffic rise over {}",
-                format::long_seconds(one.seconds)
+                "let the traffic rise over {}{}",
+                format::long_seconds(one.seconds),
+                over.remainder(one.relief)
             )
         }),
     ];
     let advice = match Vec::from_iter(measures.into_iter().flatten()).join(", or ") {
-        none if none.is_empty() => "neither loaded keys nor a slow rise prevent that".to_owned(),
+        none if none.is_empty() => "loaded keys and a slow rise hardly help".to_owned(),
         some => some,
     };
     let when = match over.first.from_s < 1.0 {

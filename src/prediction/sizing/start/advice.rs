@@ -4,88 +4,103 @@ use super::STEP_SHARE;
 use super::course::{Course, Way};
 use crate::prediction::sizing::details::{LoadedKeys, Preload, Relief, SlowRise, Start};
 use crate::prediction::sizing::fitted::Fitted;
+use crate::prediction::sizing::model::day::DAY_S;
 use crate::prediction::sizing::warming::WARM;
 
 pub(super) struct Adviser<'a> {
     course: &'a Course<'a>,
-    /// What a measure should achieve, the best first.
-    aims: Vec<Relief>,
+    fitted: &'a Fitted,
+    limit: f64,
+    /// The rise that the user has given, and the peak with it.
     rise_s: f64,
+    peak_per_s: f64,
+    /// The time up to which a measure must help.
+    until_s: f64,
 }
 
 impl<'a> Adviser<'a> {
-    pub(super) fn new(course: &'a Course<'a>, start: &Start, limit: f64, steady: f64) -> Self {
-        // What is done at the start cannot prevent the overload of the next morning.
-        let calm_s = start.overloads.first_chunk().and_then(|[first, second]| {
-            let between = start.series.iter().filter(|point| {
-                (first.from_s + first.seconds..second.from_s).contains(&point.at_s)
-            });
-            Some(
-                between
-                    .min_by(|a, b| a.database_per_s.total_cmp(&b.database_per_s))?
-                    .at_s,
-            )
-        });
-        // The cheapest order leaves so little room below the limit that only an endless rise might stay within it.
-        let warm = Some(WARM * steady)
-            .filter(|warm| (limit..start.overloads[0].peak_per_s).contains(warm));
-        let aims = [course.length_s()]
-            .into_iter()
-            .chain(calm_s)
-            .flat_map(|holds_s| {
-                [limit]
-                    .into_iter()
-                    .chain(warm)
-                    .map(move |peak_per_s| Relief {
-                        peak_per_s,
-                        holds_s,
-                    })
-            });
-        Self {
+    /// Returns nothing without an overload.
+    pub(super) fn new(
+        course: &'a Course<'a>,
+        fitted: &'a Fitted,
+        start: &Start,
+        limit: f64,
+    ) -> Option<Self> {
+        let first = start.overloads.first()?;
+        // What is done at the start does not help after the next night.
+        let following = first.from_s + first.seconds..first.from_s + DAY_S;
+        let following = start
+            .series
+            .iter()
+            .filter(|point| following.contains(&point.at_s) && !fitted.day.is_even());
+        let night = following.min_by(|a, b| a.database_per_s.total_cmp(&b.database_per_s));
+        let until_s = night.map_or(course.length_s(), |night| night.at_s);
+        let before = start.overloads.iter().filter(|one| one.from_s < until_s);
+        let peak_per_s = before.map(|one| one.peak_per_s).fold(0.0, f64::max);
+        Some(Self {
             course,
-            aims: aims.collect(),
+            fitted,
+            limit,
             rise_s: start.rise_s,
-        }
+            peak_per_s,
+            until_s,
+        })
     }
 
-    /// Returns the place of the best aim that a way reaches, among the first `count`.
-    fn reached(&self, way: Way, count: usize) -> Option<usize> {
-        let mut open =
-            Vec::from_iter((0..count).filter(|place| self.aims[*place].holds_s >= way.rise_s));
-        for ([_, to_s], load) in self.course.run(way) {
-            open.retain(|place| {
-                load.database <= self.aims[*place].peak_per_s || to_s > self.aims[*place].holds_s
-            });
-            if to_s > self.aims[*open.first()?].holds_s {
-                break;
-            }
-        }
-        open.first().copied()
+    fn holds_s(&self, way: Way) -> f64 {
+        self.until_s.max(way.rise_s)
     }
 
-    /// Returns about the least amount up to `most` that reaches the best possible aim. More is not always better: keys displace others,
-    /// and a rise can end at the peak of a day.
+    /// Returns the highest load in the time that counts, unless it exceeds `most`.
+    fn peak(&self, way: Way, most: f64) -> Option<f64> {
+        let mut steps = self
+            .course
+            .run(way)
+            .take_while(|([from_s, _], _)| *from_s < self.holds_s(way));
+        steps.try_fold(0.0, |peak, (_, load)| {
+            (load.database <= most).then(|| load.database.max(peak))
+        })
+    }
+
+    /// Returns about the least amount that keeps the limit or, if none does, that comes near to the lowest peak. The `most` is not always
+    /// the best, because loaded keys displace others.
     fn least(&self, [fewest, most]: [f64; 2], way: impl Fn(f64) -> Way) -> Option<(f64, Relief)> {
         let halves = std::iter::successors(Some(most), |amount| Some(amount / 2.0));
-        let (mut enough, mut aim) = (most, self.aims.len());
-        for amount in Vec::from_iter(halves.take_while(|amount| *amount >= fewest))
-            .into_iter()
-            .rev()
-        {
-            if let Some(better) = self.reached(way(amount), aim) {
-                (enough, aim) = (amount, better);
-            }
+        let (mut enough, mut aim) = (None, f64::INFINITY);
+        for amount in halves.take_while(|amount| *amount >= fewest) {
+            let Some(peak) = self.peak(way(amount), aim) else {
+                break;
+            };
+            enough = Some(amount);
+            aim = aim.min(if peak <= self.limit {
+                self.limit
+            } else {
+                WARM * peak
+            });
         }
-        let (relief, mut too_little) = (*self.aims.get(aim)?, enough / 2.0);
+        let mut enough = enough.filter(|_| aim < self.peak_per_s)?;
+        let mut too_little = enough / 2.0;
         while enough - too_little > STEP_SHARE * enough {
             let amount = enough.midpoint(too_little);
-            *(if self.reached(way(amount), aim + 1).is_some() {
-                &mut enough
-            } else {
-                &mut too_little
-            }) = amount;
+            match self.peak(way(amount), aim) {
+                Some(_) => enough = amount,
+                None => too_little = amount,
+            }
         }
-        Some((enough, relief))
+        Some((enough, self.relief(way(enough))))
+    }
+
+    fn relief(&self, way: Way) -> Relief {
+        let (holds_s, mut peaks) = (self.holds_s(way), [0.0; 2]);
+        for ([from_s, _], load) in self.course.run(way) {
+            let peak = &mut peaks[usize::from(from_s >= holds_s)];
+            *peak = load.database.max(*peak);
+        }
+        Relief {
+            peak_per_s: peaks[0],
+            holds_s,
+            later_peak_per_s: peaks[1],
+        }
     }
 
     pub(super) fn slow_rise(&self) -> Option<SlowRise> {
@@ -102,7 +117,7 @@ impl<'a> Adviser<'a> {
         })
     }
 
-    pub(super) fn preload(&self, fitted: &Fitted) -> Option<Preload> {
+    pub(super) fn preload(&self) -> Option<Preload> {
         let most = self
             .course
             .most_popular(f64::INFINITY)
@@ -112,7 +127,7 @@ impl<'a> Adviser<'a> {
             rise_s: self.rise_s,
             loaded_keys,
         })?;
-        let patterns = fitted.patterns.iter().map(|one| LoadedKeys {
+        let patterns = self.fitted.patterns.iter().map(|one| LoadedKeys {
             pattern: one.name.clone(),
             keys: 0.0,
         });

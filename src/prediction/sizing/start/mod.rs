@@ -55,7 +55,7 @@ pub(super) fn start(
     today: &Forecast,
     rise_s: f64,
 ) -> (Start, Beginning) {
-    let (fitted, steady) = (situation.fitted, outcome.order.database_per_s.value);
+    let fitted = situation.fitted;
     let course = Course::new(fitted, outcome, today);
     let steps = Vec::from_iter(course.run(Way {
         rise_s,
@@ -85,9 +85,10 @@ pub(super) fn start(
     };
     if let Goal::DatabaseLimitPerS(limit) = situation.goal {
         start.overloads = overloads(&start.series, limit);
-        if !start.overloads.is_empty() && outcome.order.satisfies_goal {
-            let adviser = Adviser::new(&course, &start, limit, steady);
-            (start.preload, start.slow_rise) = (adviser.preload(fitted), adviser.slow_rise());
+        if outcome.order.satisfies_goal
+            && let Some(adviser) = Adviser::new(&course, fitted, &start, limit)
+        {
+            (start.preload, start.slow_rise) = (adviser.preload(), adviser.slow_rise());
         }
     }
     let jump = if rise_s > 0.0 {
