@@ -216,19 +216,23 @@ fn preload(space: &Space<'_>) -> Yaml {
     Map::block().with("save", phase).into()
 }
 
-fn phases(
-    traffic: &Traffic<'_>,
-    purpose: Purpose<'_>,
-    timing: Timing,
-    spaces: &[Space<'_>],
-) -> Vec<Yaml> {
+fn connections(traffic: &Traffic<'_>, spaces: &[Space<'_>]) -> Map {
     let clients =
         rounded(traffic.requests_per_s() / PER_CLIENT, 1).clamp(CLIENTS.0, CLIENTS.1) as u64;
     let largest =
         |one: &Space<'_>| one.data.sizes.keys().last().unwrap_or(&1) * u64::from(one.data.elements);
     let largest = spaces.iter().map(largest).max().unwrap_or(1);
     let pipeline = (limits::BYTES_IN_FLIGHT / (clients * largest)).clamp(1, PIPELINE);
-    let real = Map::of("clients", clients).with("pipeline", pipeline);
+    Map::of("clients", clients).with("pipeline", pipeline)
+}
+
+fn phases(
+    traffic: &Traffic<'_>,
+    purpose: Purpose<'_>,
+    timing: Timing,
+    spaces: &[Space<'_>],
+) -> Vec<Yaml> {
+    let real = connections(traffic, spaces);
     let (name, pace) = match purpose {
         Purpose::Today => ("today", real),
         Purpose::Sale(_) => (SALE, real),

@@ -87,15 +87,17 @@ pub(super) fn checked(
             }
         }
     }
-    let ttls = spaces.iter().filter_map(|space| space.data.mean_ttl());
-    let length_s = ttls
-        .map(|ttl| TTL_SHARE * ttl.as_secs_f64())
-        .fold(LENGTH_MAX_S, f64::min);
     Some(KeyFill {
         phase: index,
         writes,
-        nominal_rate: all as f64 / length_s,
+        nominal_rate: all as f64 / length_s(spaces),
     })
+}
+
+fn length_s(spaces: &[NamedSpace<'_>]) -> f64 {
+    let ttls = spaces.iter().filter_map(|space| space.data.mean_ttl());
+    ttls.map(|ttl| TTL_SHARE * ttl.as_secs_f64())
+        .fold(LENGTH_MAX_S, f64::min)
 }
 
 fn living(class: &KeyClass) -> f64 {
