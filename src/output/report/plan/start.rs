@@ -205,7 +205,7 @@ pub(super) fn section(answer: &Answer, details: &Details) -> Section {
     };
     let mut texts = vec![format!(
         "The sale is taken to begin {begins}, at the time of day of the capture and with today's keys in the ordered nodes, and then to \
-         follow the usual day.{unknown}"
+         follow the usual day, as far as the ages of the keys show it.{unknown}"
     )];
     if let Some(over) = Overloaded::of(answer, start) {
         texts[0].extend(

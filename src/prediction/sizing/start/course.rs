@@ -168,6 +168,14 @@ impl<'a> Course<'a> {
             .min(GENERATIONS as f64 * DAY_S)
     }
 
+    /// From a second to a minute. Where keys stay for hours, the sources do not show the few hottest ones, which decide the first second.
+    fn first_step_s(&self) -> f64 {
+        let ttls = self.classes.iter().map(|(_, class)| class.usage.ttl_s);
+        (STEP_SHARE.powi(2) * ttls.fold(self.past.age_s, f64::min))
+            .floor()
+            .clamp(1.0, 60.0)
+    }
+
     fn key_bytes(&self, place: usize) -> f64 {
         self.fitted.patterns[place].shape.memory_bytes
     }
@@ -196,7 +204,8 @@ impl<'a> Course<'a> {
             .filter(|(_, (_, keys))| *keys > 0.0)
             .for_each(|((_, class), (_, keys))| class.load(keys));
         let (sale, mut horizon_s) = (&self.outcome.forecast, -self.past.age_s);
-        steps(way.rise_s, self.length_s().max(way.rise_s)).map(move |[from_s, to_s]| {
+        let length_s = self.length_s().max(way.rise_s);
+        steps(way.rise_s, self.first_step_s(), length_s).map(move |[from_s, to_s]| {
             let (middle_s, factor) = (from_s.midpoint(to_s), sale.scenario.factor);
             let level = self.fitted.day.at(middle_s)
                 * (1.0 + (factor - 1.0) * (middle_s / way.rise_s).min(1.0))
@@ -234,14 +243,14 @@ impl<'a> Course<'a> {
     }
 }
 
-/// The load changes fastest just after the traffic has reached its height. No step is shorter than the second that a limit counts.
-fn steps(rise_s: f64, length_s: f64) -> impl Iterator<Item = [f64; 2]> {
+/// The load changes fastest just after the traffic has reached its height.
+fn steps(rise_s: f64, shortest_s: f64, length_s: f64) -> impl Iterator<Item = [f64; 2]> {
     let next = move |&[_, from_s]: &[f64; 2]| {
         let (scale_s, end_s) = match from_s < rise_s {
             true => (STEP_SHARE * rise_s, rise_s),
             false => ((from_s - rise_s).max(STEP_SHARE * rise_s), length_s),
         };
-        let to_s = from_s + (STEP_SHARE * scale_s).clamp(1.0, STEP_MAX_S);
+        let to_s = from_s + (STEP_SHARE * scale_s).clamp(shortest_s, STEP_MAX_S);
         (from_s < length_s).then_some([from_s, if to_s + 1.0 > end_s { end_s } else { to_s }])
     };
     std::iter::successors(next(&[0.0; 2]), next)

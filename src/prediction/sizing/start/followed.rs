@@ -23,7 +23,7 @@ pub(super) struct Followed {
     /// The class in the steady sale.
     pub(super) class: Class,
     growth: KeyGrowth,
-    usage: Usage,
+    pub(super) usage: Usage,
     /// Whether keys stay in use for longer than their TTL or the sale lasts.
     pub(super) is_lasting: bool,
     /// The keys that are in use and have had their first touch, and those of them that the cache lacks.
