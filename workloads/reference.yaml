@@ -158,6 +158,7 @@ keys:
 #   phases:
 #     - traffic: { for: 5m }      also name, warm_up, count, clients, pipeline, read_from, and rate (default: random arrivals at the
 #                                 total rate of the key spaces). With rate: closed, for is the time of the traffic, not of the run
+#     - traffic: { fill: { pages: [500, 0] } }   in place of a long warm-up: so many writes to random living keys of each class
 
 values: { fixed: 100b }         # (default) generated data of a fixed size. Or:
                                 #   { template: "value-{i}" }

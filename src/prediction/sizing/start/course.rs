@@ -72,7 +72,7 @@ impl<'a> Course<'a> {
             outcome,
             past: Past::new(
                 &fitted.day,
-                1.0 / scenario.factor,
+                captured(fitted) / scenario.factor,
                 today_s.max(sale.ages[0]),
                 scenario.lasts_s,
             ),
@@ -116,7 +116,7 @@ impl<'a> Course<'a> {
         }
         self.classes
             .sort_by(|(_, a), (_, b)| b.class.touches_per_s.total_cmp(&a.class.touches_per_s));
-        self.today = self.load(&today, 1.0 / sale.scenario.factor);
+        self.today = self.load(&today, captured(fitted) / sale.scenario.factor);
         self.steady = self.load(&steady, 1.0);
     }
 
@@ -207,7 +207,8 @@ impl<'a> Course<'a> {
         let length_s = self.length_s().max(way.rise_s);
         steps(way.rise_s, self.first_step_s(), length_s).map(move |[from_s, to_s]| {
             let (middle_s, factor) = (from_s.midpoint(to_s), sale.scenario.factor);
-            let level = self.fitted.day.at(middle_s)
+            let level = captured(self.fitted)
+                * self.fitted.day.at(middle_s)
                 * (1.0 + (factor - 1.0) * (middle_s / way.rise_s).min(1.0))
                 / factor;
             let times_s = timeline.extend(to_s, level);
@@ -241,6 +242,15 @@ impl<'a> Course<'a> {
             (times_s, self.corrected(self.load(&misses, level)))
         })
     }
+}
+
+/// The traffic of the capture as a share of today's. A higher given rate is that of the busiest hour, which the daily curve has too.
+fn captured(fitted: &Fitted) -> f64 {
+    1.0 / fitted
+        .today
+        .busier
+        .min(fitted.day.busiest(fitted.age_s).1)
+        .max(1.0)
 }
 
 /// The load changes fastest just after the traffic has reached its height.
