@@ -1,7 +1,7 @@
 //! Searches for the fewest loaded keys and for the shortest rise with which the database stays within its limit.
 
-use super::STEP_SHARE;
 use super::course::{Course, Way};
+use super::timeline::STEP_SHARE;
 use crate::prediction::sizing::details::{LoadedKeys, Preload, Relief, SlowRise, Start};
 use crate::prediction::sizing::fitted::Fitted;
 use crate::prediction::sizing::model::day::DAY_S;

@@ -3,7 +3,7 @@
 use super::followed::{Followed, Step};
 use super::past::Past;
 use super::room::Room;
-use super::{STEP_MAX_S, STEP_SHARE};
+use super::timeline::{STEP_MAX_S, STEP_SHARE};
 use crate::prediction::sizing::fitted::Fitted;
 use crate::prediction::sizing::forecast::Forecast;
 use crate::prediction::sizing::model::day::DAY_S;

@@ -9,20 +9,15 @@ mod followed;
 pub(crate) mod past;
 mod room;
 mod stays;
+mod timeline;
 
 use super::answer::Goal;
 use super::details::{Overload, Start, StartPoint};
 use super::forecast::Forecast;
-use super::model::day::HOUR_S;
 use super::situation::{Outcome, Situation};
 use advice::Adviser;
 use course::{Course, Load, Way};
 use past::Past;
-
-/// A step of time, or of a search, is this share of the way so far.
-const STEP_SHARE: f64 = 0.125;
-/// The daily curve is straight within each hour, and gets two steps there.
-const STEP_MAX_S: f64 = HOUR_S / 2.0;
 
 /// What a workload needs to run the start, and to skip from there to the steady state.
 #[derive(Debug, Clone)]
@@ -125,13 +120,4 @@ fn overloads(series: &[StartPoint], limit: f64) -> Vec<Overload> {
         }
     }
     all
-}
-
-/// Interpolates between ascending `points`. Beyond them, the nearest one counts.
-fn between(points: &[(f64, f64)], at: f64) -> f64 {
-    let next = points.partition_point(|(own, _)| *own < at);
-    match (points.get(next.wrapping_sub(1)), points.get(next)) {
-        (Some((from, low)), Some((to, high))) => high - (high - low) * (to - at) / (to - from),
-        (before, after) => before.or(after).map_or(0.0, |(_, value)| *value),
-    }
 }

@@ -1,35 +1,12 @@
 //! The traffic before the sale, and the keys that it leaves in the cache.
 
 use super::followed::{Followed, Step};
-use super::{STEP_MAX_S, between};
+use super::timeline::{STEP_MAX_S, Timeline};
 use crate::prediction::sizing::key_growth::KeyGrowth;
 use crate::prediction::sizing::model::day::{DAY_S, Day};
 use crate::prediction::sizing::model::formulas::ages;
 use crate::prediction::sizing::model::history::GENERATIONS;
 use crate::prediction::sizing::model::{Class, Pattern};
-
-/// The traffic up to each time, in seconds of the sale's.
-#[derive(Debug, Clone)]
-pub(super) struct Timeline(Vec<(f64, f64)>);
-
-impl Timeline {
-    fn last(&self) -> (f64, f64) {
-        self.0.last().copied().unwrap_or_default()
-    }
-
-    /// Returns the start and the end of the new step.
-    pub(super) fn extend(&mut self, to_s: f64, level: f64) -> [f64; 2] {
-        let (from_s, sum) = self.last();
-        self.0.push((to_s, sum + level * (to_s - from_s)));
-        [from_s, to_s]
-    }
-
-    /// The mean level of the last `seconds`.
-    pub(super) fn level(&self, seconds: f64) -> f64 {
-        let (now_s, sum) = self.last();
-        (sum - between(&self.0, now_s - seconds)) / seconds
-    }
-}
 
 /// The days before the time 0.
 #[derive(Debug, Clone)]
@@ -58,7 +35,7 @@ impl Past {
         } else {
             (GENERATIONS as f64 * DAY_S / STEP_MAX_S) as u32
         };
-        let mut timeline = Timeline(vec![(-ages().fold(0.0, f64::max), 0.0)]);
+        let mut timeline = Timeline::since(-ages().fold(0.0, f64::max));
         let ends_s = (0..=count).rev().map(|back| -f64::from(back) * STEP_MAX_S);
         let mut levels: Vec<f64> = ends_s
             .clone()

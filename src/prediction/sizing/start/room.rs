@@ -2,7 +2,7 @@
 //!
 //! The keys that were touched within some time need as much memory as they do under steady traffic with the mean level of that time.
 
-use super::between;
+use super::timeline::between;
 use crate::prediction::sizing::fitted::Fitted;
 use crate::prediction::sizing::forecast::{Forecast, Scenario};
 
