@@ -6,7 +6,9 @@ use super::classes::Line;
 use super::expectations;
 use super::requests::Mix;
 use super::timing::Timing;
-use super::{NEVER_STORED, Prediction, Purpose, SALE, SALE_FILE, SMALL_SALE_FILE, Space, Traffic};
+use super::{
+    NEVER_STORED, Prediction, Purpose, SALE, SALE_FILE, SMALL_SALE_FILE, START, Space, Traffic,
+};
 use crate::model::limits;
 use crate::model::plan::{KeyRequest, KeyType};
 use crate::model::stats::format;
@@ -157,7 +159,13 @@ fn space(space: &Space<'_>) -> Map {
     let mut lines = space.lines.iter();
     let has_new_keys = lines.any(|line| matches!(line, Line::Passing { .. } | Line::Born { .. }));
     let (key_type, ttl_s) = (data.key_type, space.pattern.usage.ttl_s);
-    let classes = space.lines.iter().map(|line| class(*line, space));
+    let classes = space.lines.iter().map(|line| match line {
+        Line::Lasting { per_s: 0.0, .. } => Yaml::remarked(
+            class(*line, space),
+            "stored keys that nobody asks for again",
+        ),
+        _ => class(*line, space).into(),
+    });
     Map::block()
         .with("name", format!("{}:{{i:0{}}}", space.name, data.digits))
         .maybe(
@@ -208,25 +216,30 @@ fn preload(space: &Space<'_>) -> Yaml {
     Map::block().with("save", phase).into()
 }
 
-fn phases(
-    traffic: &Traffic<'_>,
-    purpose: Purpose<'_>,
-    timing: Timing,
-    spaces: &[Space<'_>],
-) -> [Yaml; 3] {
+fn connections(traffic: &Traffic<'_>, spaces: &[Space<'_>]) -> Map {
     let clients =
         rounded(traffic.requests_per_s() / PER_CLIENT, 1).clamp(CLIENTS.0, CLIENTS.1) as u64;
     let largest =
         |one: &Space<'_>| one.data.sizes.keys().last().unwrap_or(&1) * u64::from(one.data.elements);
     let largest = spaces.iter().map(largest).max().unwrap_or(1);
     let pipeline = (limits::BYTES_IN_FLIGHT / (clients * largest)).clamp(1, PIPELINE);
-    let real = Map::of("clients", clients).with("pipeline", pipeline);
+    Map::of("clients", clients).with("pipeline", pipeline)
+}
+
+fn phases(
+    traffic: &Traffic<'_>,
+    purpose: Purpose<'_>,
+    timing: Timing,
+    spaces: &[Space<'_>],
+) -> Vec<Yaml> {
+    let real = connections(traffic, spaces);
     let (name, pace) = match purpose {
         Purpose::Today => ("today", real),
         Purpose::Sale(_) => (SALE, real),
         Purpose::SmallSale(..) => (SALE, Map::of("rate", "closed")),
     };
     let why = match timing.is_cut_short {
+        _ if timing.skips => "The keys that stay only for a short time settle in this warm-up.",
         true => {
             "Some keys neither expire nor are evicted in this time, so a longer warm-up leaves more of them in the cache."
         }
@@ -237,12 +250,46 @@ fn phases(
             .with("for", time(seconds))
             .and(pace.clone())
     };
+    let fill = |name: &str, which: usize| {
+        let written = spaces
+            .iter()
+            .filter(|one| one.fills[which].iter().any(|count| *count > 0));
+        let writes = written.fold(Map::default(), |all, one| {
+            all.with(&one.name, one.fills[which].clone())
+        });
+        Some(
+            Map::of("name", name)
+                .and(pace.clone())
+                .with("warm_up", "true")
+                .with("fill", writes.if_any()?),
+        )
+    };
+    let all = [
+        (
+            "Today's keys, as a number of writes for each class.",
+            fill("today", 0),
+        ),
+        (
+            "The traffic jumps to that of the sale, which is the worst way to start.",
+            (timing.start_s > 0.0).then(|| phase(START, timing.start_s)),
+        ),
+        (
+            "The keys that the sale adds until its steady state, so that the run need not wait for them.",
+            fill("skip", 1),
+        ),
+        (
+            why,
+            Some(phase("warm", timing.warm_up_s).with("warm_up", "true")),
+        ),
+    ];
     let traffic = |phase: Map| Map::block().with("traffic", phase).into();
-    [
-        Yaml::comment(why),
-        traffic(phase("warm", timing.warm_up_s).with("warm_up", "true")),
-        traffic(phase(name, timing.measured_s)),
-    ]
+    let before = all
+        .into_iter()
+        .filter_map(|(why, phase)| Some([Yaml::comment(why), traffic(phase?)]));
+    before
+        .flatten()
+        .chain([traffic(phase(name, timing.measured_s))])
+        .collect()
 }
 
 fn mix(mix: &Mix) -> Yaml {

@@ -6,6 +6,7 @@ mod days;
 mod habits;
 mod servers;
 mod shop;
+mod start;
 
 use std::fs;
 

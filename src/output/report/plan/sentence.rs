@@ -61,7 +61,8 @@ pub(super) fn detailed_sentence(answer: &Answer, details: &Details) -> String {
     };
     let change = super::explanations::cheapest_change(answer, details)
         .filter(|_| !answer.order.satisfies_goal);
-    [Some(main), change.or(uncertain)]
+    let start = super::start::sentence(answer, details);
+    [Some(main), start, change.or(uncertain)]
         .into_iter()
         .flatten()
         .collect::<Vec<_>>()
@@ -135,7 +136,7 @@ pub(super) fn duration(seconds: f64) -> String {
     match seconds {
         short if short < 90.0 => format!("{short:.0} s"),
         middle if middle < 3570.0 => format!("{:.0} min", middle / 60.0),
-        long => format!("{} h", format::short(long / 3600.0)),
+        long => format!("{} h", format::short((long / 360.0).round() / 10.0)),
     }
 }
 
