@@ -15,6 +15,7 @@ use crate::prediction::planning::files::{Files, Sampled};
 use crate::prediction::planning::loaded::{Loaded, Stated};
 use crate::prediction::planning::patterns::PatternRules;
 use crate::prediction::planning::steady_workload;
+use crate::prediction::sizing::capture::Capture;
 use crate::prediction::sizing::evidence::Given;
 use crate::requests::trace::decompressed;
 use crate::requests::workload;
@@ -72,18 +73,19 @@ impl SourceArgs {
             .into_iter()
             .chain(self.trace.more())
             .try_for_each(|path| add(&mut files, path))?;
-        let is_for_sizes = self.add_sizes(&mut files)?;
+        let sizes = self.sizes(&files)?;
         let sampled = files.sampled()?;
         let requests = self.requests(&files.logs, &sampled)?;
         let stated = Stated {
             server: named,
-            is_for_sizes,
+            sizes,
             rules,
             given: Given {
                 requests_per_s,
                 hit_ratio: self.hit_ratio,
                 maxmemory_bytes: self.maxmemory,
                 policy: self.maxmemory_policy.clone(),
+                ..Given::default()
             },
         };
         let (loaded, warnings) = Loaded::read(sampled, requests, stated)?;
@@ -93,23 +95,22 @@ impl SourceArgs {
         Ok(loaded)
     }
 
-    /// Returns whether the file of `--sizes` is the only sample.
-    fn add_sizes(&self, files: &mut Files) -> anyhow::Result<bool> {
+    fn sizes(&self, files: &Files) -> anyhow::Result<Option<Capture>> {
         let Some(path) = &self.sizes else {
-            return Ok(false);
+            return Ok(None);
         };
         if files.samples() > 0 {
             let message = "--sizes has no effect, because the sizes are those of the sample among the sources; remove one of the two";
             return Err(BadInput(message.to_owned()).into());
         }
-        add(files, path)?;
-        match files.samples() {
-            0 => Err(BadInput(format!(
+        let mut own = Files::default();
+        add(&mut own, path)?;
+        match own.into_sample().filter(|one| !one.sample.sampled.is_empty()) { None => Err(BadInput(format!(
                 "--sizes {}: this is not a sample of keys; write one with `cachebench capture redis://HOST --out keys.json`",
                 path.display()
             ))
             .into()),
-            _ => Ok(true),
+            sample => Ok(sample),
         }
     }
 

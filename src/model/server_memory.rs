@@ -13,6 +13,9 @@ const USUAL_COMMANDS: u64 = 6;
 /// The same for a run with GET and SET, to which cachebench adds three commands of its own.
 const COMMANDS_OF_RUN: u64 = 5;
 
+/// A client that gets a long reply has a full buffer of its own, and a further block.
+const REPLY_BUFFER_BYTES: u64 = (16 + 20) << 10;
+
 /// A server version, which determines how much memory a key needs.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub enum ServerMemory {
@@ -144,6 +147,12 @@ impl ServerMemory {
     #[must_use]
     pub fn without_keys_bytes(self, clients: u64) -> u64 {
         (self.model()).map_or(30_000, |model| model.empty_bytes(clients, USUAL_COMMANDS))
+    }
+
+    /// Returns the memory in bytes of an idle client, and that of a busy one apart from its values.
+    pub(crate) fn client_bytes(self) -> [u64; 2] {
+        let idle = self.without_keys_bytes(1) - self.without_keys_bytes(0);
+        [idle, idle + REPLY_BUFFER_BYTES]
     }
 
     /// Like [`without_keys_bytes`](Self::without_keys_bytes), for a server that gets only the commands of a run.

@@ -94,6 +94,11 @@ pub enum Values {
 }
 
 impl Values {
+    /// The plan for a trace without a workload has the template `{i}`, which stands for unknown sizes.
+    pub(crate) fn have_sizes(&self) -> bool {
+        !matches!(self, Self::Template(text) if text.before.is_empty() && text.after.is_empty())
+    }
+
     /// Whether every value that is read is checked against its checksum.
     #[must_use]
     pub fn are_verified(&self) -> bool {

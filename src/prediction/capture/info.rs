@@ -1,6 +1,6 @@
 //! What replies to INFO tell about a server: those of a capture, and those that a user has saved in files.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use thiserror::Error;
 
@@ -11,6 +11,17 @@ use crate::prediction::sizing::capture::Activity;
 
 /// Maximum number of databases whose keys with a TTL are counted.
 const DATABASES: u32 = 256;
+/// Fields that an output has once: the first ones of its sections, and those that a plan needs.
+const ONCE: [&str; 8] = [
+    "redis_version",
+    "run_id",
+    "uptime_in_seconds",
+    "connected_clients",
+    "used_memory",
+    "maxmemory",
+    "total_connections_received",
+    "keyspace_hits",
+];
 
 /// Returns what a node did between two replies, or nothing if it does not count that or has reset its counters.
 pub(super) fn activity(before: &Info, after: &Info, seconds: f64) -> Option<Activity> {
@@ -34,6 +45,7 @@ pub(super) fn activity(before: &Info, after: &Info, seconds: f64) -> Option<Acti
         slowed_to: None,
         uptime_s: after.text("uptime_in_seconds").parse().ok(),
         other_bytes: counted_bytes.saturating_sub(keys_bytes),
+        clients: after.text("connected_clients").parse().ok(),
         run_ids: after
             .has_field("run_id")
             .then(|| after.text("run_id").to_owned())
@@ -57,6 +69,67 @@ pub(crate) fn is_info(begin: &str) -> bool {
     lines
         .next()
         .is_some_and(|line| headings.contains(&line) || line.starts_with("redis_version:"))
+        || lines.filter_map(field).collect::<BTreeSet<_>>().len() > 2
+}
+
+fn field(line: &str) -> Option<&str> {
+    line.split_once(':')
+        .map(|(name, _)| name)
+        .filter(|name| ONCE.contains(name))
+}
+
+/// Splits a file where a field comes again. Prompts cannot tell, because the sections of one output may be asked for one by one.
+fn outputs(text: &str) -> Vec<Info> {
+    let (mut all, mut lines, mut seen) = (Vec::new(), Vec::new(), BTreeSet::new());
+    for line in text.lines().map(str::trim) {
+        if let Some(name) = field(line)
+            && !seen.insert(name)
+        {
+            all.push(std::mem::take(&mut lines));
+            seen = BTreeSet::from([name]);
+        }
+        lines.push(line);
+    }
+    all.push(lines);
+    all.iter()
+        .map(|lines| Info::parse(&lines.join("\n")))
+        .collect()
+}
+
+/// Sorts the outputs by their masters. A replica is left out if its master is there, as after `redis-cli --cluster call`.
+fn by_master(texts: &[String]) -> Result<Vec<Vec<Info>>, InfoError> {
+    let all = texts.iter().flat_map(|text| outputs(text));
+    let (replicas, masters): (Vec<_>, Vec<_>) = all.partition(|one| one.text("role") == "slave");
+    let histories: BTreeSet<&str> = masters
+        .iter()
+        .map(|one| one.text("master_replid"))
+        .filter(|id| !id.is_empty())
+        .collect();
+    if !replicas
+        .iter()
+        .all(|one| histories.contains(one.text("master_replid")))
+    {
+        return Err(InfoError::Replica);
+    }
+    let mut nodes = BTreeMap::<String, Vec<Info>>::new();
+    for info in masters {
+        if Reads::of(&info).is_none()
+            || !info.has_field("maxmemory")
+            || info.count("uptime_in_seconds") == 0
+        {
+            return Err(InfoError::Incomplete);
+        }
+        let id = if info.has_field("run_id") {
+            "run_id"
+        } else {
+            "master_replid"
+        };
+        nodes
+            .entry(info.text(id).to_owned())
+            .or_default()
+            .push(info);
+    }
+    Ok(nodes.into_values().collect())
 }
 
 /// Why the output of INFO cannot be used.
@@ -87,21 +160,8 @@ pub(crate) struct Saved {
 /// Evaluates outputs of INFO. Of those with the same `run_id`, the first and the last one give the rates of that node.
 pub(crate) fn saved(texts: &[String]) -> Result<Saved, InfoError> {
     let uptime_s = |info: &Info| info.count("uptime_in_seconds");
-    let mut nodes = BTreeMap::<String, Vec<Info>>::new();
-    for info in texts.iter().map(|text| Info::parse(text)) {
-        if Reads::of(&info).is_none() || !info.has_field("maxmemory") || uptime_s(&info) == 0 {
-            return Err(InfoError::Incomplete);
-        }
-        if info.text("role") == "slave" {
-            return Err(InfoError::Replica);
-        }
-        nodes
-            .entry(info.text("run_id").to_owned())
-            .or_default()
-            .push(info);
-    }
     let (mut all, mut activities) = (Saved::default(), Vec::new());
-    for outputs in nodes.values() {
+    for outputs in by_master(texts)? {
         let ends = outputs
             .iter()
             .min_by_key(|one| uptime_s(one))
@@ -141,6 +201,31 @@ mod tests {
             3 * uptime_s,
             100 + 2 * uptime_s
         )
+    }
+
+    #[test]
+    fn one_file_can_have_the_outputs_of_several_nodes_between_prompts() {
+        let typed = |(id, uptime_s)| {
+            let sections = output(id, uptime_s)
+                .replace("keyspace_hits", "cache:6379> INFO stats\nkeyspace_hits");
+            format!("me@host:~$ redis-cli\ncache:6379> INFO server\n{sections}master_replid:{id}\n")
+        };
+        let masters = [("a", 10), ("b", 10), ("a", 30), ("b", 20)]
+            .map(typed)
+            .concat();
+        assert!(is_info(&masters));
+        let with_replica = |of: &str| {
+            saved(&[format!(
+                "{masters}{}role:slave\nmaster_replid:{of}",
+                output("c", 5)
+            )])
+        };
+        let all = with_replica("a").unwrap();
+        assert_eq!(
+            (all.keys, all.reads_per_s, all.misses_per_s),
+            (300, 250.0, 70.0)
+        );
+        assert!(matches!(with_replica("d"), Err(InfoError::Replica)));
     }
 
     #[test]

@@ -49,7 +49,13 @@ impl Files {
         let text = decode(begin).unwrap_or_default();
         // A list of keys may begin with a hash tag, as in `{user}:1`.
         let object = text.trim_start().strip_prefix('{');
-        let sample = if begin.starts_with(b"REDIS") || begin.starts_with(b"VALKEY") {
+        // The prompt before an output of INFO may begin with `REDISCLI_AUTH=`.
+        let is_dump = [&b"REDIS"[..], b"VALKEY"].iter().any(|magic| {
+            begin
+                .strip_prefix(*magic)
+                .is_some_and(|rest| rest.first().is_none_or(u8::is_ascii_digit))
+        });
+        let sample = if is_dump {
             rdb::capture(file).map_err(|error| error.to_string())
         } else if object.is_some_and(|rest| rest.trim_start().starts_with(['"', '}'])) {
             key_sample::read(file).map_err(|error| error.to_string())
@@ -70,6 +76,10 @@ impl Files {
 
     pub(crate) fn samples(&self) -> usize {
         self.samples.len()
+    }
+
+    pub(crate) fn into_sample(mut self) -> Option<Capture> {
+        self.samples.pop().map(|(_, sample)| sample)
     }
 
     /// Joins the samples, which are those of different nodes, with the outputs of INFO.

@@ -1,8 +1,8 @@
 //! Everything that is known of today's traffic, to which a model is fitted.
 
 use super::files::Sampled;
-use super::log;
 use super::patterns::{Groups, PatternRules};
+use super::{log, sizes};
 use crate::model::plan::modes::Mode;
 use crate::model::plan::{Operation, Plan};
 use crate::model::server_memory::ServerVersion;
@@ -25,8 +25,8 @@ const ASSUMED_RATE: &str = "The source does not say how many requests there are 
 /// What the user says about the sources.
 pub(crate) struct Stated {
     pub(crate) server: Option<ServerVersion>,
-    /// Whether the sample of keys only gives the sizes of values.
-    pub(crate) is_for_sizes: bool,
+    /// A sample of which only the sizes of keys count.
+    pub(crate) sizes: Option<Capture>,
     pub(crate) rules: PatternRules,
     pub(crate) given: Given,
 }
@@ -35,7 +35,7 @@ pub(crate) struct Stated {
 pub(crate) struct Loaded {
     log: Option<Log>,
     sampled: Sampled,
-    is_for_sizes: bool,
+    sizes: Option<Capture>,
     pub(crate) given: Given,
     pub(crate) server: ServerVersion,
     rules: PatternRules,
@@ -52,12 +52,14 @@ impl Loaded {
     ) -> Result<(Self, Vec<String>), BadInput> {
         let Stated {
             server: named,
-            is_for_sizes,
+            sizes,
             rules,
-            given,
+            mut given,
         } = stated;
+        let sized = sampled.capture.as_ref().or(sizes.as_ref());
+        let has_sample = sized.is_some();
         let server = named
-            .or(sampled.capture.as_ref().and_then(Capture::server))
+            .or(sized.and_then(Capture::server))
             .unwrap_or(ServerVersion::USUAL);
         let names = requests
             .as_ref()
@@ -76,11 +78,11 @@ impl Loaded {
             sampled
                 .notes
                 .extend((!has_rate).then(|| ASSUMED_RATE.to_owned()));
-            let has_collections =
-                sampled.capture.is_none() && plan.operations().any(Operation::writes_elements);
+            let has_collections = !has_sample && plan.operations().any(Operation::writes_elements);
             sampled
                 .notes
                 .extend(has_collections.then(|| COLLECTIONS.to_owned()));
+            given.unshown = sizes::unshown(plan);
             log.insert(read).is_steady = *is_steady;
         }
         let logged = log
@@ -99,7 +101,7 @@ impl Loaded {
             given: completed(given, &sampled, log.as_ref(), policy),
             log,
             sampled,
-            is_for_sizes,
+            sizes: sizes.map(|sample| sizes::grouped(sample, &groups, &names)),
             server,
             rules,
             requests: requests.map(|(plan, _)| plan),
@@ -121,7 +123,7 @@ impl Loaded {
             log: self.log.as_ref(),
             capture: self.sampled.capture.as_ref(),
             is_dump: self.sampled.is_dump,
-            is_for_sizes: self.is_for_sizes,
+            sizes: self.sizes.as_ref(),
             given: self.given.clone(),
             server: self.server,
             convert: collections::converted,
@@ -153,6 +155,7 @@ fn completed(given: Given, sampled: &Sampled, log: Option<&Log>, policy: Option<
     let counted = info.filter(|info| info.reads_per_s > 0.0);
     Given {
         requests_per_s: given.requests_per_s,
+        unshown: given.unshown,
         hit_ratio: given
             .hit_ratio
             .or(counted.map(|info| 1.0 - info.misses_per_s / info.reads_per_s)),

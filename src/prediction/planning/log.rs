@@ -105,10 +105,7 @@ pub(crate) fn read(
     }));
     for pattern in &mut log.patterns {
         pattern.name_bytes = kinds.get(&pattern.name).map_or(0, |kind| kind.name_bytes);
-        pattern.appended_bytes = findings
-            .appended_bytes
-            .remove(&pattern.place)
-            .unwrap_or(0.0);
+        pattern.contents = findings.contents.remove(&pattern.place).unwrap_or_default();
         pattern.value_type = findings
             .types
             .remove(&pattern.place)

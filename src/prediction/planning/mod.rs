@@ -5,4 +5,5 @@ pub(crate) mod loaded;
 pub(crate) mod log;
 pub(crate) mod patterns;
 pub(crate) mod policy;
+mod sizes;
 pub(crate) mod steady_workload;

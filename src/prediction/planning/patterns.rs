@@ -246,7 +246,7 @@ impl Groups {
 }
 
 /// In the pattern of a sample, only `*` and `?` stand for other characters.
-fn as_glob(pattern: &str) -> Vec<u8> {
+pub(super) fn as_glob(pattern: &str) -> Vec<u8> {
     pattern
         .replace('\\', "\\\\")
         .replace('[', "\\[")

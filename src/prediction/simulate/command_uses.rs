@@ -2,7 +2,8 @@
 
 use std::collections::{HashMap, HashSet};
 
-use super::appended::Appended;
+use super::contents::Follower;
+use crate::model::key_contents::Contents;
 use crate::model::plan::RecordedTrace;
 use crate::model::server_memory::{ServerMemory, ServerVersion};
 use crate::prediction::execution::{EventKind, Executed, Execution};
@@ -19,8 +20,7 @@ use crate::requests::traffic::belady::Use;
 pub(crate) struct LogFindings {
     /// For each class of keys, the type of the key that was changed last.
     pub(crate) types: HashMap<u8, &'static str>,
-    /// For each class of keys, the bytes that were appended to keys which nothing trims.
-    pub(crate) appended_bytes: HashMap<u8, f64>,
+    pub(crate) contents: HashMap<u8, Contents>,
     /// What is missing in the log or was left out, as sentences.
     pub(crate) remarks: Vec<String>,
 }
@@ -39,7 +39,7 @@ pub(crate) fn for_each_command_use(
         patterns,
         numbers: HashMap::new(),
         samplers: HashSet::new(),
-        appended: Appended::default(),
+        contents: Follower::default(),
         findings: LogFindings::default(),
     };
     for _ in 0..records {
@@ -50,7 +50,7 @@ pub(crate) fn for_each_command_use(
         execution.accept(&request, &exchange, &mut |one| reader.add(one, accept));
     }
     execution.finish(&mut |one| reader.add(one, accept));
-    reader.findings.appended_bytes = reader.appended.bytes_by_pattern();
+    reader.findings.contents = reader.contents.finish(execution.keys());
     let coverage = execution.coverage();
     let left_out = coverage
         .sentence()
@@ -69,7 +69,7 @@ struct Reader<'a> {
     numbers: HashMap<u64, (u32, u8)>,
     /// The connections that sample keys, as `cachebench capture` does.
     samplers: HashSet<u64>,
-    appended: Appended,
+    contents: Follower,
     findings: LogFindings,
 }
 
@@ -88,6 +88,7 @@ impl Reader<'_> {
 
     /// The execution knows only the keys that the log has written, so it gives the sizes, and the command itself says what is done.
     fn add(&mut self, executed: &Executed<'_>, accept: &mut dyn FnMut(KeyUse)) {
+        self.contents.add(executed, self.patterns);
         let command = executed.command;
         let has_failed = command
             .exchange
@@ -137,7 +138,6 @@ impl Reader<'_> {
                 ttl_s: one.ttl_ms.map(KeyUse::ttl_s),
                 bytes: u32::try_from(bytes).unwrap_or(u32::MAX),
             };
-            self.appended.add(command, &used);
             accept(used);
         });
     }

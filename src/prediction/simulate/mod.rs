@@ -7,11 +7,11 @@
 //! see `reading.rs` and `steps.rs`.
 
 mod accesses;
-mod appended;
 mod by_key;
 mod cache;
 mod caches;
 mod command_uses;
+mod contents;
 mod counts;
 mod executing_caches;
 mod executor;

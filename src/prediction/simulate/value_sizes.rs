@@ -1,7 +1,7 @@
 //! The sizes of values for requests that do not contain them, such as the reads in the output of MONITOR.
 
 use super::request::Request;
-use crate::model::plan::{Plan, Values};
+use crate::model::plan::Plan;
 use crate::model::server_memory::ServerMemory;
 
 /// Maximum share of requests whose value size is unknown. Above it, there is a warning.
@@ -31,8 +31,7 @@ impl ValueSizes {
     pub(super) fn new(plan: &Plan, server: Option<ServerMemory>, is_needed: bool) -> Self {
         Self {
             server,
-            // The plan for a trace without a workload has the template `{i}`.
-            has_default: !matches!(&plan.values, Values::Template(text) if text.before.is_empty() && text.after.is_empty()),
+            has_default: plan.values.have_sizes(),
             is_needed,
             ..Self::default()
         }

@@ -56,7 +56,7 @@ pub(super) fn by_pattern(
             reaches_database: scenario.reach_database[place],
             today: with_misses(now, misses_today, 1.0),
             sale: with_misses(
-                figures(fitted, &outcome.forecast, place, bytes),
+                figures(&outcome.forecast, place, bytes),
                 Some(misses(place) * correction),
                 scenario.factor,
             ),
@@ -72,7 +72,7 @@ pub(super) fn by_pattern(
 fn figures_today(fitted: &Fitted, today: &Forecast, place: usize) -> (PatternFigures, Option<f64>) {
     let (pattern, known) = (&fitted.patterns[place], fitted.check.memory_bytes);
     let mut now = known
-        .map(|bytes| figures(fitted, today, place, bytes))
+        .map(|bytes| figures(today, place, bytes))
         .unwrap_or_default();
     if pattern.keys_today > 0.0 {
         now.keys = Some(pattern.keys_today);
@@ -93,14 +93,12 @@ fn figures_today(fitted: &Fitted, today: &Forecast, place: usize) -> (PatternFig
     )
 }
 
-fn figures(fitted: &Fitted, forecast: &Forecast, place: usize, bytes: f64) -> PatternFigures {
+fn figures(forecast: &Forecast, place: usize, bytes: f64) -> PatternFigures {
     let median = |value| Some(forecast.of_pattern(place, bytes, value).median());
     let keys = median(|row| &row.keys);
     PatternFigures {
         keys,
-        memory_bytes: keys.map(|keys| {
-            keys * fitted.patterns[place].shape.memory_bytes + forecast.appended_bytes[place]
-        }),
+        memory_bytes: median(|row| &row.bytes).map(|bytes| bytes + forecast.appended_bytes[place]),
         evicted_per_s: median(|row| &row.evicted_per_s),
         lost_per_s: median(|row| &row.lost_per_s),
         ..PatternFigures::default()

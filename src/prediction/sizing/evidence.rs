@@ -12,6 +12,7 @@ use super::log::{Log, Logged};
 use super::model::{Shape, Usage};
 use super::policy::Policy;
 use super::sampled_ttls::{Aged, SampledTtls};
+use super::sizes_by_use::SizesByUse;
 use crate::model::server_memory::ServerVersion;
 
 /// The largest share of keys whose size may be unknown. They count with the mean size of the others, which may be far off.
@@ -44,6 +45,24 @@ pub(crate) struct Given {
     pub(crate) hit_ratio: Option<f64>,
     pub(crate) maxmemory_bytes: Option<u64>,
     pub(crate) policy: Option<String>,
+    pub(crate) unshown: Unshown,
+}
+
+/// What a workload says about the keys that its log does not write.
+#[derive(Debug, Clone, Default)]
+pub(crate) struct Unshown {
+    /// Equally likely lengths of their values; empty if it gives none.
+    pub(crate) value_bytes: Vec<u64>,
+    pub(crate) ttl_s: Option<f64>,
+}
+
+/// Where the sizes of a pattern come from.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum SizesFrom {
+    Sample,
+    Requests,
+    Workload,
+    OtherKeys,
 }
 
 /// Everything that is known about today's traffic. It has a log, a sample or both.
@@ -53,8 +72,8 @@ pub(crate) struct Sources<'a> {
     pub(crate) capture: Option<&'a Capture>,
     /// Whether the sample is that of an RDB file.
     pub(crate) is_dump: bool,
-    /// Whether the sample was only given for its sizes, so that it need not agree with the log.
-    pub(crate) is_for_sizes: bool,
+    /// A sample of which only the sizes count, because it may be from another time or server.
+    pub(crate) sizes: Option<&'a Capture>,
     pub(crate) given: Given,
     /// The server that will run on the nodes. The sizes in the log are those on this server.
     pub(crate) server: ServerVersion,
@@ -64,6 +83,17 @@ pub(crate) struct Sources<'a> {
 }
 
 impl Sources<'_> {
+    /// The sample that shows the sizes of keys.
+    pub(super) fn sized(&self) -> Option<&Capture> {
+        self.capture.or(self.sizes)
+    }
+
+    /// The number of today's masters, as far as it is known.
+    pub(super) fn nodes(&self) -> f64 {
+        let activity = self.capture.and_then(|one| one.activity.as_ref());
+        activity.map_or(1, |one| one.run_ids.len().max(1)) as f64 / self.coverage()
+    }
+
     /// Today's `maxmemory-policy`, if it is known.
     pub(super) fn policy(&self) -> Option<Policy> {
         let sampled = self.capture.map(|one| &one.sample.maxmemory_policy);
@@ -127,8 +157,8 @@ pub(super) struct Known<'a> {
     /// The TTLs in seconds with their shares of the keys.
     pub(super) ttls: Vec<(f64, f64)>,
     pub(super) shape: Shape,
-    /// Whether any source shows the sizes of these keys.
-    has_sizes: bool,
+    pub(super) by_use: SizesByUse,
+    pub(super) sizes_from: SizesFrom,
 }
 
 /// Returns the patterns of all sources.
@@ -156,7 +186,9 @@ pub(super) fn patterns<'a>(sources: &Sources<'a>) -> Result<Vec<Known<'a>>, Sizi
             patterns.push(Known::new(sources, name, logged, &keys));
         }
     }
-    guess_sizes(&mut patterns, sources)?;
+    if sources.sizes.is_none() {
+        guess_sizes(&mut patterns, sources)?;
+    }
     Ok(patterns)
 }
 
@@ -165,19 +197,24 @@ fn guess_sizes(patterns: &mut [Known<'_>], sources: &Sources<'_>) -> Result<(), 
     let keys = |one: &Known<'_>| one.logged.map_or(0.0, |logged| logged.keys).max(one.keys);
     let without = patterns
         .iter()
-        .filter(|one| !one.has_sizes)
+        .filter(|one| one.sizes_from == SizesFrom::OtherKeys)
         .map(keys)
         .sum::<f64>();
     let unsized_share = without / patterns.iter().map(keys).sum::<f64>();
     if sources.capture.is_none() && unsized_share > UNSIZED_MAX {
         return Err(SizingError::NoSizes { unsized_share });
     }
-    let sized = patterns.iter().filter(|one| one.has_sizes);
+    let sized = patterns
+        .iter()
+        .filter(|one| one.sizes_from != SizesFrom::OtherKeys);
     let largest = sized.max_by(|a, b| keys(a).total_cmp(&keys(b)));
     let (shape, bytes) = largest
         .map(|one| (one.shape.clone(), one.bytes_today))
         .unwrap_or_default();
-    for pattern in patterns.iter_mut().filter(|one| !one.has_sizes) {
+    for pattern in patterns
+        .iter_mut()
+        .filter(|one| one.sizes_from == SizesFrom::OtherKeys)
+    {
         (pattern.shape, pattern.bytes_today) = (shape.clone(), bytes);
     }
     Ok(())
@@ -224,7 +261,8 @@ impl<'a> Known<'a> {
             // A log would show the commands that restart the TTL.
             usage.renews = f64::from(sampled_ttls.is_sliding() && logged.is_none());
         } else if ttls.is_empty() {
-            ttls.push((f64::INFINITY, 1.0));
+            let stated = sources.given.unshown.ttl_s.filter(|_| keys.is_empty());
+            ttls.push((stated.unwrap_or(f64::INFINITY), 1.0));
             usage.renews = 0.0;
         }
         usage.ttl_s = ttls.iter().map(|(ttl_s, _)| *ttl_s).fold(0.0, f64::max);
@@ -247,15 +285,63 @@ impl<'a> Known<'a> {
             usage,
             ttls,
             shape: Shape::default(),
-            has_sizes: false,
+            by_use: SizesByUse::default(),
+            sizes_from: SizesFrom::OtherKeys,
         };
         known.measure(sources, keys);
+        known.by_use = known.by_use(sources, keys);
         known
     }
 
-    /// Takes the sizes from the sample, because a log shows only the keys that are written while it lasts.
+    fn by_use(&self, sources: &Sources<'_>, keys: &[&SampledKey]) -> SizesByUse {
+        match (self.sizes_from, sources.log.zip(self.logged)) {
+            (SizesFrom::Requests, Some((log, logged))) => {
+                let at_end = &logged.contents.at_end;
+                SizesByUse::new(at_end.clone(), at_end.len() as f64 / log.coverage)
+            }
+            _ => {
+                let sized =
+                    |key: &&SampledKey| Some((plausible(key.idle_s?), key.memory_bytes as f64));
+                SizesByUse::new(keys.iter().filter_map(sized).collect(), self.keys)
+            }
+        }
+    }
+
+    /// Returns the memory of keys in ascending order. A sample comes first, because a log shows only the keys that are written while
+    /// it lasts.
+    fn sizes(
+        &self,
+        sources: &Sources<'_>,
+        keys: &[&SampledKey],
+        name_bytes: u32,
+    ) -> (SizesFrom, Vec<f64>) {
+        let calibration = sources.sized().map(Calibration::of);
+        let bytes = |key: &SampledKey| Some(calibration?.bytes(key.memory_bytes));
+        let for_sizes = sources.sizes.iter().flat_map(|one| &one.sample.sampled);
+        let own = for_sizes.clone().filter(|key| key.pattern == self.name);
+        let sampled = sorted(own.chain(keys.iter().copied()).filter_map(bytes));
+        let logged = self.logged.map_or(&[][..], |one| &one.bytes);
+        let enough = self
+            .logged
+            .map_or(1.0, |one| (one.keys / 2.0).min(SPLIT_MIN as f64));
+        let stated = &sources.given.unshown.value_bytes;
+        if sampled.len() >= logged.len().clamp(1, SPLIT_MIN) {
+            (SizesFrom::Sample, sampled)
+        } else if logged.len() as f64 >= enough {
+            (SizesFrom::Requests, logged.to_vec())
+        } else if stated.is_empty() {
+            (SizesFrom::OtherKeys, sorted(for_sizes.filter_map(bytes)))
+        } else {
+            let server = sources.server.memory();
+            let bytes = |value: &u64| {
+                server.key_bytes(name_bytes.into(), *value, !self.has_no_ttl()) as f64
+            };
+            (SizesFrom::Workload, sorted(stated.iter().map(bytes)))
+        }
+    }
+
     fn measure(&mut self, sources: &Sources<'_>, keys: &[&SampledKey]) {
-        let kind = sources.capture.and_then(|one| one.kinds.get(&self.name));
+        let kind = sources.sized().and_then(|one| one.kinds.get(&self.name));
         let kinds = kind
             .map(|kind| (kind.name_bytes, &kind.value_type))
             .into_iter();
@@ -265,35 +351,24 @@ impl<'a> Known<'a> {
             .map(|(bytes, _)| bytes)
             .find(|bytes| *bytes > 0);
         let value_type = kinds.map(|(_, name)| name).find(|name| !name.is_empty());
-        let logged_bytes = self.logged.map_or(&[][..], |one| &one.bytes);
+        let name_bytes = name_bytes
+            .unwrap_or(self.name.len() as u32 + IDENTIFIER_BYTES)
+            .min(1 << 16);
+        let (from, bytes) = self.sizes(sources, keys, name_bytes);
+        let capture = sources
+            .sized()
+            .filter(|_| matches!(from, SizesFrom::Sample | SizesFrom::OtherKeys));
+        let sampled_server = capture.and_then(Capture::server).unwrap_or(sources.server);
         let logged_keys = sources.log.map_or(0, |log| log.keys.len() as u64);
-        let mut measured = Measured {
-            server: sources.server.memory(),
-            bytes: logged_bytes,
-            includes_tables: false,
-            name_bytes: name_bytes
-                .unwrap_or(self.name.len() as u32 + IDENTIFIER_BYTES)
-                .min(1 << 16),
+        let measured = Measured {
+            server: sampled_server.memory(),
+            bytes: &bytes,
+            includes_tables: capture.is_some(),
+            name_bytes,
             has_ttl: !self.has_no_ttl(),
             all_keys: logged_keys.max(sources.keys() as u64),
         };
-        let capture = sources
-            .capture
-            .filter(|_| keys.len() >= logged_bytes.len().clamp(1, SPLIT_MIN));
-        let calibration = capture.map(Calibration::of);
-        let sampled_bytes = sorted(
-            keys.iter()
-                .filter_map(|key| Some(calibration?.bytes(key.memory_bytes))),
-        );
-        let sampled_server = capture.and_then(Capture::server).unwrap_or(sources.server);
-        if capture.is_some() {
-            measured.server = sampled_server.memory();
-            (measured.bytes, measured.includes_tables) = (&sampled_bytes, true);
-        }
-        let enough = self
-            .logged
-            .map_or(1.0, |one| (one.keys / 2.0).min(SPLIT_MIN as f64));
-        self.has_sizes = capture.is_some() || logged_bytes.len() as f64 >= enough;
+        self.sizes_from = from;
         self.bytes_today = measured.on(measured.server, String::new()).memory_bytes;
         self.shape = measured.on(
             sources.server.memory(),

@@ -4,6 +4,7 @@ use std::cell::RefCell;
 
 use super::answer::{Basis, SourceKind};
 use super::calibration::Calibration;
+use super::collections::Executed;
 use super::details::{Compared, TodayCheck};
 use super::error::SizingError;
 use super::evidence::{self, Known, PatternOptions, Sources};
@@ -15,10 +16,12 @@ use super::model::Shape;
 use super::model::fit::Quantity;
 use super::model::grid::Grid;
 use super::model::members::{MEMBERS, Members};
+use super::peak::burst_share;
 use super::policy::Policy;
 use super::popularity::Popularity;
 use super::reading::{Attempt, Reader, Reading};
 use super::sampled_keys::{bytes_per_request, check_sample};
+use super::sizes_by_use::SizesByUse;
 use super::source_notes::source_notes;
 use super::today::{Disagreement, Today};
 use super::uncertainty::Uncertainty;
@@ -57,8 +60,10 @@ pub(super) struct FittedPattern {
     /// Its reads and misses per second during the recording, where they are known.
     pub(super) reads_per_s: Option<f64>,
     pub(super) misses_per_s: Option<f64>,
-    /// The bytes per second that are appended to those of its keys that only grow.
-    pub(super) appended_per_s: f64,
+    pub(super) by_use: SizesByUse,
+    pub(super) executed: Option<Executed>,
+    /// See [`burst_share`].
+    pub(super) burst_share: f64,
     /// Present if its keys are a fixed set.
     pub(super) fixed: Option<FixedKeys>,
 }
@@ -82,6 +87,9 @@ pub(crate) struct Fitted {
     pub(super) server: ServerVersion,
     /// The memory of one of today's nodes that belongs to no key, if it was measured.
     pub(super) other_bytes: Option<u64>,
+    pub(super) clients: Option<u64>,
+    /// Whether the catalogues clearly get new keys all the time.
+    pub(super) has_newcomers: bool,
     /// The memory of large keys that the sample has missed.
     pub(super) unsampled_bytes: f64,
     pub(super) policy: Option<Policy>,
@@ -159,6 +167,9 @@ impl Fitted {
         let disagreement = disagreement.or_else(|| attempt.disagreement(&patterns));
         fitted.disagreement = disagreement.or_else(|| fitted.too_few_misses());
         fitted.check = fitted.compare(&reader, &attempt);
+        if attempt.reading.uses_sample && !sources.is_dump {
+            fitted.discount_expired();
+        }
         fitted.notes = source_notes(&reader, &attempt, &fitted);
         Ok(fitted)
     }
@@ -187,6 +198,8 @@ impl Fitted {
             popularity: popularity(reader, &patterns),
             server: sources.server,
             other_bytes: activity.map(|one| one.other_bytes),
+            clients: activity.and_then(|one| one.clients),
+            has_newcomers: attempt.passing > PASSING_MAX,
             unsampled_bytes: sources.capture.map_or(0.0, |one| {
                 Calibration::of(one).unsampled_bytes / sources.coverage()
             }),
@@ -240,7 +253,7 @@ impl Fitted {
             if let Some(own) = self.patterns.iter().find(|one| one.name == logged.name) {
                 let mean = logged.bytes.iter().sum::<f64>() / logged.bytes.len().max(1) as f64;
                 let tables = sources
-                    .capture
+                    .sized()
                     .is_none()
                     .then_some(own.shape.memory_bytes - mean);
                 by_place[usize::from(logged.place)] =
@@ -401,9 +414,11 @@ impl FittedPattern {
                 .map(reads)
                 .or(is_alone.then_some(reader.today.reads_per_s)),
             misses_per_s,
-            appended_per_s: (reader.log.zip(known.logged))
-                .filter(|_| known.has_no_ttl())
-                .map_or(0.0, |(log, logged)| log.per_s(logged.appended_bytes)),
+            by_use: known.by_use.clone(),
+            executed: Executed::of(reader, place),
+            burst_share: (reader.log.zip(known.logged)).map_or(0.0, |(log, logged)| {
+                burst_share(log, logged, known.usage.ttl_s)
+            }),
             fixed: is_fixed(&known).then(|| FixedKeys {
                 new_per_s: reader.new_without_ttl_per_s().unwrap_or(0.0) * known.keys / fixed_keys,
                 idle_s: known.idle_s.clone(),
@@ -437,8 +452,10 @@ fn close(keys: &mut [Members], all: f64) {
 /// Returns the log at the rate that the user has given, unless its own times matter. Then that rate means more traffic.
 fn at_given_rate(sources: &Sources<'_>) -> Option<Log> {
     let (log, rate) = (sources.log?, sources.given.requests_per_s?);
-    let times_matter =
-        log.has_times && (log.has_ttls() || log.is_of_server && sources.capture.is_some());
+    let times_matter = log.has_times
+        && (log.has_ttls()
+            || sources.given.unshown.ttl_s.is_some()
+            || log.is_of_server && sources.capture.is_some());
     (!times_matter && rate.is_finite() && rate > 0.0).then(|| log.at_rate(rate))
 }
 

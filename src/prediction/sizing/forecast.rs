@@ -2,16 +2,15 @@
 
 use std::rc::Rc;
 
+use super::expired::{self, Expiring};
 use super::fitted::{Fitted, FittedPattern, Population};
 use super::footprint_curve::misses_with;
 use super::key_growth::KeyGrowth;
 use super::miss_curve::{MissCurve, MissPoint};
 use super::model::Class;
-use super::model::formulas::{
-    EXPIRED_KEPT, Rates, ages, sampled_eviction_age, with_sampled_eviction,
-};
+use super::model::formulas::{Rates, ages, sampled_eviction_age, with_sampled_eviction};
 use super::model::grid::Grid;
-use super::model::members::{Between, Members};
+use super::model::members::{Between, MEMBERS, Members};
 use super::policy::Policy;
 use super::uncertainty::Extrapolation;
 
@@ -77,6 +76,10 @@ impl Scenario {
 #[derive(Debug, Clone, Copy, Default)]
 pub(super) struct Row {
     pub(super) keys: Members,
+    /// The part of `keys` that has expired, and the memory of all. Both are set once all patterns have their rows.
+    pub(super) expired: Members,
+    pub(super) bytes: Members,
+    expiring: Expiring,
     pub(super) misses_per_s: Members,
     pub(super) evicted_per_s: Members,
     pub(super) lost_per_s: Members,
@@ -85,6 +88,7 @@ pub(super) struct Row {
 impl Row {
     fn add(&mut self, factor: f64, other: &Self) {
         self.keys.add_scaled(factor, &other.keys);
+        self.expiring.add(factor, &other.expiring);
         self.misses_per_s.add_scaled(factor, &other.misses_per_s);
         self.evicted_per_s.add_scaled(factor, &other.evicted_per_s);
         self.lost_per_s.add_scaled(factor, &other.lost_per_s);
@@ -113,6 +117,8 @@ pub(super) struct Forecast {
     pub(super) least_bytes: f64,
     /// The lower end of the interval whose upper end that is.
     pub(super) least_at_best_bytes: f64,
+    /// The part of both that is only used at the peak.
+    pub(super) peak_bytes: f64,
     /// For each pattern, the memory that is appended to its keys until the end.
     pub(super) appended_bytes: Vec<f64>,
     /// The memory that is no cache: that of the protected patterns, of growing keys, and of large keys that the sample has missed.
@@ -148,33 +154,28 @@ impl Fitted {
     pub(super) fn forecast(&self, scenario: &Scenario) -> Forecast {
         let factor = scenario.factor * self.today.busier;
         // Keys without a TTL that go out of use would fill any memory, but only for as long as the sale lasts.
-        let oldest_s = scenario.lasts_s + self.age_s / factor.max(1.0);
+        let oldest_s = scenario.lasts_s + self.kept_today_s(scenario) / factor.max(1.0);
         let ages: Vec<f64> = ages()
             .take_while(|age| *age < oldest_s.max(1.0) * 1.12)
             .collect();
-        let appended = self
-            .patterns
-            .iter()
-            .map(|one| one.appended_per_s * factor * scenario.piles_up_s());
-        let appended_bytes: Vec<f64> = appended.collect();
-        let other_bytes = self.unsampled_bytes + appended_bytes.iter().sum::<f64>();
         let piled_s = oldest_s - scenario.lasts_s + scenario.piles_up_s();
         let piled = ages.partition_point(|age| *age < piled_s.max(1.0) * 1.12);
         let mut forecast = Forecast {
             scenario: scenario.clone(),
             patterns: Vec::new(),
             protected: Vec::new(),
-            memory: vec![Members::all(other_bytes); ages.len()],
+            memory: vec![Members::all(self.unsampled_bytes); ages.len()],
             reads_per_s: self.today.reads_per_s * factor,
             other_misses: self.other_misses.times(factor),
             least_bytes: 0.0,
             least_at_best_bytes: 0.0,
-            appended_bytes,
-            protected_bytes: other_bytes,
+            peak_bytes: 0.0,
+            appended_bytes: Vec::new(),
+            protected_bytes: self.unsampled_bytes,
             ages,
         };
         // The age up to which no key may be evicted.
-        let mut kept_s = (other_bytes > 0.0).then_some(0.0);
+        let mut kept_s = None;
         for (place, pattern) in self.patterns.iter().enumerate() {
             let grid = scenario.grid(pattern, place);
             let has_no_ttl = grid.ttls.iter().all(|(ttl_s, _)| ttl_s.is_infinite());
@@ -183,26 +184,25 @@ impl Fitted {
             let mut rows = self.rows(scenario, place, &grid, &forecast.ages);
             if is_protected && let Some(all) = rows.get(piled.wrapping_sub(1)).copied() {
                 let all = pattern.fixed_row(scenario, factor).unwrap_or(all);
-                forecast.protected_bytes += all.keys.median() * pattern.shape.memory_bytes;
                 rows.fill(all);
             }
             if is_protected {
                 kept_s = kept_s.or(Some(0.0));
             } else if pattern.options.is_kept || scenario.policy.evicts_nothing() {
                 // Other policies than LRU evict young keys too, so they spare a key only if they evict none.
-                let spared_s = match scenario.policy.differs_from_lru() {
-                    true => f64::INFINITY,
-                    false => KEPT_TTLS * grid.longest_ttl_s(),
-                };
+                let spared_s =
+                    match scenario.policy.differs_from_lru() || scenario.policy.evicts_nothing() {
+                        true => f64::INFINITY,
+                        false => KEPT_TTLS * grid.longest_ttl_s(),
+                    };
                 kept_s = Some(spared_s.max(kept_s.unwrap_or(0.0)));
-            }
-            for (memory, row) in forecast.memory.iter_mut().zip(&rows) {
-                memory.add_scaled(pattern.shape.memory_bytes, &row.keys);
             }
             forecast.patterns.push(rows);
             forecast.protected.push(is_protected);
         }
-        if let Some(kept_s) = kept_s {
+        self.add_expired(&mut forecast);
+        (0..self.patterns.len()).for_each(|place| self.add_memory(&mut forecast, place, oldest_s));
+        if let Some(kept_s) = kept_s.or((forecast.protected_bytes > 0.0).then_some(0.0)) {
             let row = forecast
                 .memory
                 .get(forecast.ages.partition_point(|age| *age < kept_s));
@@ -211,7 +211,96 @@ impl Fitted {
             (forecast.least_at_best_bytes, forecast.least_bytes) =
                 (row.quantile(0.05), row.quantile(0.95));
         }
+        if scenario.policy.evicts_nothing() {
+            forecast.peak_bytes = self.peak_room(&forecast);
+            forecast.least_bytes += forecast.peak_bytes;
+            forecast.least_at_best_bytes += forecast.peak_bytes;
+        }
         forecast
+    }
+
+    /// The age of the oldest keys when the sale begins. A log does not show them, but a server that evicts none has them.
+    fn kept_today_s(&self, scenario: &Scenario) -> f64 {
+        let is_unseen = scenario.policy.evicts_nothing() && !self.reading.uses_sample;
+        let ttls = self
+            .patterns
+            .iter()
+            .map(|one| one.population.grid.longest_ttl_s());
+        ttls.filter(|ttl_s| is_unseen && ttl_s.is_finite())
+            .fold(self.age_s, f64::max)
+    }
+
+    fn add_expired(&self, forecast: &mut Forecast) {
+        if self.reading.is_exact && !forecast.scenario.policy.evicts_nothing() {
+            return;
+        }
+        let ttls = self.patterns.iter().zip(&forecast.scenario.ttls_s);
+        let have_ttl: Vec<bool> = ttls
+            .map(|(one, ttl_s)| ttl_s.map_or(one.has_ttl(), f64::is_finite))
+            .collect();
+        let living = forecast.sum(|row| &row.keys, Members::ZERO, |place| have_ttl[place]);
+        for (row, (age, living)) in forecast.ages.iter().zip(living).enumerate() {
+            let expiring = forecast.patterns.iter().map(|rows| rows[row].expiring);
+            let waiting = expired::waiting(expiring, living.median(), age * sampled_eviction_age());
+            for (rows, keys) in forecast.patterns.iter_mut().zip(waiting) {
+                rows[row].expired = Members::all(keys);
+                rows[row].keys.add_scaled(1.0, &Members::all(keys));
+            }
+        }
+    }
+
+    /// The living keys of a pattern with the recorded traffic and today's TTLs, in a cache without a limit.
+    pub(super) fn recorded_keys(&self, scenario: &Scenario, place: usize, ages: &[f64]) -> f64 {
+        let recorded = Scenario {
+            unknown_growth: scenario.unknown_growth,
+            ..self.scenario(1.0 / self.today.busier)
+        };
+        let rows = self.rows(
+            &recorded,
+            place,
+            &self.patterns[place].population.grid,
+            ages,
+        );
+        rows.last().map_or(0.0, |row| row.keys.median()).max(1.0)
+    }
+
+    /// Turns the keys of the pattern at a place into memory.
+    fn add_memory(&self, forecast: &mut Forecast, place: usize, oldest_s: f64) {
+        let (pattern, scenario) = (&self.patterns[place], &forecast.scenario);
+        let factor = scenario.factor * self.today.busier;
+        let copies = if scenario.growth(pattern) == KeyGrowth::PerVisitor {
+            factor
+        } else {
+            1.0
+        };
+        let bytes =
+            |keys: f64| pattern.shape.memory_bytes * copies * pattern.by_use.of(keys / copies);
+        let rows = &mut forecast.patterns[place];
+        let all_keys = rows.last().map_or(0.0, |row| row.keys.median());
+        let mut fuller = pattern.passing_share(scenario);
+        if fuller > 0.0 {
+            let today = (pattern.keys_today * pattern.shape.memory_bytes).max(pattern.peak_bytes());
+            fuller *= (factor * today - bytes(all_keys)).max(0.0);
+        }
+        let most = self
+            .listing_bytes(pattern, scenario, oldest_s)
+            .unwrap_or(f64::INFINITY);
+        let gained = pattern
+            .gained_bytes(scenario, factor)
+            .min(most - bytes(all_keys) - fuller)
+            .max(0.0);
+        for (row, memory) in rows.iter_mut().zip(&mut forecast.memory) {
+            for member in 0..MEMBERS {
+                let unbounded =
+                    bytes(row.keys[member]) + fuller * (row.keys[member] / all_keys).min(1.0);
+                row.bytes[member] = unbounded.min(most - gained);
+                row.keys[member] *= (row.bytes[member] / unbounded).min(1.0);
+                memory[member] += row.bytes[member] + gained;
+            }
+        }
+        let protected = rows.last().filter(|_| forecast.protected[place]);
+        forecast.protected_bytes += gained + protected.map_or(0.0, |row| row.bytes.median());
+        forecast.appended_bytes.push(gained);
     }
 
     /// Returns the rows of a pattern that can be evicted.
@@ -230,8 +319,7 @@ impl Fitted {
             .iter()
             .find(|(other, rows)| *other == name && rows.len() >= ages.len());
         let table = known.map(|(_, rows)| Rc::clone(rows)).unwrap_or_else(|| {
-            let rows: Rc<[Row]> =
-                table(grid, &population.keys, touched, ages, self.reading.is_exact).into();
+            let rows: Rc<[Row]> = table(grid, &population.keys, touched, ages).into();
             tables.push((name, Rc::clone(&rows)));
             rows
         });
@@ -265,7 +353,7 @@ impl Fitted {
 }
 
 /// Returns the rows of exact LRU caches for keys that are `touched` times as often as their classes say.
-fn table(grid: &Grid, keys: &[Members], touched: f64, ages: &[f64], is_exact: bool) -> Vec<Row> {
+fn table(grid: &Grid, keys: &[Members], touched: f64, ages: &[f64]) -> Vec<Row> {
     let mut rows = vec![Row::default(); ages.len()];
     let ttl_s = grid.longest_ttl_s();
     let changing = (ages.partition_point(|age| *age < ttl_s) + 1).min(ages.len());
@@ -286,10 +374,13 @@ fn table(grid: &Grid, keys: &[Members], touched: f64, ages: &[f64], is_exact: bo
             touches: grown.touches_per_s,
             ..*class
         };
+        let expiring = Expiring::of(grid, rates);
+        let mean_keys = grown.keys * keys.0.iter().sum::<f64>() / MEMBERS as f64;
         for (row, age) in rows.iter_mut().zip(ages).take(changing) {
             let effect = grid.effect(rates, *age);
-            let stored = effect.keys_with_expired(if is_exact { 0.0 } else { EXPIRED_KEPT });
-            row.keys.add_scaled(grown.keys * stored, keys);
+            row.expiring
+                .add(mean_keys * effect.expired_per_s, &expiring);
+            row.keys.add_scaled(grown.keys * effect.keys, keys);
             row.misses_per_s
                 .add_scaled(grown.keys * effect.misses_per_s, keys);
             row.evicted_per_s

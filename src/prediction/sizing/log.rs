@@ -5,6 +5,7 @@ use super::model::Usage;
 use super::model::members::quantile;
 use super::sampled_ttls::TTLS_MAX;
 use super::touches::{Key, Tallies, Tally, TouchCollector};
+use crate::model::key_contents::Contents;
 
 /// A log needs this number of requests for each multiple of today's traffic that is predicted.
 const REQUESTS_MIN: f64 = 500.0;
@@ -70,8 +71,7 @@ pub(crate) struct Logged {
     /// The reply to TYPE; empty if unknown.
     pub(crate) value_type: String,
     pub(crate) place: u8,
-    /// The memory that was added to keys which only grow.
-    pub(crate) appended_bytes: f64,
+    pub(crate) contents: Contents,
     pub(super) tallies: Tallies,
     /// The first touches of the keys that appear only in the second half of the log, most of which are new or rare.
     firsts: Tally,

@@ -40,6 +40,7 @@ pub(super) fn notes(
         [
             never_evicted(situation, outcome),
             appended(situation, outcome),
+            fuller(situation, outcome),
             kept(situation, outcome),
             unseen_growth(situation, outcome),
             lost(details),
@@ -66,8 +67,15 @@ fn never_evicted(situation: &Situation<'_>, outcome: &Outcome) -> Option<String>
     let (forecast, policy) = (&outcome.forecast, &outcome.scenario().policy);
     if policy.evicts_nothing() {
         return Some(format!(
-            "With `noeviction`, a full server rejects writes, so the order has room for all keys until the end of the sale: {}.",
-            format::redis_memory(forecast.least_bytes)
+            "With `noeviction`, a full server rejects writes, so the order has room for all keys until the end of the sale: {}, \
+             of which {} are for their peak.{}",
+            format::redis_memory(forecast.least_bytes),
+            format::redis_memory(forecast.peak_bytes),
+            match situation.fitted.basis.source {
+                SourceKind::KeySample =>
+                    " A sample shows neither bursts nor collections that keep growing, which can need several times as much; add a log.",
+                SourceKind::Requests => "",
+            }
         ));
     }
     let names = names(situation.fitted, |place, _| forecast.protected[place])?;
@@ -79,7 +87,16 @@ fn never_evicted(situation: &Situation<'_>, outcome: &Outcome) -> Option<String>
     ))
 }
 
-/// Only a log shows that a collection grows, and only if it is a list or a stream.
+fn fuller(situation: &Situation<'_>, outcome: &Outcome) -> Option<String> {
+    let names = names(situation.fitted, |_, one| {
+        one.passing_share(outcome.scenario()) > 0.0
+    })?;
+    Some(format!(
+        "The collections {names} are taken to keep their members for as long as today, so they grow with the traffic."
+    ))
+}
+
+/// Only a log shows that a collection grows.
 fn appended(situation: &Situation<'_>, outcome: &Outcome) -> Option<String> {
     let (fitted, forecast) = (situation.fitted, &outcome.forecast);
     if let Some(names) = names(fitted, |place, _| forecast.appended_bytes[place] > 0.0) {
@@ -91,7 +108,9 @@ fn appended(situation: &Situation<'_>, outcome: &Outcome) -> Option<String> {
         ));
     }
     let names = names(fitted, |place, one| {
-        forecast.protected[place] && !matches!(one.shape.value_type.as_str(), "" | "string")
+        forecast.protected[place]
+            && one.passing_share(outcome.scenario()) == 0.0
+            && !matches!(one.shape.value_type.as_str(), "" | "string")
     })?;
     Some(format!(
         "The collections {names} are taken to keep their size. If elements pile up in them, add that memory to the order."
@@ -106,8 +125,9 @@ fn kept(situation: &Situation<'_>, outcome: &Outcome) -> Option<String> {
     let names = names(fitted, |place, _| is_exposed(place))
         .filter(|_| !outcome.scenario().policy.evicts_nothing())?;
     let bytes = |place: usize| {
-        let keys = forecast.of_pattern(place, f64::INFINITY, |row| &row.keys);
-        keys.median() * fitted.patterns[place].shape.memory_bytes
+        forecast
+            .of_pattern(place, f64::INFINITY, |row| &row.bytes)
+            .median()
     };
     Some(format!(
         "`{}` does not spare the keys {names}, so none of them is evicted only if the cache has {} for all keys. They need {} \

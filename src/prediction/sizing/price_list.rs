@@ -5,7 +5,7 @@ use thiserror::Error;
 use super::price_units;
 use crate::support::input::cell::{Number, NumberError};
 use crate::support::input::number::DecimalMark;
-use crate::support::input::table::{Row, Table, is_blank};
+use crate::support::input::table::{Row, Table, from_markdown, is_blank};
 use crate::support::input::{decode, heading};
 
 /// A type of node that can be ordered.
@@ -100,6 +100,8 @@ pub(crate) struct PriceList {
 
 impl PriceList {
     pub(crate) fn read(text: &str) -> Result<Self, PriceListError> {
+        let markdown = from_markdown(text);
+        let text = markdown.as_deref().unwrap_or(text);
         let table = Table::with_headings(text, |headings| Columns::find(headings).is_ok())
             .or_else(|| Table::with_headings(text, |headings| headings.len() > 2))
             .or_else(|| Table::with_headings(text, |_| true))
@@ -174,7 +176,7 @@ const USABLE: Quantity = Quantity {
     ..MEMORY
 };
 const PRICE: Quantity = Quantity {
-    headings: &["price", "cost", "monthly price", "monthly cost"],
+    headings: &["price", "cost"],
     unit: price_units::per_month,
     needs_unit: false,
     is_count: false,
@@ -233,6 +235,27 @@ impl Column {
         })
     }
 
+    /// Finds a price whose heading begins with its unit, as `$/month` and `Hourly cost` do.
+    fn price_by_unit(headings: &[String]) -> Option<Self> {
+        headings.iter().enumerate().find_map(|(place, heading)| {
+            let words = heading::words(heading);
+            let unit = Vec::from_iter(
+                words
+                    .split(' ')
+                    .filter(|word| !PRICE.headings.contains(word)),
+            )
+            .join(" ");
+            let scale = price_units::per_month(&unit)
+                .filter(|_| !unit.is_empty() && !NAME_HEADINGS.contains(&unit.as_str()))?;
+            Some(Self {
+                quantity: &PRICE,
+                place,
+                scale: Some(scale),
+                mark: None,
+            })
+        })
+    }
+
     fn text<'a>(&self, row: &'a Row) -> &'a str {
         row.cells.get(self.place).unwrap_or_default()
     }
@@ -274,12 +297,27 @@ impl Column {
     }
 }
 
+/// Returns the name in a heading whose unit is percent, such as `Usable (% of RAM)`.
+fn without_percent(heading: &str) -> Option<String> {
+    let words = heading::words(&heading.replace('%', " percent ")).replace("pct", "percent");
+    let (before, after) = words.split_once("percent")?;
+    Some(
+        if before.is_empty() {
+            after
+        } else {
+            before.trim_end_matches(" in ")
+        }
+        .to_owned(),
+    )
+}
+
 /// The columns of the price list, which may be in any order.
 struct Columns {
     name: usize,
     memory: Column,
     price: Column,
     usable: Option<Column>,
+    is_usable_in_percent: bool,
     network: Option<Column>,
     requests: Option<Column>,
 }
@@ -291,16 +329,20 @@ impl Columns {
             found: headings.join(", "),
         };
         let name = heading::find(headings, &NAME_HEADINGS, heading::no_unit);
-        let spelled = headings
-            .iter()
-            .map(|one| price_units::with_bytes_spelled(one));
+        let spelled = headings.iter().map(|one| {
+            price_units::with_bytes_spelled(without_percent(one).as_ref().unwrap_or(one))
+        });
         let spelled: Vec<String> = spelled.collect();
         let find = |quantity| Column::find(&spelled, quantity);
         Ok(Self {
             name: name.ok_or_else(|| missing("name"))?.0,
             memory: find(&MEMORY).ok_or_else(|| missing("memory"))?,
-            price: find(&PRICE).ok_or_else(|| missing("price"))?,
+            price: find(&PRICE)
+                .or_else(|| Column::price_by_unit(headings))
+                .ok_or_else(|| missing("price"))?,
             usable: find(&USABLE),
+            is_usable_in_percent: find(&USABLE)
+                .is_some_and(|one| without_percent(&headings[one.place]).is_some()),
             network: find(&NETWORK),
             requests: find(&REQUESTS),
         })
@@ -358,11 +400,13 @@ impl Columns {
         else {
             return Ok(None);
         };
-        let percent = column
-            .text(row)
-            .trim()
-            .strip_suffix('%')
-            .and_then(|number| number.trim().replace(',', ".").parse::<f64>().ok());
+        let number = |text: &str| text.trim().replace(',', ".").parse::<f64>().ok();
+        let bare = number(column.text(row)).filter(|_| self.is_usable_in_percent);
+        if bare.is_some_and(|bare| bare <= 1.0) {
+            // A spreadsheet can save 75% as 0.75.
+            return Err(column.invalid(row, "the share with its sign, such as 75%"));
+        }
+        let percent = bare.or_else(|| number(column.text(row).strip_suffix('%')?));
         let bytes = percent.map_or_else(
             || column.value(row),
             |percent| Ok(percent / 100.0 * memory_bytes as f64),
@@ -496,6 +540,33 @@ mod tests {
         }
         let latin1 = read_price_list(b"name,memory,price\ngro\xdf,26 GB,310\n").unwrap();
         assert_eq!(latin1[0].name, large.name);
+    }
+
+    #[test]
+    fn shares_periods_and_markdown_give_the_same_node() {
+        for text in [
+            "name,memory,usable (%),price\na,8 GB,75,$146/mo",
+            "name;memory;Usable in percent;price per hour\na;8 GB;75,0;146 per month",
+            "node,memory,% usable,$/month\na,8 GB,75 %,146",
+            "name,memory,usable,Hourly cost\n,GB,%,$\na,8,75,0.2",
+            "# Prices\n\n| Name | RAM | Usable (% of RAM) | Monthly (USD) |\n|:--|--:|---|---|\n| `a` | 8 GB | 75 | **\\$146** |\n\nAs of May, 2026",
+            "name | memory | usable | price\n--- | --- | --- | ---\na | 8 GB | 6 GB | 146 € a month",
+        ] {
+            let list = PriceList::read(text).unwrap();
+            let [node] = &list.nodes[..] else {
+                panic!("{text}")
+            };
+            assert_eq!(
+                (
+                    node.name.as_str(),
+                    node.price_per_month,
+                    list.usable_bytes[0]
+                ),
+                ("a", 146.0, Some(6 << 30)),
+                "{text}"
+            );
+        }
+        assert!(PriceList::read("name,memory,usable (%),price\na,8 GB,0.75,1").is_err());
     }
 
     #[test]

@@ -26,13 +26,14 @@ pub(super) fn bytes(unit: &str) -> Option<f64> {
 }
 
 pub(super) fn per_month(unit: &str) -> Option<f64> {
-    let is_period = |word: &&str| *word != "per" && !is_currency(word);
+    let is_period =
+        |word: &&str| !matches!(*word, "per" | "a" | "in" | "node") && !is_currency(word);
     let period: Vec<&str> = unit.split(' ').filter(is_period).map(symbol).collect();
     match period[..] {
-        [] | ["month" | "monthly" | "mo"] => Some(1.0),
+        [] | ["month" | "monthly" | "mo" | "mon" | "mth"] => Some(1.0),
         ["h"] => Some(HOURS_PER_MONTH),
         ["d"] => Some(HOURS_PER_MONTH / 24.0),
-        ["year" | "yearly" | "yr"] => Some(1.0 / 12.0),
+        ["year" | "yearly" | "annual" | "yr"] => Some(1.0 / 12.0),
         _ => None,
     }
 }

@@ -5,11 +5,11 @@ use super::evidence::{Known, Sources};
 use super::key_growth::KeyGrowth;
 use super::log::{Log, Logged};
 use super::model::fit::{Figure, Fit, Limit, Observed, Quantity, Server, fit};
-use super::model::formulas::EXPIRED_KEPT;
 use super::model::grid::{Grid, Lifetimes, Span};
 use super::model::members::{Members, quantile};
 use super::model::rows::{IdleTimes, Row, Touches};
 use super::today::{Disagreement, Today};
+use crate::model::expired_keys;
 
 /// Steps of the fit that is used, and of those that only compare readings. More steps change nothing.
 const STEPS: usize = 250;
@@ -33,8 +33,6 @@ const MISFIT_MAX: f64 = 200.0;
 const MISFIT_DOUBTED: f64 = 20.0;
 /// The misfit of a pattern counts if it has this share of the keys.
 const IMPORTANT: f64 = 0.05;
-/// Redis examines at least this number of keys with a TTL per second, so it finds an expired key after half of a round on average.
-const EXAMINED_PER_S: f64 = 200.0;
 /// Fewer new keys without a TTL during a capture are taken for chance.
 const NEW_KEYS_MIN: f64 = 30.0;
 /// A server is still filling if its keys have grown by this share during a capture.
@@ -144,10 +142,6 @@ impl Reader<'_> {
         let is_doubted = self.log.is_none() && best.misfit.0 > MISFIT_DOUBTED;
         let other = match self.log {
             _ if !is_bad(&best) && !is_doubted => return best,
-            Some(_) if self.sources.is_for_sizes => Reading {
-                uses_sample: false,
-                ..first
-            },
             Some(_) => return best,
             None => Reading {
                 has_writes: true,
@@ -207,14 +201,12 @@ impl Reader<'_> {
         let (sources, (evicts, _)) = (self.sources, self.evicts());
         let has_idle_times = self.patterns.iter().any(|one| !one.idle_s.is_empty());
         let policy = sources.policy();
-        let is_other = sources.is_for_sizes && self.log.is_some_and(|log| !log.is_of_server);
         let protects = policy.as_ref().is_some_and(|policy| !policy.evicts_all());
         let is_volatile = policy
             .as_ref()
             .is_some_and(|policy| policy.evicts_only_with_ttl());
         Reading {
             uses_sample: has_idle_times
-                && !is_other
                 && !policy.is_some_and(|policy| policy.ignores_reads())
                 && self.today.other_traffic(sources).is_none(),
             evicts,
@@ -399,7 +391,7 @@ impl Reader<'_> {
             .iter()
             .map(|one| one.keys / one.usage.ttl_s)
             .sum();
-        (expiring_per_s / (2.0 * EXAMINED_PER_S)).min(EXPIRED_KEPT)
+        expired_keys::per_living_key(expiring_per_s / self.sources.nodes())
     }
 
     fn counts_expired(&self, reading: Reading) -> bool {

@@ -37,8 +37,12 @@ pub(super) fn self_test(
     // Thinning removes some requests of each visitor, not whole visitors. All keys therefore grow like a catalogue.
     let part = Sources {
         log: Some(&thinned),
-        is_for_sizes: true,
-        given: Given::default(),
+        capture: None,
+        sizes: sources.sized(),
+        given: Given {
+            unshown: sources.given.unshown.clone(),
+            ..Given::default()
+        },
         options: &|_| PatternOptions::default(),
         ..sources.clone()
     };

@@ -59,7 +59,8 @@ impl Situation<'_> {
             server_bytes: fitted
                 .other_bytes
                 .unwrap_or_else(|| fitted.server.memory().without_keys_bytes(CLIENTS))
-                as f64,
+                as f64
+                + fitted.buffer_room(scenario, CLIENTS),
         }
     }
 

@@ -1,5 +1,6 @@
 //! The notes about the sources of a plan: what they do not show, and what was assumed to explain them.
 
+use super::evidence::SizesFrom;
 use super::fitted::{Fitted, MISFIT_NOTED};
 use super::key_growth::KeyGrowth;
 use super::popularity::ASSUMED_HOTTEST;
@@ -44,7 +45,41 @@ pub(super) fn source_notes(reader: &Reader<'_>, attempt: &Attempt, fitted: &Fitt
         partial_collections(reader, fitted),
         only_sample(reader, attempt),
     ];
-    remarks.chain(own.into_iter().flatten()).collect()
+    remarks
+        .chain(own.into_iter().flatten())
+        .chain(other_sizes(reader))
+        .collect()
+}
+
+fn other_sizes(reader: &Reader<'_>) -> Vec<String> {
+    let sources = reader.sources;
+    let stored = reader.patterns.iter().filter(|one| one.usage.stores > 0.0);
+    let notes = stored.filter_map(|one| {
+        let origin = match (one.sizes_from, sources.sizes.is_some()) {
+            (SizesFrom::Sample, _) if !sources.given.unshown.value_bytes.is_empty() => {
+                "the sampled sizes instead of the workload's `values`"
+            }
+            (SizesFrom::Sample, _) | (SizesFrom::Requests, false) => return None,
+            (SizesFrom::Requests, true) => {
+                "the sizes in their requests, because the file of `--sizes` has too few of them"
+            }
+            (SizesFrom::Workload, _) => {
+                "the sizes of the workload's `values`, because no other source shows theirs"
+            }
+            (SizesFrom::OtherKeys, true) => {
+                "the sizes of all keys in the file of `--sizes`, which has none of them"
+            }
+            (SizesFrom::OtherKeys, false) => {
+                "the sizes of the pattern with the most keys, because no source shows theirs"
+            }
+        };
+        Some(format!(
+            "The keys `{}` get {origin}: {} on average.",
+            one.name,
+            format::redis_memory(one.shape.memory_bytes)
+        ))
+    });
+    notes.collect()
 }
 
 fn part_of_cluster(files_contain: &str, share: f64) -> Option<String> {
@@ -214,7 +249,7 @@ fn short_log(reader: &Reader<'_>, attempt: &Attempt) -> Option<String> {
 }
 
 fn other_server(reader: &Reader<'_>, fitted: &Fitted) -> Option<String> {
-    let capture = reader.sources.capture?;
+    let capture = reader.sources.sized()?;
     let is_guessed = |name: &String| {
         let kind = capture.kinds.get(name);
         kind.is_some_and(|kind| {
@@ -237,7 +272,7 @@ fn partial_collections(reader: &Reader<'_>, fitted: &Fitted) -> Option<String> {
     let mut patterns = fitted
         .patterns
         .iter()
-        .filter(|_| reader.sources.capture.is_none());
+        .filter(|_| reader.sources.sized().is_none());
     let pattern = patterns.find(|one| !matches!(one.shape.value_type.as_str(), "" | "string"))?;
     Some(format!(
         "Of collections such as `{}`, the log shows only the elements that were written while it lasted, so they may need more \

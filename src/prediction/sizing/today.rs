@@ -204,9 +204,7 @@ impl Today {
         patterns: &[Known<'_>],
     ) -> Option<Disagreement> {
         let activity = sources.capture.and_then(|one| one.activity.as_ref());
-        if let Some(share) = activity.and_then(|one| one.slowed_to)
-            && !sources.is_for_sizes
-        {
+        if let Some(share) = activity.and_then(|one| one.slowed_to) {
             return Some(Disagreement::SlowedDown { share });
         }
         let keys_bytes: f64 = patterns.iter().map(|one| one.keys * one.bytes_today).sum();
@@ -217,10 +215,7 @@ impl Today {
                 limit_bytes,
             });
         }
-        let (logged, may_differ) = (
-            self.reads_per_s,
-            sources.is_for_sizes || sources.given.requests_per_s.is_some(),
-        );
+        let (logged, may_differ) = (self.reads_per_s, sources.given.requests_per_s.is_some());
         match self.other_traffic(sources) {
             Some(counted) if counted > logged && !may_differ => {
                 Some(Disagreement::QuietLog { logged, counted })

@@ -228,7 +228,7 @@ mod tests {
         let source = "keys: { count: 500 }\nphases: [ mix: { order: uniform, operations: { get: 1 }, on_miss: set, rate: 2k/s, count: 20k } ]";
         let stated = Stated {
             server: None,
-            is_for_sizes: false,
+            sizes: None,
             rules: Default::default(),
             given: Default::default(),
         };

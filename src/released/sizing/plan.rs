@@ -26,7 +26,7 @@ pub fn plan(source: &Source, request: &PlanRequest) -> Result<Answer, SizingErro
         log: log.as_deref(),
         capture,
         is_dump: false,
-        is_for_sizes: false,
+        sizes: None,
         given: Given {
             requests_per_s: request.requests_per_s,
             ..Given::default()

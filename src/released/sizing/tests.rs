@@ -615,7 +615,7 @@ fn the_model_has_the_reads_of_today_and_of_the_sale() {
         log: None,
         capture: Some(&capture),
         is_dump: false,
-        is_for_sizes: false,
+        sizes: None,
         given: Given::default(),
         server: ServerMemory::Redis82.into(),
         convert: |_, _, _, _| None,

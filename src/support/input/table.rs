@@ -129,6 +129,27 @@ pub(crate) fn is_fence(line: &[u8]) -> bool {
     line.starts_with(b"```")
 }
 
+/// If `text` has a table of Markdown, returns its cells with tabs between them. All other lines are empty, so that they still count.
+pub(crate) fn from_markdown(text: &str) -> Option<String> {
+    let is_rule = |line: &str| {
+        line.contains('|') && line.contains('-') && line.chars().all(|one| "|-:+ \t".contains(one))
+    };
+    let cells = |line: &str| {
+        let line = line.trim().replace("\\|", "/");
+        let cells = line.strip_prefix('|').unwrap_or(&line).split('|');
+        Vec::from_iter(cells.map(|cell| cell.trim().replace(['*', '`', '\\'], ""))).join("\t")
+    };
+    let lines = text
+        .lines()
+        .map(|line| match line.contains('|') && !is_rule(line) {
+            true => cells(line) + "\n",
+            false => "\n".to_owned(),
+        });
+    text.lines()
+        .any(|line| is_rule(line) || line.starts_with('|'))
+        .then(|| lines.collect())
+}
+
 /// Whether the row below the headings of a table with numbers contains units, such as `GB,$,-`.
 pub(crate) fn are_units(row: &[u8]) -> bool {
     !row.iter().any(u8::is_ascii_digit)
@@ -136,7 +157,7 @@ pub(crate) fn are_units(row: &[u8]) -> bool {
 
 pub(crate) fn append_units(headings: &mut [String], units: &[String]) {
     for (heading, unit) in headings.iter_mut().zip(units) {
-        if unit.contains(char::is_alphabetic) {
+        if unit.contains(char::is_alphabetic) || unit == "%" {
             *heading = format!("{heading} ({unit})");
         }
     }

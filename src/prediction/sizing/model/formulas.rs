@@ -5,9 +5,6 @@
 
 use super::{Class, Pattern, Usage};
 
-/// Keys that have expired but still take memory, for each key that will expire. Redis removes expired keys until about a tenth of
-/// those that it samples has expired.
-pub(in crate::prediction::sizing) const EXPIRED_KEPT: f64 = 0.11;
 /// A real server evicts the oldest of a few random keys. These are the shares of its evictions at five successive [`ages`].
 const EVICTION_SPREAD: [f64; 5] = [0.42, 0.30, 0.16, 0.08, 0.04];
 /// The ends of the pieces in which idle times are integrated, as shares of the longest idle time.
@@ -83,7 +80,7 @@ impl Effect {
 }
 
 /// The integral of exp(-rate t) from 0 to `time`.
-pub(super) fn ramp(rate: f64, time: f64) -> f64 {
+pub(in crate::prediction::sizing) fn ramp(rate: f64, time: f64) -> f64 {
     let rate = rate.max(1e-15);
     -(-rate * time).exp_m1() / rate
 }

@@ -1,0 +1,123 @@
+//! The memory of collections in the sale. Shared ones get the members of more visitors, some gain members for as long as the sale
+//! lasts, and those that list the keys of a catalogue end with it.
+
+use super::fitted::{Fitted, FittedPattern};
+use super::forecast::Scenario;
+use super::key_growth::KeyGrowth;
+use super::model::members::Members;
+use super::peak::SIGMAS;
+use super::reading::Reader;
+use super::window_counts::log_growth_over_time;
+use crate::model::key_contents::{Contents, Rising};
+
+/// What an executed log shows of a pattern.
+#[derive(Debug, Clone)]
+pub(super) struct Executed {
+    pub(super) contents: Contents,
+    pub(super) coverage: f64,
+    seconds: f64,
+    /// The place in the model of the pattern that [`Contents::lists`] names.
+    lists: Option<usize>,
+}
+
+impl Executed {
+    pub(super) fn of(reader: &Reader<'_>, place: usize) -> Option<Self> {
+        let log = reader.log.filter(|log| log.is_of_server)?;
+        let contents = reader.patterns[place]
+            .logged
+            .map(|one| one.contents.clone())
+            .unwrap_or_default();
+        let mut logged = reader.patterns.iter().map(|one| Some(one.logged?.place));
+        Some(Self {
+            lists: logged.position(|place| place.is_some() && place == contents.lists),
+            coverage: log.coverage,
+            seconds: log.seconds,
+            contents,
+        })
+    }
+}
+
+/// The memory that a key gains from so many `times` the writes of the log.
+fn gained_bytes(key: &Rising, times: f64) -> f64 {
+    let [.., half, all] = key.early_gains;
+    // Members that come from a limited number are new less and less often.
+    let slows_down = half - (all - half) > SIGMAS * (all * (1.0 - all / key.counted)).sqrt();
+    let slower = log_growth_over_time(key.early_gains, times * key.writes / key.counted)
+        .filter(|_| slows_down);
+    key.bytes * slower.map_or(times, |growth| (all * growth.exp() / key.gains).min(times))
+}
+
+impl FittedPattern {
+    /// The share of the memory that grows in proportion to the traffic, even if the keys stay the same.
+    pub(super) fn passing_share(&self, scenario: &Scenario) -> f64 {
+        match &self.executed {
+            _ if scenario.growth(self) == KeyGrowth::PerVisitor => 0.0,
+            Some(executed) => executed.contents.passing_share,
+            // A wrong guess costs refused writes only here. Hashes are mostly records.
+            None => f64::from(
+                scenario.policy.evicts_nothing()
+                    && !matches!(self.shape.value_type.as_str(), "" | "string" | "hash"),
+            ),
+        }
+    }
+
+    /// The most memory that its keys had together during the log.
+    pub(super) fn peak_bytes(&self) -> f64 {
+        self.executed
+            .as_ref()
+            .map_or(0.0, |one| one.contents.peak_bytes / one.coverage)
+    }
+
+    /// The memory that its keys gain until the end of the sale, at `factor` times the recorded traffic.
+    pub(super) fn gained_bytes(&self, scenario: &Scenario, factor: f64) -> f64 {
+        let Some(executed) = self.executed.as_ref().filter(|_| !scenario.is_today) else {
+            return 0.0;
+        };
+        // The key of a visitor grows only during the visit, and then expires.
+        if self.has_ttl() && scenario.growth(self) == KeyGrowth::PerVisitor {
+            return 0.0;
+        }
+        // A key may have got its TTL before the log began.
+        let ttl_s =
+            Some(self.population.grid.longest_ttl_s()).filter(|ttl_s| *ttl_s > executed.seconds);
+        let lasts_s = scenario.lasts_s.min(ttl_s.unwrap_or(f64::INFINITY));
+        let gained = executed
+            .contents
+            .rising
+            .iter()
+            .map(|key| gained_bytes(key, factor * lasts_s.min(key.lasts_s) / executed.seconds));
+        gained.sum::<f64>() / executed.coverage
+    }
+}
+
+impl Fitted {
+    /// The most memory that a pattern without a TTL can have if it lists the keys of a catalogue: that for each of them once.
+    pub(super) fn listing_bytes(
+        &self,
+        pattern: &FittedPattern,
+        scenario: &Scenario,
+        oldest_s: f64,
+    ) -> Option<f64> {
+        let own = pattern.executed.as_ref().filter(|_| !pattern.has_ttl())?;
+        let listed = &self.patterns[own.lists?];
+        let (population, factor) = (&listed.population, scenario.factor * self.today.busier);
+        let mut used = Members::ZERO;
+        for (class, keys) in population.grid.classes.iter().zip(&population.keys) {
+            let newcomers = if self.has_newcomers {
+                factor * class.deaths * oldest_s
+            } else {
+                0.0
+            };
+            used.add_scaled(
+                newcomers - (-factor * class.touches * oldest_s).exp_m1(),
+                keys,
+            );
+        }
+        let keys = own.contents.at_end.len() as u64;
+        let logged = own.contents.peak_bytes + self.server.memory().table_bytes(keys) as f64;
+        let all = logged * used.median() / listed.executed.as_ref()?.contents.written;
+        // Today's members may be those of keys that are out of use.
+        (scenario.growth(listed) != KeyGrowth::PerVisitor)
+            .then_some(pattern.keys_today * pattern.shape.memory_bytes + all)
+    }
+}
