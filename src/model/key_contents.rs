@@ -13,6 +13,8 @@ pub(crate) struct Contents {
     /// memory of such a member.
     pub(crate) passing_share: f64,
     pub(crate) member_bytes: f64,
+    /// The share of the memory in those of the `rising` keys that no TTL ends.
+    pub(crate) lasting_share: f64,
     pub(crate) rising: Vec<Rising>,
     /// The place of the pattern whose keys the members name, as those of tag sets do.
     pub(crate) lists: Option<u8>,

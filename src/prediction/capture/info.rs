@@ -43,6 +43,7 @@ pub(super) fn activity(before: &Info, after: &Info, seconds: f64) -> Option<Acti
             .then(|| (lasting - lasting_before) / seconds),
         new_keys: None,
         slowed_to: None,
+        rise_bytes: None,
         uptime_s: after.text("uptime_in_seconds").parse().ok(),
         other_bytes: counted_bytes.saturating_sub(keys_bytes),
         clients: after.text("connected_clients").parse().ok(),

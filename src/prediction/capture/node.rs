@@ -1,7 +1,7 @@
 //! Samples keys of one server, a small group at a time.
 
-use super::CaptureError;
 use super::names::Content;
+use super::{CaptureError, key_memory};
 use crate::load::loadgen::resp::value::Value;
 use crate::load::targets::{Control, Info, TargetError};
 use crate::model::server_memory;
@@ -87,6 +87,8 @@ pub(super) struct Node {
     pub(super) rejected: Vec<(Question, String)>,
     /// Whether keys are in other databases than the one in the address, so that SELECT is needed.
     pub(super) selects: bool,
+    /// The most memory that its keys were seen to have.
+    pub(super) peak_bytes: u64,
 }
 
 impl Node {
@@ -142,6 +144,17 @@ impl Node {
             value_type: value_type.into(),
             elements: 0,
         })
+    }
+
+    /// `used_memory_peak` would not do, because it may be from any time since the start.
+    pub(super) fn watch_memory(&mut self) {
+        let text = self
+            .control
+            .ask::<String>(&["INFO", "memory"])
+            .unwrap_or_default();
+        self.peak_bytes = self
+            .peak_bytes
+            .max(key_memory::of_all_keys(&Info::parse(&text)).unwrap_or(0));
     }
 
     /// Returns the memory in bytes of the latency histograms, which INFO counts as that of keys. A server has one for each command

@@ -57,7 +57,7 @@ impl Pace {
     #[must_use]
     pub fn commands_per_s(&self) -> u32 {
         let infos = 2 * GROUPS_PER_S.min(self.keys_per_s);
-        self.keys_per_s * COMMANDS_PER_KEY + infos
+        self.keys_per_s * COMMANDS_PER_KEY + infos + 1
     }
 
     fn group_keys(&self) -> u32 {
@@ -170,6 +170,7 @@ impl Sampler {
             ],
             rejected: Vec::new(),
             selects: false,
+            peak_bytes: 0,
         };
         let histogram_bytes = node.histogram_bytes();
         let info = node.control.info()?;
@@ -200,6 +201,7 @@ impl Sampler {
     ) -> Result<(), CaptureError> {
         let mut due = Instant::now();
         let mut count_reads_at = due;
+        let mut watched = 0;
         while self.began.elapsed() < pace.length && !interrupt.is_stopped() {
             let counts_reads = Instant::now() >= count_reads_at;
             if counts_reads {
@@ -214,6 +216,12 @@ impl Sampler {
                     break;
                 }
                 Err(error) => return Err(error),
+            }
+            // One node in each second, so that a large cluster gets no more commands.
+            let second = self.began.elapsed().as_secs() as usize;
+            if std::mem::replace(&mut watched, second) < second {
+                let place = second % self.nodes.len();
+                self.nodes[place].watch_memory();
             }
             on_progress(self.sampled.len());
             // A slow server gets fewer commands instead of a burst.
@@ -315,8 +323,12 @@ impl Sampler {
 
     /// Returns what all nodes did during the capture.
     fn activity(&self, after: &[Info], elapsed_s: f64) -> Option<Activity> {
-        let of_nodes = after.iter().zip(&self.before).map(|(after, before)| {
+        let of_nodes = after.iter().zip(&self.before).zip(&self.nodes);
+        let of_nodes = of_nodes.map(|((after, before), node)| {
             let mut activity = info::activity(before, after, elapsed_s)?;
+            activity.rise_bytes = key_memory::of_all_keys(before)
+                .filter(|_| node.peak_bytes > 0)
+                .map(|bytes| node.peak_bytes.saturating_sub(bytes));
             activity.new_keys = after
                 .reports_keys()
                 .then(|| after.keys() as i64 - before.keys() as i64);
@@ -525,7 +537,7 @@ mod tests {
     #[test]
     fn the_pace_is_steady_and_limited() {
         let pace = Pace::new(Duration::from_secs(60), 100);
-        assert_eq!((pace.keys_per_s(), pace.commands_per_s()), (100, 520));
+        assert_eq!((pace.keys_per_s(), pace.commands_per_s()), (100, 521));
         assert_eq!(
             (pace.group_keys(), pace.interval()),
             (10, Duration::from_millis(100))

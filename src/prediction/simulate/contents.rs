@@ -135,6 +135,11 @@ impl Follower {
                 contents.rising.extend(rising);
             }
             contents.passing_share = passing / bytes.max(1.0);
+            let lasting = contents
+                .rising
+                .iter()
+                .filter(|key| key.lasts_s.is_infinite());
+            contents.lasting_share = lasting.map(|key| key.bytes).sum::<f64>() / bytes.max(1.0);
             contents.member_bytes = passing / members.max(1.0);
             contents.lists = listed.remove(&place);
             all.insert(place, contents);

@@ -54,6 +54,9 @@ pub(crate) struct Activity {
     pub(crate) uptime_s: Option<u64>,
     /// The memory of one node that counts towards `maxmemory` but belongs to no key, in bytes.
     pub(crate) other_bytes: u64,
+    /// By how many bytes the memory of the keys rose above that at the start of the sample, at most; absent if unknown.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) rise_bytes: Option<u64>,
     /// The connections of the node that has the most; absent if unknown.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) clients: Option<u64>,
@@ -202,6 +205,11 @@ impl Activity {
             slowed_to: (self.slowed_to.into_iter().chain(other.slowed_to)).min_by(f64::total_cmp),
             uptime_s: self.uptime_s.zip(other.uptime_s).map(|(a, b)| a.min(b)),
             other_bytes: self.other_bytes.max(other.other_bytes),
+            rise_bytes: self
+                .rise_bytes
+                .into_iter()
+                .chain(other.rise_bytes)
+                .reduce(u64::saturating_add),
             clients: self.clients.max(other.clients),
             run_ids: self.run_ids,
         }

@@ -61,6 +61,25 @@ impl FittedPattern {
         }
     }
 
+    /// The share of the memory that follows from the number of members, whatever the number of keys, and its bytes at `factor` times
+    /// the recorded traffic.
+    pub(super) fn members(&self, scenario: &Scenario, factor: f64) -> (f64, f64) {
+        // Without a sample, the log shows only a part of the members that a longer TTL keeps.
+        let ttl_s = Some(self.population.grid.longest_ttl_s())
+            .filter(|ttl_s| ttl_s.is_finite() && self.keys_today == 0.0);
+        let longer = ttl_s
+            .zip(self.executed.as_ref())
+            .map_or(1.0, |(ttl_s, one)| (ttl_s / one.seconds).max(1.0));
+        let today = (self.keys_today * self.shape.memory_bytes).max(self.peak_bytes() * longer);
+        let passing = self.passing_share(scenario);
+        let shared = self
+            .executed
+            .as_ref()
+            .filter(|_| scenario.growth(self) != KeyGrowth::PerVisitor);
+        let lasting = shared.map_or(0.0, |one| one.contents.lasting_share);
+        (passing + lasting, today * (passing * factor + lasting))
+    }
+
     /// The most memory that its keys had together during the log.
     pub(super) fn peak_bytes(&self) -> f64 {
         self.executed

@@ -88,6 +88,8 @@ pub(crate) struct Fitted {
     /// The memory of one of today's nodes that belongs to no key, if it was measured.
     pub(super) other_bytes: Option<u64>,
     pub(super) clients: Option<u64>,
+    /// By how much the memory of today's keys rose during the sample.
+    pub(super) rise_bytes: f64,
     /// Whether the catalogues clearly get new keys all the time.
     pub(super) has_newcomers: bool,
     /// The memory of large keys that the sample has missed.
@@ -199,6 +201,8 @@ impl Fitted {
             server: sources.server,
             other_bytes: activity.map(|one| one.other_bytes),
             clients: activity.and_then(|one| one.clients),
+            rise_bytes: activity.and_then(|one| one.rise_bytes).unwrap_or(0) as f64
+                / sources.coverage(),
             has_newcomers: attempt.passing > PASSING_MAX,
             unsampled_bytes: sources.capture.map_or(0.0, |one| {
                 Calibration::of(one).unsampled_bytes / sources.coverage()

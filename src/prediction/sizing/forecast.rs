@@ -202,6 +202,17 @@ impl Fitted {
         }
         self.add_expired(&mut forecast);
         (0..self.patterns.len()).for_each(|place| self.add_memory(&mut forecast, place, oldest_s));
+        // While long TTLs have not ended, the server looks less hard for expired keys. A cache must get past that state.
+        for row in 1..forecast.memory.len() {
+            let memory = &mut forecast.memory;
+            memory[row] = Members::of(|member| memory[row][member].max(memory[row - 1][member]));
+        }
+        self.add_least(&mut forecast, kept_s);
+        forecast
+    }
+
+    /// Finds the memory that evicts no key up to the age `kept_s`.
+    fn add_least(&self, forecast: &mut Forecast, kept_s: Option<f64>) {
         if let Some(kept_s) = kept_s.or((forecast.protected_bytes > 0.0).then_some(0.0)) {
             let row = forecast
                 .memory
@@ -211,12 +222,11 @@ impl Fitted {
             (forecast.least_at_best_bytes, forecast.least_bytes) =
                 (row.quantile(0.05), row.quantile(0.95));
         }
-        if scenario.policy.evicts_nothing() {
-            forecast.peak_bytes = self.peak_room(&forecast);
+        if forecast.scenario.policy.evicts_nothing() {
+            forecast.peak_bytes = self.peak_room(forecast);
             forecast.least_bytes += forecast.peak_bytes;
             forecast.least_at_best_bytes += forecast.peak_bytes;
         }
-        forecast
     }
 
     /// The age of the oldest keys when the sale begins. A log does not show them, but a server that evicts none has them.
@@ -273,26 +283,25 @@ impl Fitted {
         } else {
             1.0
         };
-        let bytes =
-            |keys: f64| pattern.shape.memory_bytes * copies * pattern.by_use.of(keys / copies);
+        let (share, members) = pattern.members(scenario, factor);
+        let bytes = |keys: f64| {
+            (1.0 - share) * pattern.shape.memory_bytes * copies * pattern.by_use.of(keys / copies)
+        };
         let rows = &mut forecast.patterns[place];
         let all_keys = rows.last().map_or(0.0, |row| row.keys.median());
-        let mut fuller = pattern.passing_share(scenario);
-        if fuller > 0.0 {
-            let today = (pattern.keys_today * pattern.shape.memory_bytes).max(pattern.peak_bytes());
-            fuller *= (factor * today - bytes(all_keys)).max(0.0);
-        }
         let most = self
             .listing_bytes(pattern, scenario, oldest_s)
             .unwrap_or(f64::INFINITY);
-        let gained = pattern
-            .gained_bytes(scenario, factor)
-            .min(most - bytes(all_keys) - fuller)
-            .max(0.0);
+        // With a TTL, the members that keys gain take the place of those that expire.
+        let replaced = if pattern.has_ttl() { members } else { 0.0 };
+        let gained = (pattern.gained_bytes(scenario, factor)
+            - replaced * pattern.passing_share(scenario))
+        .min(most - bytes(all_keys) - members)
+        .max(0.0);
         for (row, memory) in rows.iter_mut().zip(&mut forecast.memory) {
             for member in 0..MEMBERS {
                 let unbounded =
-                    bytes(row.keys[member]) + fuller * (row.keys[member] / all_keys).min(1.0);
+                    bytes(row.keys[member]) + members * (row.keys[member] / all_keys).min(1.0);
                 row.bytes[member] = unbounded.min(most - gained);
                 row.keys[member] *= (row.bytes[member] / unbounded).min(1.0);
                 memory[member] += row.bytes[member] + gained;

@@ -73,7 +73,7 @@ fn never_evicted(situation: &Situation<'_>, outcome: &Outcome) -> Option<String>
             format::redis_memory(forecast.peak_bytes),
             match situation.fitted.basis.source {
                 SourceKind::KeySample =>
-                    " A sample shows neither bursts nor collections that keep growing, which can need several times as much; add a log.",
+                    " A sample does not show collections that keep gaining members; if there are any, add a log.",
                 SourceKind::Requests => "",
             }
         ));

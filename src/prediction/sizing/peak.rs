@@ -73,7 +73,9 @@ impl Fitted {
             all_keys += keys;
             with_ttl += if pattern.has_ttl() { keys } else { 0.0 };
         }
-        let room = bursts + chance.sqrt();
+        // A sample shows only the sum of all bursts, and some of that is chance.
+        let sampled = (self.rise_bytes * scenario.factor * self.today.busier).hypot(chance.sqrt());
+        let room = sampled.max(bursts + chance.sqrt());
         let higher = 1.0 + room / forecast.least_bytes.max(1.0);
         let table = |keys: f64| {
             self.server

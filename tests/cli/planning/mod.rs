@@ -3,6 +3,7 @@
 mod accuracy;
 mod curve;
 mod habits;
+mod memory;
 mod servers;
 mod shop;
 
