@@ -245,8 +245,14 @@ impl Groups {
     }
 }
 
+/// Returns the test of whether a name has this pattern of a sample.
+pub(super) fn matcher(pattern: &str) -> impl Fn(&[u8]) -> bool + use<> {
+    let pattern = as_glob(pattern);
+    move |name| glob::matches(&pattern, name)
+}
+
 /// In the pattern of a sample, only `*` and `?` stand for other characters.
-pub(super) fn as_glob(pattern: &str) -> Vec<u8> {
+fn as_glob(pattern: &str) -> Vec<u8> {
     pattern
         .replace('\\', "\\\\")
         .replace('[', "\\[")

@@ -2,9 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use embedded_server::text::glob;
-
-use super::patterns::{Groups, as_glob};
+use super::patterns::{Groups, matcher};
 use crate::model::plan::{Plan, TraceFormat, Ttl};
 use crate::prediction::sizing::capture::Capture;
 use crate::prediction::sizing::evidence::Unshown;
@@ -20,7 +18,7 @@ pub(super) fn grouped(mut sizes: Capture, groups: &Groups, names: &[Vec<u8>]) ->
         sizes
             .shares()
             .into_keys()
-            .map(|name| (as_glob(&name), name)),
+            .map(|name| (matcher(&name), name)),
     );
     sampled.sort_by_key(|(_, name)| std::cmp::Reverse(name.len()));
     let mut matched = BTreeMap::<&str, BTreeSet<&str>>::new();
@@ -29,7 +27,7 @@ pub(super) fn grouped(mut sizes: Capture, groups: &Groups, names: &[Vec<u8>]) ->
         // The keys that fit no pattern of the sample say nothing about a pattern of the log.
         let found = sampled
             .iter()
-            .find(|(glob, own)| (own != "*" || own == group) && glob::matches(glob, name));
+            .find(|(matches, own)| (own != "*" || own == group) && matches(name));
         if let Some((_, own)) = found {
             matched.entry(own).or_default().insert(group);
         }
