@@ -2,8 +2,9 @@
 
 use std::collections::HashMap;
 
-use super::appended::Appended;
+use super::contents::Follower;
 use crate::model::command_table::Miss;
+use crate::model::key_contents::Contents;
 use crate::model::plan::RecordedTrace;
 use crate::model::server_memory::{ServerMemory, ServerVersion};
 use crate::model::stats::format;
@@ -24,8 +25,7 @@ const NIL: &str = "$-1\r\n";
 pub(crate) struct LogFindings {
     /// For each class of keys, the type of the key that was changed last.
     pub(crate) types: HashMap<u8, &'static str>,
-    /// For each class of keys, the bytes that were appended to keys which nothing trims.
-    pub(crate) appended_bytes: HashMap<u8, f64>,
+    pub(crate) contents: HashMap<u8, Contents>,
     /// What is missing in the log or was left out, as sentences.
     pub(crate) remarks: Vec<String>,
 }
@@ -46,7 +46,7 @@ pub(crate) fn for_each_command_use(
         numbers: HashMap::new(),
         touches: reactions.touches(),
         replies: HashMap::new(),
-        appended: Appended::default(),
+        contents: Follower::default(),
         findings: LogFindings::default(),
     };
     let end = reader.touches.end();
@@ -58,13 +58,13 @@ pub(crate) fn for_each_command_use(
         execution.accept(&request, &exchange, &mut |one| reader.add(one, accept));
     }
     execution.finish(&mut |one| reader.add(one, accept));
-    reader.findings.appended_bytes = reader.appended.bytes_by_pattern();
     reader.findings.remarks.extend(end.map(|end| {
         format!(
             "Only the first {} commands of the log are used.",
             format::count(end)
         )
     }));
+    reader.findings.contents = reader.contents.finish(execution.keys());
     let coverage = execution.coverage();
     let left_out = coverage
         .sentence()
@@ -84,7 +84,7 @@ struct Reader<'a> {
     touches: Touches<'a>,
     /// For each pattern and command, the bytes of the last reply that is known for a hit.
     replies: HashMap<(u8, &'static str), usize>,
-    appended: Appended,
+    contents: Follower,
     findings: LogFindings,
 }
 
@@ -126,6 +126,7 @@ impl Reader<'_> {
 
     /// The execution knows only the keys that the log has written, so it gives the sizes, and the command itself says what is done.
     fn add(&mut self, executed: &Executed<'_>, accept: &mut dyn FnMut(KeyUse)) {
+        self.contents.add(executed, self.patterns);
         let command = executed.command;
         let has_failed = command
             .exchange
@@ -189,7 +190,6 @@ impl Reader<'_> {
                     ..Context::default()
                 })),
             };
-            self.appended.add(command, &used);
             accept(used);
         });
     }

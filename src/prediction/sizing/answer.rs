@@ -141,7 +141,7 @@ pub struct Order {
     pub price_per_month: Option<f64>,
     /// Share of the reads that find their key.
     pub hit_ratio: Estimate,
-    /// Requests per second that reach the database because a read missed.
+    /// Requests per second that reach the database: the refills of missing and stale keys, during bursts if the traffic has any.
     pub database_per_s: Estimate,
     /// Requests per second of the busiest master.
     pub busiest_master_per_s: f64,

@@ -103,9 +103,7 @@ fn figures(
         .map(|(reads, more)| reads * factor + more);
     PatternFigures {
         keys,
-        memory_bytes: keys.map(|keys| {
-            keys * fitted.patterns[place].shape.memory_bytes + forecast.appended_bytes[place]
-        }),
+        memory_bytes: median(|row| &row.bytes).map(|bytes| bytes + forecast.appended_bytes[place]),
         evicted_per_s: median(|row| &row.evicted_per_s),
         lost_per_s: median(|row| &row.lost_per_s),
         misses_per_s,

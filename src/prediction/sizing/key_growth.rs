@@ -3,12 +3,12 @@
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-/// How the number of keys in use grows with traffic. The user chooses it for each pattern of key names.
+/// How the number of keys in use grows with traffic. Each pattern of key names has its own.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "snake_case")]
 pub enum KeyGrowth {
-    /// The user did not say how the number of these keys grows. There are answers for [`KeyGrowth::Same`] and for
-    /// [`KeyGrowth::PerVisitor`], and the order is for the worse one.
+    /// Neither the user nor the sources say how the number of these keys grows. There are answers for [`KeyGrowth::Same`] and for
+    /// [`KeyGrowth::PerVisitor`], and the order is for the worse one, unless no order is enough for that.
     #[default]
     Unknown,
     /// More traffic requests the same keys more often, and more of the rarely requested ones: a catalogue.

@@ -8,6 +8,7 @@ use super::habits::Habits;
 use super::model::members::quantile;
 use super::sampled_ttls::TTLS_MAX;
 use super::touches::{Key, TouchCollector};
+use crate::model::key_contents::Contents;
 
 /// A log needs this number of requests for each multiple of today's traffic that is predicted.
 const REQUESTS_MIN: f64 = 500.0;
@@ -57,8 +58,7 @@ pub(crate) struct Logged {
     /// The reply to TYPE; empty if unknown.
     pub(crate) value_type: String,
     pub(crate) place: u8,
-    /// The memory that was added to keys which only grow.
-    pub(crate) appended_bytes: f64,
+    pub(crate) contents: Contents,
     pub(super) habits: Habits,
     pub(crate) keys: f64,
     /// Number of keys whose touches [`Log::touches`] contains.

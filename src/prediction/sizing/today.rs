@@ -179,7 +179,7 @@ impl Today {
 
     /// Returns the log's share of the counted reads, if it clearly lacks some and no option says why.
     pub(super) fn logged_share(&self, sources: &Sources<'_>) -> Option<f64> {
-        let may_differ = sources.is_for_sizes || sources.given.requests_per_s.is_some();
+        let may_differ = sources.given.requests_per_s.is_some();
         Some(self.reads_per_s / self.other_traffic(sources)?)
             .filter(|share| *share < 1.0 && !may_differ)
     }
@@ -199,9 +199,7 @@ impl Today {
         patterns: &[Known<'_>],
     ) -> Option<Disagreement> {
         let activity = sources.capture.and_then(|one| one.activity.as_ref());
-        if let Some(share) = activity.and_then(|one| one.slowed_to)
-            && !sources.is_for_sizes
-        {
+        if let Some(share) = activity.and_then(|one| one.slowed_to) {
             return Some(Disagreement::SlowedDown { share });
         }
         let keys_bytes: f64 = patterns.iter().map(|one| one.keys * one.bytes_today).sum();

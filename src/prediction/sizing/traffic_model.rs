@@ -57,17 +57,34 @@ impl Fitted {
             .unwrap_or(0)
     }
 
+    /// The misses that a server counts for a pattern beyond one for each missing key.
+    fn further_misses_per_s(&self, forecast: &Forecast, place: usize, bytes: f64) -> f64 {
+        let FittedPattern { costs, options, .. } = &self.patterns[place];
+        let counted = forecast
+            .of_pattern(place, bytes, |row| &row.misses_per_s)
+            .median();
+        let absent = costs.absent_per_s * self.factor(&forecast.scenario, options.constant_share);
+        absent + (counted - absent) * (1.0 - 1.0 / costs.misses.max(1.0))
+    }
+
     /// Returns the traffic of a forecast for a cache with `bytes` of memory.
     pub(super) fn model_of(&self, forecast: &Forecast, bytes: f64) -> Model {
         let member = self.typical_member(forecast, bytes);
-        let factor = forecast.scenario.factor * self.today.busier;
-        let other_misses_per_s = self.other_misses.median() * factor;
+        let factor = |constant_share| self.factor(&forecast.scenario, constant_share);
         let by_ttl = self
             .patterns
             .iter()
             .enumerate()
             .map(|(place, one)| self.patterns_of(forecast, (place, one), member));
         let mut by_ttl: Vec<Vec<Pattern>> = by_ttl.collect();
+        let mut other_misses_per_s = self.other_misses.median() * factor(self.constant_share);
+        for (place, parts) in by_ttl.iter_mut().enumerate() {
+            let further = self.further_misses_per_s(forecast, place, bytes);
+            parts
+                .iter_mut()
+                .for_each(|part| part.other_misses_per_s = further);
+            other_misses_per_s += further;
+        }
         let reads = |parts: &[Pattern]| parts.iter().map(Pattern::reads_per_s).sum::<f64>();
         // A sample does not show the reads of each pattern. Those that it leaves unexplained go to the catalogues.
         let is_shared =
@@ -89,7 +106,10 @@ impl Fitted {
             let logged = fitted
                 .reads_per_s
                 .filter(|_| self.patterns.len() > 1)
-                .map(|reads| reads * factor);
+                .zip(parts.first())
+                .map(|(reads, part)| {
+                    reads * factor(fitted.options.constant_share) - part.other_misses_per_s
+                });
             let wanted = logged.unwrap_or(has + missing * weight(parts) / weights);
             if let Some(hot) = parts
                 .first()
@@ -126,10 +146,7 @@ impl Fitted {
     ) -> Vec<Pattern> {
         let scenario = &forecast.scenario;
         let (population, grid) = (scenario.population(pattern), scenario.grid(pattern, place));
-        let (growth, factor) = (
-            scenario.growth(pattern),
-            scenario.factor * self.today.busier / population.traffic,
-        );
+        let growth = scenario.growth(pattern);
         let mut classes: Vec<Class> = Vec::new();
         let (mut births, mut first_reads) = (0.0, 0.0);
         for (rates, keys) in grid.classes.iter().zip(&population.keys) {
@@ -138,7 +155,7 @@ impl Fitted {
                 touches_per_s: rates.touches,
                 deaths_per_s: rates.deaths,
             };
-            let class = today.grown(growth, factor);
+            let class = today.grown(growth, self.class_factor(scenario, pattern, rates));
             births += class.keys * rates.deaths;
             first_reads += class.keys * rates.deaths * rates.first_reads;
             let is_same = |other: &&mut Class| {
@@ -176,6 +193,8 @@ impl Fitted {
             shape: pattern.shape.clone(),
             usage: Usage { ttl_s, ..usage },
             is_preloaded: pattern.fixed.is_some(),
+            constant_per_s: pattern.constant_per_s * self.today.busier,
+            other_misses_per_s: 0.0,
             classes: classes
                 .iter()
                 .map(|class| Class {

@@ -57,7 +57,7 @@ pub(super) fn of(
         format::estimated_count(database.high),
     )));
     if prediction.patterns.iter().all(|one| one.reaches_database) {
-        let misses = database.high * counted_s;
+        let misses = (1.0 - hit_ratio.low) * traffic.model.reads_per_s() * counted_s;
         let more = margin * traffic.requests_per_s() * counted_s + DEVIATIONS * misses.sqrt();
         lines.push(format!("{SALE}.misses <= {}", (misses + more).ceil()).into());
     } else {
@@ -178,7 +178,7 @@ impl<'a> OfSpace<'a> {
         let part = weight(pattern) / parts.map(weight).sum::<f64>();
         let (reads, misses) = (
             pattern.reads_per_s() * counted_s,
-            predicted.sale.misses_per_s? * part * counted_s,
+            (predicted.sale.misses_per_s? - pattern.other_misses_per_s).max(0.0) * part * counted_s,
         );
         let all = prediction.order.hit_ratio;
         let [fewer, more] =

@@ -4,6 +4,7 @@ mod accuracy;
 mod curve;
 mod days;
 mod habits;
+mod memory;
 mod servers;
 mod shop;
 mod start;

@@ -146,14 +146,9 @@ impl Grid {
     /// Returns the grid whose misses are the refills of this one, if stale hits are refilled too.
     pub(in crate::prediction::sizing) fn until_stale(&self) -> Option<Self> {
         let stale_s = self.usage.stale_s;
-        stale_s.is_finite().then(|| Self {
+        self.usage.until_stale().map(|usage| Self {
             classes: self.classes.clone(),
-            usage: Usage {
-                ttl_s: self.usage.ttl_s.min(stale_s),
-                stale_s: f64::INFINITY,
-                renews: self.usage.updates,
-                ..self.usage
-            },
+            usage,
             ttls: self
                 .ttls
                 .iter()

@@ -12,6 +12,12 @@ pub(crate) struct Model {
     pub(crate) other_misses_per_s: f64,
 }
 
+impl Model {
+    pub(crate) fn reads_per_s(&self) -> f64 {
+        self.patterns.iter().map(Pattern::reads_per_s).sum::<f64>() + self.other_misses_per_s
+    }
+}
+
 /// The keys whose names have the same pattern.
 #[derive(Debug, Clone, PartialEq)]
 pub(crate) struct Pattern {
@@ -23,6 +29,10 @@ pub(crate) struct Pattern {
     /// Whether all keys exist before the traffic begins, as data that was loaded in advance does.
     pub(crate) is_preloaded: bool,
     pub(crate) classes: Vec<Class>,
+    /// The touches per second that each key gets from traffic that does not grow.
+    pub(crate) constant_per_s: f64,
+    /// The part of [`Model::other_misses_per_s`] that asks for keys with this name.
+    pub(crate) other_misses_per_s: f64,
 }
 
 impl Pattern {
@@ -85,6 +95,16 @@ impl Usage {
         deletes: 0.0,
         stale_s: f64::INFINITY,
     };
+
+    /// The usage in which stale keys count as missing, if there are such keys.
+    pub(crate) fn until_stale(self) -> Option<Self> {
+        self.stale_s.is_finite().then(|| Self {
+            ttl_s: self.ttl_s.min(self.stale_s),
+            stale_s: f64::INFINITY,
+            renews: self.updates,
+            ..self
+        })
+    }
 }
 
 /// Keys that are equally popular and live equally long on average.

@@ -1,6 +1,6 @@
 //! Follows all patterns through the sale, from today's keys on.
 
-use super::followed::{Followed, Step};
+use super::followed::{Followed, Lacking, Step};
 use super::past::Past;
 use super::room::Room;
 use super::timeline::{STEP_MAX_S, STEP_SHARE};
@@ -33,8 +33,8 @@ pub(super) struct Course<'a> {
     pub(super) past: Past,
     /// Today's classes with the places of their patterns, the most popular keys first.
     classes: Vec<(usize, Followed)>,
-    /// For each pattern, the misses per second of the sale that no class has.
-    fixed_misses: Vec<f64>,
+    /// The load in the sale that no class causes, and that only follows the traffic.
+    fixed: Load,
     today: Load,
     steady: Load,
     /// The age of the ordered cache in the steady sale, and that of one which evicts nothing.
@@ -77,7 +77,10 @@ impl<'a> Course<'a> {
                 scenario.lasts_s,
             ),
             classes: Vec::new(),
-            fixed_misses: vec![0.0; fitted.patterns.len()],
+            fixed: Load {
+                misses: sale.other_misses.median(),
+                database: sale.other_queries().median(),
+            },
             today: Load::default(),
             steady: Load::default(),
             ages_s: [room.age_s(oldest_s, |_| 1.0, |_| 0.0), oldest_s],
@@ -94,14 +97,21 @@ impl<'a> Course<'a> {
             self.outcome.order.cache_bytes as f64,
         );
         let member = fitted.typical_member(sale, bytes);
-        let (mut today, mut steady) = (self.fixed_misses.clone(), self.fixed_misses.clone());
+        let [mut today, mut steady] =
+            [(); 2].map(|()| vec![Lacking::default(); fitted.patterns.len()]);
         for (place, pattern) in fitted.patterns.iter().enumerate() {
             if pattern.fixed.is_some() {
-                self.fixed_misses[place] = sale
+                self.fixed.misses += sale
                     .of_pattern(place, bytes, |row| &row.misses_per_s)
+                    .median();
+                self.fixed.database += sale
+                    .of_pattern(place, bytes, |row| &row.database_per_s)
                     .median();
                 continue;
             }
+            let factor = fitted.factor(&sale.scenario, pattern.options.constant_share);
+            self.fixed.misses += factor * pattern.costs.absent_per_s;
+            self.fixed.database += factor * sale.scenario.queries(pattern, place).others_per_s;
             let always = self
                 .past
                 .steady(self.ages_s[usize::from(sale.protected[place])]);
@@ -120,19 +130,18 @@ impl<'a> Course<'a> {
         self.steady = self.load(&steady, 1.0);
     }
 
-    /// Converts the `misses` per second of each pattern's classes, at a `level` of the sale's traffic.
-    fn load(&self, misses: &[f64], level: f64) -> Load {
+    /// Converts what each pattern's classes lack, at a `level` of the sale's traffic.
+    fn load(&self, lacking: &[Lacking], level: f64) -> Load {
         let (fitted, scenario) = (self.fitted, self.outcome.scenario());
-        let other = fitted.other_misses.median() * fitted.today.busier * scenario.factor * level;
         let mut load = Load {
-            misses: other,
-            database: other,
+            misses: self.fixed.misses * level,
+            database: self.fixed.database * level,
         };
-        for (place, misses) in misses.iter().enumerate() {
-            let misses = misses + self.fixed_misses[place] * level;
-            load.misses += misses;
-            load.database += f64::from(scenario.reach_database[place]) * misses;
+        for (place, (pattern, lacking)) in fitted.patterns.iter().zip(lacking).enumerate() {
+            load.misses += pattern.costs.misses * lacking.misses;
+            load.database += scenario.queries(pattern, place).per_refill * lacking.refills;
         }
+        load.database *= fitted.today.burst;
         load
     }
 
@@ -184,8 +193,11 @@ impl<'a> Course<'a> {
     pub(super) fn most_popular(&self, mut keys: f64) -> impl Iterator<Item = (usize, f64)> {
         let mut bytes = self.room.bytes;
         self.classes.iter().map(move |(place, class)| {
-            let useful =
-                class.loadable() * f64::from(self.outcome.scenario().reach_database[*place]);
+            let queries = self
+                .outcome
+                .scenario()
+                .queries(&self.fitted.patterns[*place], *place);
+            let useful = class.loadable() * queries.per_refill.round().min(1.0);
             let own = useful
                 .min(keys)
                 .min(bytes / self.key_bytes(*place))
@@ -231,7 +243,7 @@ impl<'a> Course<'a> {
                 ..step
             };
             horizon_s = to_s - age_s;
-            let mut misses = vec![0.0; sale.protected.len()];
+            let mut misses = vec![Lacking::default(); sale.protected.len()];
             for (place, class) in &mut classes {
                 misses[*place] += class.advance(if sale.protected[*place] {
                     protected

@@ -18,6 +18,20 @@ pub(super) struct Step {
     pub(super) level_since_horizon: f64,
 }
 
+/// The lookups per second that find their key missing, and those that find it missing or stale.
+#[derive(Debug, Clone, Copy, Default)]
+pub(super) struct Lacking {
+    pub(super) misses: f64,
+    pub(super) refills: f64,
+}
+
+impl std::ops::AddAssign for Lacking {
+    fn add_assign(&mut self, other: Self) {
+        self.misses += other.misses;
+        self.refills += other.refills;
+    }
+}
+
 #[derive(Debug, Clone)]
 pub(super) struct Followed {
     /// The class in the steady sale.
@@ -33,22 +47,40 @@ pub(super) struct Followed {
     /// The keys that were loaded in the second before the sale, and those of them without a touch since, both as if none expired.
     loaded: Stays,
     untouched: f64,
+    /// The share of the touches in the sale that does not follow the level of traffic.
+    constant: f64,
+    /// The same keys, as if they were gone once they are stale.
+    fresh: Option<Box<Self>>,
 }
 
 impl Followed {
     /// A class at a `level` of traffic, in an empty cache.
     pub(super) fn new(pattern: &Pattern, class: Class, level: f64, lasts_s: f64) -> Self {
-        Self {
+        let of = |usage: Usage, fresh| Self {
             class,
             growth: pattern.growth,
-            usage: pattern.usage,
-            is_lasting: class.deaths_per_s * pattern.usage.ttl_s.min(lasts_s) < 1.0,
+            usage,
+            is_lasting: class.deaths_per_s * usage.ttl_s.min(lasts_s) < 1.0,
             alive: class.grown(pattern.growth, level).keys,
             absent: 0.0,
             stays: Stays::default(),
             loaded: Stays::default(),
             untouched: 0.0,
-        }
+            constant: (pattern.constant_per_s / class.touches_per_s).min(1.0),
+            fresh,
+        };
+        of(
+            pattern.usage,
+            pattern
+                .usage
+                .until_stale()
+                .map(|usage| Box::new(of(usage, None))),
+        )
+    }
+
+    fn at(&self, level: f64) -> Class {
+        self.class
+            .grown(self.growth, self.constant + (1.0 - self.constant) * level)
     }
 
     /// The keys that can be named before the sale, with those that nobody has asked for yet.
@@ -61,6 +93,9 @@ impl Followed {
 
     /// Writes so many of these keys, each with a random part of its TTL.
     pub(super) fn load(&mut self, keys: f64) {
+        if let Some(fresh) = &mut self.fresh {
+            fresh.load(keys);
+        }
         let others = 1.0 - keys / self.loadable();
         self.stays.scale(others);
         self.alive = others * self.alive + keys;
@@ -91,10 +126,9 @@ impl Followed {
         }
     }
 
-    /// Returns the misses per second in the step.
-    pub(super) fn advance(&mut self, step: Step) -> f64 {
+    pub(super) fn advance(&mut self, step: Step) -> Lacking {
         let ([from_s, to_s], usage) = (step.times_s, self.usage);
-        let (class, seconds) = (self.class.grown(self.growth, step.level), to_s - from_s);
+        let (class, seconds) = (self.at(step.level), to_s - from_s);
         let (births, deaths) = self.turn_over(class, seconds);
         let (touches, born) = (class.touches_per_s, usage.first_stores * births);
         let renews = if usage.ttl_s.is_finite() {
@@ -105,7 +139,7 @@ impl Followed {
         let (renewing, storing) = (renews * touches, usage.stores * touches);
         let ending = renewing + usage.deletes * touches + deaths;
 
-        let recent = self.class.grown(self.growth, step.level_since_horizon);
+        let recent = self.at(step.level_since_horizon);
         let eviction = Eviction::new(
             step.horizons_s,
             to_s - step.horizons_s[1],
@@ -124,6 +158,13 @@ impl Followed {
             .min(self.alive);
         new.scale(born + storing * self.absent + renewing * (self.alive - self.absent));
         self.stays.append(new);
-        usage.first_reads * births + usage.reads * touches * self.absent
+        let misses = usage.first_reads * births + usage.reads * touches * self.absent;
+        Lacking {
+            misses,
+            refills: self
+                .fresh
+                .as_mut()
+                .map_or(misses, |fresh| fresh.advance(step).misses.max(misses)),
+        }
     }
 }

@@ -1,6 +1,6 @@
 //! The traffic before the sale, and the keys that it leaves in the cache.
 
-use super::followed::{Followed, Step};
+use super::followed::{Followed, Lacking, Step};
 use super::timeline::{STEP_MAX_S, Timeline};
 use crate::prediction::sizing::key_growth::KeyGrowth;
 use crate::prediction::sizing::model::day::{DAY_S, Day};
@@ -66,12 +66,12 @@ impl Past {
     }
 
     /// Returns a class at the time 0, with its misses per second.
-    pub(super) fn follow(&self, pattern: &Pattern, class: Class) -> (Followed, f64) {
+    pub(super) fn follow(&self, pattern: &Pattern, class: Class) -> (Followed, Lacking) {
         let mut followed = Followed::new(pattern, class, self.steps[0].level, self.lasts_s);
         let misses = self
             .steps
             .iter()
-            .fold(0.0, |_, step| followed.advance(*step));
+            .fold(Lacking::default(), |_, step| followed.advance(*step));
         (followed, misses)
     }
 

@@ -41,16 +41,14 @@ impl Room {
             .enumerate()
             .filter(|(place, _)| !sale.protected[*place])
         {
-            let key_bytes = pattern.shape.memory_bytes;
             let by_age = |forecast: &Forecast| {
                 let rows = forecast.ages.iter().zip(&forecast.patterns[place]);
-                rows.map(|(age_s, row)| (age_s * older, row.keys.median() * key_bytes))
+                rows.map(|(age_s, row)| (age_s * older, row.bytes.median()))
                     .collect()
             };
             room.bytes += sale
-                .of_pattern(place, cache_bytes, |row| &row.keys)
-                .median()
-                * key_bytes;
+                .of_pattern(place, cache_bytes, |row| &row.bytes)
+                .median();
             room.patterns.push(Needs {
                 ttl_s: scenario.grid(pattern, place).longest_ttl_s(),
                 bytes: [&low, sale].map(by_age),
