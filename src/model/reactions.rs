@@ -41,9 +41,11 @@ pub(crate) struct Touch {
     pub(crate) found: Found,
     /// Whether the log would look different if the lookup had found something else.
     pub(crate) is_shown: bool,
-    /// What a server counts for it. The lookups include those of other keys that only a hit leads to.
+    /// What a server counts for it.
     pub(crate) lookups: u8,
     pub(crate) misses: u8,
+    /// The lookups of other keys that it leads to.
+    pub(crate) further: u8,
     /// Whether it stores a missing key, and whether it also writes one that is there.
     pub(crate) stores: bool,
     pub(crate) updates: bool,

@@ -99,7 +99,7 @@ fn figures(
     let misses_per_s = median(|row| &row.misses_per_s).map(|misses| misses * correction);
     let reads = pattern
         .reads_per_s
-        .zip(median(|row| &row.more_reads_per_s))
+        .zip(median(|row| &row.more_own_reads_per_s))
         .map(|(reads, more)| reads * factor + more);
     PatternFigures {
         keys,

@@ -120,6 +120,12 @@ impl Fitted {
         let own = pattern.executed.as_ref().filter(|_| !pattern.has_ttl())?;
         let listed = &self.patterns[own.lists?];
         let (population, factor) = (&listed.population, scenario.factor * self.today.busier);
+        // The sample has the members for the keys that today's server has seen.
+        let seen_s = if self.reading.uses_sample && pattern.keys_today > 0.0 {
+            self.age_s
+        } else {
+            0.0
+        };
         let mut used = Members::ZERO;
         for (class, keys) in population.grid.classes.iter().zip(&population.keys) {
             let newcomers = if self.has_newcomers {
@@ -128,14 +134,17 @@ impl Fitted {
                 0.0
             };
             used.add_scaled(
-                newcomers - (-factor * class.touches * oldest_s).exp_m1(),
+                newcomers
+                    + ((-class.touches * seen_s).exp()
+                        - (-factor * class.touches * oldest_s).exp())
+                    .max(0.0),
                 keys,
             );
         }
         let keys = own.contents.at_end.len() as u64;
         let logged = own.contents.peak_bytes + self.server.memory().table_bytes(keys) as f64;
         let all = logged * used.median() / listed.executed.as_ref()?.contents.written;
-        // Today's members may be those of keys that are out of use.
+
         (scenario.growth(listed) != KeyGrowth::PerVisitor)
             .then_some(pattern.keys_today * pattern.shape.memory_bytes + all)
     }

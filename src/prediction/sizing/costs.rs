@@ -11,6 +11,8 @@ pub(super) struct Costs {
     pub(super) queries: f64,
     pub(super) misses: f64,
     pub(super) more_lookups: f64,
+    /// The same for the lookups of other keys that follow.
+    pub(super) more_further: f64,
     /// Such misses in the log, and as many as an empty cache would have.
     pub(super) missing_per_s: f64,
     pub(super) cached_per_s: Option<f64>,
@@ -30,6 +32,7 @@ impl Default for Costs {
             queries: 1.0,
             misses: 1.0,
             more_lookups: 0.0,
+            more_further: 0.0,
             missing_per_s: 0.0,
             cached_per_s: None,
             absent_per_s: 0.0,

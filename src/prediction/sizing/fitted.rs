@@ -19,6 +19,7 @@ use super::model::fit::Quantity;
 use super::model::grid::Grid;
 use super::model::members::{MEMBERS, Members};
 use super::model::rows::PRECISION;
+use super::pauses::Pauses;
 use super::peak::burst_share;
 use super::policy::Policy;
 use super::popularity::Popularity;
@@ -66,6 +67,7 @@ pub(super) struct FittedPattern {
     pub(super) reads_per_s: Option<f64>,
     pub(super) misses_per_s: Option<f64>,
     pub(super) costs: Costs,
+    pub(super) pauses: Pauses,
     /// Whether a log reads its keys, but does not show what follows a miss.
     pub(super) lacks_misses: bool,
     /// The touches per second that each key gets from traffic that does not grow.
@@ -487,21 +489,21 @@ impl FittedPattern {
                 .map_or(0.0, |one| log.per_s(one.habits.lookups))
         };
         let is_alone = reader.patterns.len() == 1;
+        let (logged, grid) = (reader.log.zip(known.logged), &attempt.observed[place].grid);
         Self {
+            pauses: logged
+                .map(|(log, one)| Pauses::new(log, one, &grid.classes, &keys))
+                .unwrap_or_default(),
             name: known.name.clone(),
             options: known.options,
             shape: known.shape.clone(),
             population: Population {
-                grid: attempt.observed[place].grid.clone(),
+                grid: grid.clone(),
                 keys,
                 traffic: 1.0,
             },
             repeated_by_visitor: None,
-            costs: reader
-                .log
-                .zip(known.logged)
-                .map(|(log, one)| log.costs(one))
-                .unwrap_or_default(),
+            costs: logged.map(|(log, one)| log.costs(one)).unwrap_or_default(),
             lacks_misses: known.logged.is_some_and(|one| one.habits.lacks_misses()),
             constant_per_s: 0.0,
             keys_today: known.keys,
@@ -513,7 +515,7 @@ impl FittedPattern {
             misses_per_s,
             by_use: known.by_use.clone(),
             executed: Executed::of(reader, place),
-            burst_share: (reader.log.zip(known.logged)).map_or(0.0, |(log, logged)| {
+            burst_share: logged.map_or(0.0, |(log, logged)| {
                 burst_share(log, logged, known.usage.ttl_s)
             }),
             fixed: is_fixed(&known).then(|| FixedKeys {

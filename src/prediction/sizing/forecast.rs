@@ -39,6 +39,8 @@ pub(super) struct Scenario {
     pub(super) reach_database: Vec<bool>,
     /// Whether misses after which nothing is stored reach the database. Without an answer, those do that no log explains.
     pub(super) absent_is_query: Option<bool>,
+    /// The memory that keys which must stay need if a guess in this scenario is wrong.
+    pub(super) least_bytes: f64,
 }
 
 impl Scenario {
@@ -87,8 +89,9 @@ pub(super) struct Row {
     pub(super) misses_per_s: Members,
     /// The mean load of the database, without bursts.
     pub(super) database_per_s: Members,
-    /// The lookups beyond those that the same traffic has with today's hit ratio.
+    /// The lookups beyond those that the same traffic has with today's hit ratio: of any keys, and of its own.
     pub(super) more_reads_per_s: Members,
+    pub(super) more_own_reads_per_s: Members,
     pub(super) evicted_per_s: Members,
     pub(super) lost_per_s: Members,
 }
@@ -143,6 +146,7 @@ impl Fitted {
             unknown_growth: KeyGrowth::Same,
             shared: Vec::new(),
             absent_is_query: None,
+            least_bytes: 0.0,
             visitors_repeat: false,
             policy: self.policy.clone().unwrap_or_else(Policy::all_keys),
             lasts_s: DAY_S,
@@ -241,6 +245,9 @@ impl Fitted {
             forecast.least_bytes += forecast.peak_bytes;
             forecast.least_at_best_bytes += forecast.peak_bytes;
         }
+        if kept_s.is_some() {
+            forecast.least_bytes = forecast.least_bytes.max(forecast.scenario.least_bytes);
+        }
     }
 
     /// The age of the oldest keys when the sale begins. A log does not show them, but a server that evicts none has them.
@@ -335,9 +342,9 @@ impl Fitted {
         let factor = self.factor(scenario, pattern.options.constant_share);
         for row in &mut rows {
             let (misses, refills) = (row.misses_per_s, row.database_per_s);
-            row.more_reads_per_s = Members::of(|one| {
-                costs.more_lookups * (misses[one] - factor * costs.missing_per_s)
-            });
+            let more = Members::of(|one| misses[one] - factor * costs.missing_per_s);
+            row.more_own_reads_per_s = more.times(costs.more_lookups);
+            row.more_reads_per_s = more.times(costs.more_lookups + costs.more_further);
             row.misses_per_s =
                 Members::of(|one| costs.misses * misses[one] + factor * costs.absent_per_s);
             row.database_per_s = Members::of(|one| {
@@ -377,6 +384,19 @@ impl Fitted {
             rows
         });
         let mut rows = table[..ages.len()].to_vec();
+        if growth == KeyGrowth::PerVisitor {
+            let copies = self.factor(scenario, pattern.options.constant_share);
+            for (row, age) in rows.iter_mut().zip(ages) {
+                let more = pattern
+                    .pauses
+                    .beyond_model_per_s(*age, grid.longest_ttl_s());
+                let lost = Members::of(|member| {
+                    (copies * grid.usage.renews * more[member]).max(-row.lost_per_s[member])
+                });
+                row.lost_per_s.add_scaled(1.0, &lost);
+                row.misses_per_s.add_scaled(grid.usage.reads, &lost);
+            }
+        }
         if self.missed_share < 1.0 {
             // Writes spare misses that today's cache would have. A smaller cache has the additional ones all the same.
             let today = rows

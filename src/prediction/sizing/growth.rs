@@ -17,6 +17,9 @@ const VISIT_S: f64 = 1800.0;
 /// How a pattern grows, and what shows that.
 pub(crate) type Shown = (KeyGrowth, &'static str);
 
+/// The number and the time of each touch of one key.
+type Touched = [(u32, f64)];
+
 pub(crate) fn shown(pattern: &str, log: Option<&Log>, capture: Option<&Capture>) -> Option<Shown> {
     let logged =
         log.and_then(|log| Some((log, log.patterns.iter().find(|one| one.name == pattern)?)));
@@ -44,23 +47,27 @@ fn of_log(log: &Log, logged: &Logged) -> Option<Shown> {
     if log.is_steady || logged.keys == 0.0 {
         return Some((KeyGrowth::Same, "the source never adds one"));
     }
+    if logged.habits.usage().first_stores == 0.0 {
+        return Some((KeyGrowth::Same, "none stays in the cache"));
+    }
     let mut touches = log.by_key(logged, 1.0);
     touches
         .dedup_by(|next, kept| log.is_of_server && next.0 == kept.0 && next.1 - kept.1 < REQUEST_S);
     let keys = Vec::from_iter(touches.chunk_by(|a, b| a.0 == b.0));
     let half_s = log.touches_s / 2.0;
     let count =
-        |holds: &dyn Fn(&[(u32, f64)]) -> bool| keys.iter().filter(|key| holds(key)).count() as f64;
+        |holds: &dyn Fn(&Touched) -> bool| keys.iter().filter(|key| holds(key)).count() as f64;
     let newcomers = count(&|key| key[0].1 > half_s);
-    // The limits of API clients have very different paces too, and sessions can outlast a log.
-    if !logged.habits.is_own_state() || logged.keys < ENOUGH {
+    let is_small = logged.keys < ENOUGH;
+    // The limits of API clients have very different paces too.
+    if (is_small || !logged.habits.is_written_unmissed()) && has_favourites(&keys) {
+        return Some((KeyGrowth::Same, "some are used far more often than others"));
+    }
+    // Sessions can outlast a log.
+    if is_small || !logged.habits.is_own_state() {
         let is_closed = newcomers * ENOUGH < count(&|key| key[key.len() - 1].1 > half_s)
             && touches.len() as f64 > ENOUGH;
-        let reason = match has_favourites(&keys) {
-            true => Some("some are used far more often than others"),
-            false => is_closed.then_some("hardly any new ones appear"),
-        };
-        return reason.map(|reason| (KeyGrowth::Same, reason));
+        return is_closed.then_some((KeyGrowth::Same, "hardly any new ones appear"));
     }
     // The chance that n touches at random times span more than half of the log is 1 - (n + 1) / 2^n.
     let by_chance: f64 = keys
@@ -84,7 +91,7 @@ fn median(values: impl Iterator<Item = f64>) -> f64 {
 }
 
 /// The touches by which a key is chosen do not count for its pace, because chance alone makes some keys look fast.
-fn has_favourites(keys: &[&[(u32, f64)]]) -> bool {
+fn has_favourites(keys: &[&Touched]) -> bool {
     let (touches, faster) = POPULAR;
     let first_s = median(keys.iter().filter_map(|key| Some(key.get(1)?.1 - key[0].1)));
     let later = keys

@@ -18,6 +18,7 @@ pub(super) struct Tally {
     shown: f64,
     lookups: f64,
     misses: f64,
+    further: f64,
     stores: f64,
     updates: f64,
     sets_ttl: f64,
@@ -31,6 +32,7 @@ impl Tally {
         self.shown += f64::from(touch.is_shown);
         self.lookups += f64::from(touch.lookups);
         self.misses += f64::from(touch.misses);
+        self.further += f64::from(touch.further);
         self.stores += f64::from(touch.stores);
         self.updates += f64::from(touch.updates);
         self.sets_ttl += f64::from(touch.sets_ttl);
@@ -161,11 +163,18 @@ impl Habits {
         }
     }
 
+    /// Whether the application mostly writes the keys without having missed them.
+    pub(super) fn is_written_unmissed(&self) -> bool {
+        self.is_mostly(self.all.fresh.stores) || self.births() > self.firsts.missing.touches
+    }
+
+    fn is_mostly(&self, of_hits: f64) -> bool {
+        2.0 * of_hits + self.all.unread.touches > self.all.fresh.touches
+    }
+
     /// Whether the keys hold what the application itself produces, or live only as long as they are used.
     pub(super) fn is_own_state(&self) -> bool {
-        let (all, written) = (&self.all, |tally: Tally| tally.stores.max(tally.sets_ttl));
-        2.0 * (written(all.fresh) + all.unread.touches) > all.fresh.touches + all.unread.touches
-            || self.births() > self.firsts.missing.touches
+        self.is_written_unmissed() || self.is_mostly(self.all.fresh.sets_ttl)
     }
 
     /// What touches do, apart from the length of the TTL.
@@ -211,6 +220,8 @@ impl Habits {
         } = self.all;
         // Without misses of its own, a key costs what an absent one does, and without those a query.
         let usual = (absent.queries + 1.0) / (absent.touches + 1.0) * self.all.reads().min(1.0);
+        // What is written with the refills of other keys has been asked for with those.
+        let usual = usual * (1.0 - self.causes.values().sum::<f64>() / self.all.touches().max(1.0));
         let per_miss = |count: f64, usual: f64| {
             if missing.reads > 0.0 {
                 count / missing.reads
@@ -218,11 +229,15 @@ impl Habits {
                 usual
             }
         };
-        let lookups_per_hit = fresh.mean(|one| one.lookups, 1.0);
+        let beyond_hit = |count: fn(&Tally) -> f64, usual: f64| {
+            let per_hit = fresh.mean(count, usual);
+            per_miss(count(&missing), per_hit) - per_hit
+        };
         Costs {
             queries: per_miss(missing.queries, usual),
             misses: per_miss(missing.misses, 1.0),
-            more_lookups: per_miss(missing.lookups, lookups_per_hit) - lookups_per_hit,
+            more_lookups: beyond_hit(|one| one.lookups, 1.0),
+            more_further: beyond_hit(|one| one.further, 0.0),
             missing_per_s: per_s(missing.reads),
             cached_per_s: Some(per_s(self.all.reads() * missing.mean(|one| one.reads, 1.0))),
             absent_per_s: per_s(absent.misses),

@@ -39,6 +39,7 @@ mod node_loss;
 mod node_memory;
 mod notes;
 mod orders;
+mod pauses;
 mod peak;
 pub(crate) mod plan;
 pub(crate) mod policy;

@@ -97,7 +97,7 @@ pub(super) fn worst_case(
         let other = with_second(&question, &worst)?;
         let matters = question.option == "--growth"
             || worst.is_worse_than(&other)
-            || worst.order.satisfies_goal != other.order.satisfies_goal;
+            || other.is_worse_than(&worst);
         let [planned, second] = question.answers;
         matters.then(|| OpenQuestion {
             option: question.option,
@@ -109,7 +109,8 @@ pub(super) fn worst_case(
     Some((worst, open))
 }
 
-/// Returns the largest order among the answers about the traffic for which an order is enough.
+/// Returns the largest order among the answers about the traffic for which an order is enough. If there is none, that is said
+/// of the best answers.
 fn worst_possible(
     situation: &Situation<'_>,
     worst: &Outcome,
@@ -137,6 +138,7 @@ fn worst_possible(
     // Each bit stands for a better answer. The patterns with the least load share the last one.
     let with = |bits: usize| {
         let mut scenario = worst.scenario().clone();
+        scenario.least_bytes = worst.sale.least_bytes;
         let is_set = |bit: usize| bits >> bit & 1 == 1;
         for (_, question) in others.iter().enumerate().filter(|(bit, _)| is_set(*bit)) {
             (question.answers[1].apply)(&mut scenario);
@@ -149,15 +151,16 @@ fn worst_possible(
         if !unknown.is_empty() && scenario.shared.len() == unknown.len() {
             (scenario.unknown_growth, scenario.shared) = (KeyGrowth::Same, Vec::new());
         }
-        situation
-            .outcome(&scenario)
-            .filter(|one| one.order.satisfies_goal)
+        situation.outcome(&scenario)
     };
     let all = (1 << (others.len() + unknown.len().min(NAMES_MAX))) - 1;
     let (mut largest, mut enough) = (with(all)?, Vec::new());
+    if !largest.order.satisfies_goal {
+        return Some(largest);
+    }
     for bits in 1..all {
         if enough.iter().all(|fewer| bits & fewer != *fewer)
-            && let Some(outcome) = with(bits)
+            && let Some(outcome) = with(bits).filter(|one| one.order.satisfies_goal)
         {
             enough.push(bits);
             if outcome.needed_bytes >= largest.needed_bytes {

@@ -594,7 +594,7 @@ impl Reader<'_> {
         reading: Reading,
         idle: IdleTimes,
     ) -> Vec<Row> {
-        if pattern.idle_s.is_empty() {
+        if pattern.idle_s.is_empty() || grid.usage.first_stores == 0.0 {
             return Vec::new();
         }
         // The remaining TTLs of keys that are stored after misses show these.

@@ -275,6 +275,7 @@ impl Key {
             is_shown: false,
             lookups: reads.into(),
             misses: misses.into(),
+            further: 0,
             stores: misses || matches!(one.action, Action::Write | Action::Add),
             updates: one.action == Action::Write,
             sets_ttl: matches!(one.action, Action::Write | Action::Expire)

@@ -34,6 +34,8 @@ struct Habit {
     is_own_state: bool,
     /// Whether a refill is a sure sign of a miss.
     shows_misses: bool,
+    /// Whether a second read, as under a lock, is one too.
+    repeats_misses: bool,
     /// Whether its keys are nearly always gone where the log can tell.
     finds_nothing: bool,
     stale_ms: Option<u32>,
@@ -75,18 +77,26 @@ impl Reactions {
         let (log, table) = (&self.log, &self.tables[kind]);
         let fresh = table.seen[State::Fresh as usize].iter().flatten();
         let is_written = |one: &u32| of_own_key(log, *one).any(|part| log[part].act == Act::Store);
-        let is_own_state = Share::of(fresh.map(is_written)).value() > OWN_STATE;
+        let is_own_state =
+            !log.kinds[kind].is_by_field && Share::of(fresh.map(is_written)).value() > OWN_STATE;
         let known = lookups
             .iter()
             .map(|one| &log[*one])
             .filter(|one| one.is_known);
         let missed = Share::of(known.map(|one| one.is_sure_miss()));
+        let repeated = |is_miss: bool| {
+            let own = lookups.iter().filter(|one| {
+                log[**one].is_known && (log[**one].state == State::Missing) == is_miss
+            });
+            Share::of(own.map(|one| is_repeated(log, *one) == is_miss)).is_nearly_all()
+        };
         let refills = table.has_misses() && table.refills();
         let stale_ms = self.inferred.stale_ms[kind];
         Habit {
             refills,
             is_own_state,
             shows_misses: refills && !is_own_state && stale_ms.is_none(),
+            repeats_misses: repeated(true) && repeated(false),
             finds_nothing: missed.some >= ENOUGH && missed.is_nearly_all(),
             stale_ms: stale_ms.filter(|_| table.share(State::Stale, Shape::Refill).is_most()),
         }
@@ -111,6 +121,10 @@ fn is_deletion(log: &Log, place: u32) -> bool {
 fn of_own_key(log: &Log, lookup: u32) -> impl Iterator<Item = u32> {
     log.reaction(lookup)
         .filter(move |one| log[*one].key == log[lookup].key)
+}
+
+fn is_repeated(log: &Log, lookup: u32) -> bool {
+    of_own_key(log, lookup).any(|one| log[one].act == Act::Repeat)
 }
 
 /// Whether a lookup reads what its connection has just written on its own accord, as ZCARD does after ZADD.
@@ -158,14 +172,25 @@ impl<'a> Touches<'a> {
         })
     }
 
+    fn state(&self, lookup: u32) -> State {
+        let one = &self.log[lookup];
+        match self.habits[one.kind as usize].repeats_misses
+            && one.is_likely_miss()
+            && is_repeated(self.log, lookup)
+        {
+            true => State::Missing,
+            false => one.state,
+        }
+    }
+
     fn is_miss(&self, read: u32) -> bool {
         let log = self.log;
         match some(log[read].cause).filter(|_| log[read].act == Act::Repeat) {
             Some(first) => {
-                log[first].state == State::Missing
+                self.state(first) == State::Missing
                     && log.refill(first).is_none_or(|refill| read < refill)
             }
-            None => log[read].state == State::Missing,
+            None => self.state(read) == State::Missing,
         }
     }
 
@@ -212,7 +237,7 @@ impl<'a> Touches<'a> {
         let log = self.log;
         let (one, habit) = (&log[place], self.habits[log[place].kind as usize]);
         let touch = self.sum(of_own_key(log, place).chain([place]));
-        let found = match (one.state, habit.stale_ms) {
+        let found = match (self.state(place), habit.stale_ms) {
             _ if one.is_assumed && !touch.stores && !habit.finds_nothing => Found::Unknown,
             (State::Missing, _) if one.overlaps || !one.is_stored && !touch.stores => Found::Absent,
             (State::Missing, _) => Found::Missing,
@@ -228,13 +253,11 @@ impl<'a> Touches<'a> {
         });
         let further = log
             .reaction(place)
-            .filter(|next| log[*next].act == Act::Lookup && found == Found::Fresh);
+            .filter(|next| log[*next].act == Act::Lookup);
         Touch {
             found,
             is_shown: one.replied.is_some() || habit.shows_misses,
-            lookups: touch
-                .lookups
-                .saturating_add(u8::try_from(further.count()).unwrap_or(u8::MAX)),
+            further: u8::try_from(further.count()).unwrap_or(u8::MAX),
             is_query: match found {
                 // An application that refills its misses has also asked for the ids that its database lacks.
                 Found::Absent if !one.overlaps => habit.refills,

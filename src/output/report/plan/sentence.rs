@@ -52,12 +52,14 @@ pub(super) fn detailed_sentence(answer: &Answer, details: &Details) -> String {
             words::order(&open.answers[1].order),
             format::estimated_count(open.answers[1].order.database_per_s.value),
         )),
-        Some(open) => Some(format!(
-            "This is for the worse answer to an open question; with `{}`, {}.",
-            open.answers[1].options,
-            enough(&open.answers[1].order)
-        )),
-        None => least_certain(answer),
+        Some(open) if answer.order.satisfies_goal || open.answers[1].order.satisfies_goal => {
+            Some(format!(
+                "This is for the worse answer to an open question; with `{}`, order {}.",
+                open.answers[1].options,
+                words::order(&open.answers[1].order)
+            ))
+        }
+        _ => least_certain(answer),
     };
     let change = super::explanations::cheapest_change(answer, details)
         .filter(|_| !answer.order.satisfies_goal);
@@ -67,13 +69,6 @@ pub(super) fn detailed_sentence(answer: &Answer, details: &Details) -> String {
         .flatten()
         .collect::<Vec<_>>()
         .join(" ")
-}
-
-fn enough(order: &Order) -> String {
-    match order.satisfies_goal {
-        true => format!("order {}", words::order(order)),
-        false => "no order is enough either".to_owned(),
-    }
 }
 
 /// Says that no order satisfies the goal, or that the data do not show whether one does. The best order follows.

@@ -148,7 +148,7 @@ impl Touches<'_> {
 }
 
 /// The expected number of gaps shorter than `gap_s` that lie completely within a log of `seconds`.
-fn gaps_below(class: Rates, gap_s: f64, seconds: f64) -> f64 {
+pub(in crate::prediction::sizing) fn gaps_below(class: Rates, gap_s: f64, seconds: f64) -> f64 {
     let events = class.touches + class.deaths;
     let shorter = -(-events * gap_s).exp_m1();
     class.touches * ((seconds - gap_s) * shorter + gap_s - ramp(events, gap_s))

@@ -1,0 +1,41 @@
+//! The pauses of visitors. More visitors have the same ones, so where a log shows them, they are counted instead of being modelled.
+
+use super::log::{Log, Logged};
+use super::model::formulas::{Rates, ages};
+use super::model::members::Members;
+use super::model::rows::gaps_below;
+
+/// For each age of a cache, by how many per second the longer pauses in the log exceed those of the model.
+#[derive(Debug, Clone, Default)]
+pub(super) struct Pauses(Vec<(f64, Members)>);
+
+impl Pauses {
+    pub(super) fn new(log: &Log, logged: &Logged, classes: &[Rates], keys: &[Members]) -> Self {
+        let (touches, seconds) = (log.by_key(logged, 1.0), log.touches_s);
+        let pairs = touches.windows(2).filter(|pair| pair[0].0 == pair[1].0);
+        let mut pauses_s = Vec::from_iter(pairs.map(|pair| pair[1].1 - pair[0].1));
+        pauses_s.sort_unstable_by(f64::total_cmp);
+        let each = logged.keys / logged.sampled_keys.max(1.0) / log.coverage;
+        let by_age = ages().take_while(|age| *age < seconds).map(|age| {
+            let longer = pauses_s.len() - pauses_s.partition_point(|pause_s| *pause_s < age);
+            let mut more = Members::all(longer as f64 * each);
+            for (class, keys) in classes.iter().zip(keys) {
+                more.add_scaled(
+                    gaps_below(*class, age, seconds) - gaps_below(*class, seconds, seconds),
+                    keys,
+                );
+            }
+            (age, more.times(1.0 / seconds))
+        });
+        Self(by_age.collect())
+    }
+
+    /// The excess among the pauses after which a cache with this `age` has evicted a key that has not expired.
+    pub(super) fn beyond_model_per_s(&self, age: f64, ttl_s: f64) -> Members {
+        let [evicted, expired] = [age.min(ttl_s), ttl_s].map(|pause_s| {
+            let longer = self.0.iter().find(|(age, _)| *age >= pause_s);
+            longer.map_or(Members::ZERO, |(_, more)| *more)
+        });
+        Members::of(|member| evicted[member] - expired[member])
+    }
+}
