@@ -22,7 +22,7 @@ pub struct Answer {
     pub basis: Basis,
     /// Requests per second at the sale.
     pub requests_per_s: f64,
-    /// The recommended order: the cheapest that satisfies the goal, or the best one if none does.
+    /// The recommended order: the cheapest that satisfies the goal (from a sample alone, with a margin), or the best one if none does.
     pub order: Order,
     /// Memory in bytes for keys, values and hash tables on all masters together that satisfies the goal: a position on the curve
     /// of the sale. Absent if no amount of memory does.

@@ -3,6 +3,7 @@
 
 use super::fitted::{Fitted, FittedPattern};
 use super::forecast::Scenario;
+use super::model::bisection::least;
 use super::model::formulas::Rates;
 use super::model::members::Members;
 
@@ -54,16 +55,10 @@ impl Fitted {
                 * pattern
                     .touches_up_to(f64::INFINITY)
                     .max(of_all * self.today.reads_per_s / pattern.costs.misses);
-            let (mut low, mut high) = (0.0, self.today.requests_per_s);
-            for _ in 0..f64::MANTISSA_DIGITS {
-                let middle = f64::midpoint(low, high);
-                *(if pattern.touches_up_to(middle) < wanted {
-                    &mut low
-                } else {
-                    &mut high
-                }) = middle;
-            }
-            self.patterns[place].constant_per_s = high;
+            self.patterns[place].constant_per_s = least(self.today.requests_per_s.sqrt(), |root| {
+                pattern.touches_up_to(root * root) >= wanted
+            })
+            .powi(2);
             self.constant_share += share * of_all;
         }
     }

@@ -4,11 +4,13 @@ use std::collections::BTreeMap;
 
 use super::calibration::Calibration;
 use super::capture::{Capture, KeyKind};
+use super::chance::ENOUGH;
 use super::error::SizingError;
 use super::key_growth::KeyGrowth;
 use super::key_sample::SampledKey;
 use super::key_shape::Measured;
 use super::log::{Log, Logged};
+use super::model::rows::PRECISION;
 use super::model::{Shape, Usage};
 use super::policy::Policy;
 use super::sampled_ttls::{Aged, SampledTtls};
@@ -275,6 +277,10 @@ impl<'a> Known<'a> {
             usage.renews = 0.0;
         }
         usage.ttl_s = ttls.iter().map(|(ttl_s, _)| *ttl_s).fold(0.0, f64::max);
+        // A key that expires within a tick of the log's clock is still there when the log is executed.
+        if usage.stale_s.is_finite() && usage.stale_s > (1.0 - PRECISION) * usage.ttl_s {
+            (usage.stale_s, usage.renews) = (f64::INFINITY, usage.updates);
+        }
         let mut known = Self {
             name: name.to_owned(),
             options,
@@ -387,6 +393,14 @@ impl<'a> Known<'a> {
                 self.shape.memory_bytes = bytes + planned_tables;
             }
         }
+    }
+
+    /// The number of keys in the log, if it is the only source and keeps using the same ones.
+    pub(super) fn closed_keys(&self) -> Option<f64> {
+        let logged = self.logged.filter(|_| self.keys == 0.0)?;
+        let habits = &logged.habits;
+        (habits.firsts.touches() == 0.0 && habits.all.touches() > ENOUGH * logged.keys)
+            .then_some(logged.keys)
     }
 
     pub(super) fn has_no_ttl(&self) -> bool {

@@ -477,6 +477,9 @@ impl FittedPattern {
             .sum();
         let mut keys = attempt.fit.keys[place].clone();
         let mut misses_per_s = reader.logged_misses(known);
+        if let Some((closed, log)) = known.closed_keys().zip(reader.log) {
+            close(&mut keys, closed / log.coverage);
+        }
         if is_fixed(&known) {
             close(&mut keys, known.keys);
         } else if attempt.reading.uses_sample {

@@ -242,7 +242,10 @@ impl Habits {
             cached_per_s: Some(per_s(self.all.reads() * missing.mean(|one| one.reads, 1.0))),
             absent_per_s: per_s(absent.misses),
             unasked_per_s: per_s(absent.touches - absent.queries),
-            other_queries_per_s: per_s(absent.queries + fresh.queries),
+            // Where keys are also written without a lookup, such writes follow hits by chance.
+            other_queries_per_s: per_s(
+                absent.queries + (fresh.queries - self.later.unread.stores).max(0.0),
+            ),
             births_per_s: per_s(2.0 * self.births()),
         }
     }

@@ -552,6 +552,7 @@ impl Reader<'_> {
             _ if Self::is_fixed(pattern, reading) || self.log.is_some_and(|log| log.is_steady) => {
                 Lifetimes::Endless
             }
+            _ if pattern.closed_keys().is_some() => Lifetimes::Endless,
             KeyGrowth::PerVisitor => Lifetimes::Limited,
             _ => Lifetimes::Mixed,
         }

@@ -2,7 +2,7 @@
 
 use std::rc::Rc;
 
-use super::answer::{Goal, Order};
+use super::answer::{Goal, Order, SourceKind};
 use super::fitted::Fitted;
 use super::forecast::{Forecast, Scenario};
 use super::node_memory::FRAGMENTATION;
@@ -72,12 +72,30 @@ impl Situation<'_> {
         }
     }
 
+    /// A sample alone misses so much that the cheapest order for its median would often be too small. So the limit must hold half way to
+    /// the bad end of the interval, as far as more memory helps.
+    fn with_margin<'a>(&self, candidates: &'a [Candidate]) -> Option<&'a Candidate> {
+        let (Goal::DatabaseLimitPerS(limit), SourceKind::KeySample) =
+            (self.goal, self.fitted.basis.source)
+        else {
+            return None;
+        };
+        let least = candidates.last()?.order.database_per_s.value;
+        candidates.iter().find(|one| {
+            let load = one.order.database_per_s;
+            one.order.satisfies_goal
+                && (load.value.midpoint(load.high) <= limit || load.value <= ALIKE * least)
+        })
+    }
+
     /// Returns the order for a scenario, or nothing if no nodes can serve its requests.
     pub(super) fn outcome(&self, scenario: &Scenario) -> Option<Outcome> {
         let forecast = self.fitted.forecast(scenario);
         let sale = self.sale(&forecast);
         let candidates = candidates(&sale, self.goal, self.offers, self.replicas_per_master);
-        let chosen = recommended(&candidates)?;
+        let chosen = self
+            .with_margin(&candidates)
+            .or_else(|| recommended(&candidates))?;
         Some(Outcome {
             order: chosen.order.clone(),
             cost: chosen.cost,

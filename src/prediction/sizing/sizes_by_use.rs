@@ -1,6 +1,8 @@
 //! How the size of keys depends on their use. A small cache has the keys that were used last, which may be the largest, and the keys
 //! that a larger one adds are like those that are idle today.
 
+use super::chance::SIGMAS;
+
 /// Sizes are multiples of the mean size of today's keys.
 #[derive(Debug, Clone)]
 pub(super) struct SizesByUse {
@@ -45,6 +47,16 @@ impl SizesByUse {
                 .sum::<f64>()
                 / all_idle_s
         });
+        let weights: f64 = observed
+            .iter()
+            .map(|(idle_s, _)| (idle_s / all_idle_s - 1.0 / count).powi(2))
+            .sum();
+        if (idle - 1.0).abs() < SIGMAS * ((idle_square - idle * idle) * weights).sqrt() {
+            return Self {
+                idle_square,
+                ..Self::default()
+            };
+        }
         Self {
             sums: [0.0].into_iter().chain(sums).collect(),
             each: all / count,

@@ -309,7 +309,7 @@ fn only_sample(reader: &Reader<'_>, attempt: &Attempt) -> Option<String> {
     reader.log.is_none().then(|| {
         format!(
             "A sample of keys shows neither whether a visitor repeats his own requests, which would lower the hit ratio, nor the \
-             most popular key, which is assumed to get {} of the requests.{larger} A log shows this: add one with `cachebench \
+             most popular key, which is assumed to get {} of the requests.{larger} So the order has a margin. A log shows this: add one with `cachebench \
              capture redis://HOST --with-log`.",
             format::percent(ASSUMED_HOTTEST)
         )

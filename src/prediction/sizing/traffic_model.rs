@@ -3,6 +3,7 @@
 use super::fitted::{Fitted, FittedPattern};
 use super::forecast::Forecast;
 use super::key_growth::KeyGrowth;
+use super::model::bisection::least;
 use super::model::members::{MEMBERS, Members};
 use super::model::{Class, Model, Pattern, Usage};
 use super::policy::Policy;
@@ -192,6 +193,7 @@ impl Fitted {
             growth,
             shape: pattern.shape.clone(),
             usage: Usage { ttl_s, ..usage },
+            until_stale: Usage { ttl_s, ..usage }.until_stale(),
             is_preloaded: pattern.fixed.is_some(),
             constant_per_s: pattern.constant_per_s * self.today.busier,
             other_misses_per_s: 0.0,
@@ -203,8 +205,26 @@ impl Fitted {
                 })
                 .collect(),
         };
-        grid.ttls.iter().map(with_ttl).collect()
+        grid.ttls
+            .iter()
+            .map(with_ttl)
+            .map(without_stale_keys)
+            .collect()
     }
+}
+
+/// Lets a share of all hits restart the TTL instead of the stale ones, so that as many lookups miss.
+fn without_stale_keys(mut pattern: Pattern) -> Pattern {
+    if pattern.until_stale.is_some() && pattern.usage.ttl_s.is_finite() {
+        let age_s = pattern.usage.ttl_s;
+        let misses = pattern.misses_per_s(age_s);
+        pattern.usage.stale_s = f64::INFINITY;
+        pattern.usage.renews = least(1.0, |renews| {
+            pattern.usage.renews = renews;
+            pattern.misses_per_s(age_s) <= misses
+        });
+    }
+    pattern
 }
 
 fn is_hot(class: &Class) -> bool {

@@ -213,7 +213,9 @@ fn find_kinds_by_field(log: &mut Log) {
         for place in lookups {
             let one = &mut log[place];
             match (std::mem::take(&mut one.lacks_field), is_by_field) {
-                (true, true) => (one.is_stored, one.is_known) = (false, false),
+                (true, true) => {
+                    (one.misses_field, one.is_stored, one.is_known) = (true, false, false)
+                }
                 (true, false) => one.replied = one.replied.filter(|is_hit| *is_hit),
                 (false, _) => {}
             }
@@ -281,11 +283,14 @@ pub(super) fn release_coincidences(log: &mut Log) {
         let (sure, others): (Vec<_>, Vec<_>) = refilled
             .filter(|(one, _)| log[*one].state != State::Stale)
             .partition(|(one, _)| log[*one].is_likely_miss() && log[*one].state == State::Missing);
-        let Some(delay_ns) = longest_usual(
-            sure.iter()
-                .map(|(one, write)| log.delay_ns(*one, *write))
-                .collect(),
-        ) else {
+        let mut delays_ns =
+            Vec::from_iter(sure.iter().map(|(one, write)| log.delay_ns(*one, *write)));
+        delays_ns.sort_unstable();
+        // Some first lookups only seem to miss, because such a write follows them.
+        let most_ns = delays_ns
+            .get(delays_ns.len() / 2)
+            .map(|median| median * u64::from(ENOUGH));
+        let Some(delay_ns) = longest_usual(delays_ns).min(most_ns) else {
             continue;
         };
         let is_own =

@@ -17,6 +17,7 @@ mod other_keys;
 mod outcomes;
 mod renaming;
 mod script;
+mod second_reads;
 mod shares;
 mod states;
 mod summary;

@@ -1,9 +1,11 @@
 //! Divides a log into [`Touch`]es, and says which of them ask the database.
 
+use std::collections::HashMap;
+
 use super::join::{AT_ONCE_NS, REACH, WAIT_NS};
 use super::shares::{ENOUGH, Share};
-use super::uses::{Act, Log, some};
-use super::{Reactions, Shape, State};
+use super::uses::{Act, Log, Use, some};
+use super::{Reactions, Shape, State, second_reads};
 use crate::model::command_table::{Flag, Write};
 use crate::model::reactions::{Found, Touch};
 
@@ -48,6 +50,8 @@ pub(crate) struct Touches<'a> {
     are_locks: Vec<bool>,
     /// For each pattern, whether its keys are only read after a hit of another key.
     are_dependent: Vec<bool>,
+    /// See [`second_reads::pairs`].
+    pairs: HashMap<u32, u32>,
 }
 
 impl Reactions {
@@ -64,16 +68,25 @@ impl Reactions {
                     .add(some(one.cause).is_some_and(|cause| log[cause].state != State::Missing));
             }
         }
-        let lookups = log.lookups().into_iter().enumerate();
+        let (lookups, pairs) = (
+            log.lookups().into_iter().enumerate(),
+            second_reads::pairs(log),
+        );
+        let dependent = dependent.into_iter().zip(are_refilled_unread(log));
         Touches {
             log,
-            habits: lookups.map(|(kind, own)| self.habit(kind, &own)).collect(),
+            habits: lookups
+                .map(|(kind, own)| self.habit(kind, &own, &pairs))
+                .collect(),
             are_locks: locks.into_iter().map(Share::is_nearly_all).collect(),
-            are_dependent: dependent.into_iter().map(Share::is_most).collect(),
+            are_dependent: dependent
+                .map(|(share, is_unread)| share.is_most() || is_unread)
+                .collect(),
+            pairs,
         }
     }
 
-    fn habit(&self, kind: usize, lookups: &[u32]) -> Habit {
+    fn habit(&self, kind: usize, lookups: &[u32], pairs: &HashMap<u32, u32>) -> Habit {
         let (log, table) = (&self.log, &self.tables[kind]);
         let fresh = table.seen[State::Fresh as usize].iter().flatten();
         let is_written = |one: &u32| of_own_key(log, *one).any(|part| log[part].act == Act::Store);
@@ -84,11 +97,12 @@ impl Reactions {
             .map(|one| &log[*one])
             .filter(|one| one.is_known);
         let missed = Share::of(known.map(|one| one.is_sure_miss()));
-        let repeated = |is_miss: bool| {
-            let own = lookups.iter().filter(|one| {
-                log[**one].is_known && (log[**one].state == State::Missing) == is_miss
-            });
-            Share::of(own.map(|one| is_repeated(log, *one) == is_miss)).is_nearly_all()
+        let repeated = |is_in: fn(&Use) -> bool| {
+            let own = lookups.iter().filter(|one| is_in(&log[**one]));
+            Share::of(own.map(|one| {
+                pairs.contains_key(one)
+                    || of_own_key(log, *one).any(|part| log[part].act == Act::Repeat)
+            }))
         };
         let refills = table.has_misses() && table.refills();
         let stale_ms = self.inferred.stale_ms[kind];
@@ -96,11 +110,37 @@ impl Reactions {
             refills,
             is_own_state,
             shows_misses: refills && !is_own_state && stale_ms.is_none(),
-            repeats_misses: repeated(true) && repeated(false),
+
+            repeats_misses: repeated(Use::refills).is_nearly_all()
+                && !repeated(|one| one.is_stored && !one.refills()).is_most(),
             finds_nothing: missed.some >= ENOUGH && missed.is_nearly_all(),
             stale_ms: stale_ms.filter(|_| table.share(State::Stale, Shape::Refill).is_most()),
         }
     }
+}
+
+/// For each pattern, whether its lookups are never refilled, while it is written just as often as another one is refilled.
+fn are_refilled_unread(log: &Log) -> Vec<bool> {
+    let mut counts = vec![(Share::default(), 0_u32); log.patterns.len()];
+    for place in log.places() {
+        let (one, (refills, stores)) = (&log[place], &mut counts[log.kind(place).pattern]);
+        match one.act {
+            Act::Lookup => refills.add(one.refills()),
+            act => *stores += u32::from(act == Act::Store && one.begins_group),
+        }
+    }
+    // Two counts that have nothing to do with each other differ by about their root.
+    let are_equal = |one: u32, other: u32| {
+        u64::from(one.abs_diff(other)).pow(2).max(1) < u64::from(one / ENOUGH)
+    };
+    let is_unread = |(own, stores): &(Share, u32)| {
+        own.all >= ENOUGH
+            && 2 * own.some < *stores
+            && counts
+                .iter()
+                .any(|(other, _)| are_equal(*stores, other.some))
+    };
+    counts.iter().map(is_unread).collect()
 }
 
 fn is_released(log: &Log, write: u32) -> bool {
@@ -121,10 +161,6 @@ fn is_deletion(log: &Log, place: u32) -> bool {
 fn of_own_key(log: &Log, lookup: u32) -> impl Iterator<Item = u32> {
     log.reaction(lookup)
         .filter(move |one| log[*one].key == log[lookup].key)
-}
-
-fn is_repeated(log: &Log, lookup: u32) -> bool {
-    of_own_key(log, lookup).any(|one| log[one].act == Act::Repeat)
 }
 
 /// Whether a lookup reads what its connection has just written on its own accord, as ZCARD does after ZADD.
@@ -159,7 +195,8 @@ impl<'a> Touches<'a> {
             Role {
                 key: log.keys.name(one.key),
                 touch: match one.act {
-                    Act::Lookup => (!reads_back(log, place)).then(|| self.lookup(place)),
+                    Act::Lookup => (!reads_back(log, place) && self.main_read(place) == place)
+                        .then(|| self.lookup(place)),
                     _ => is_write.then(|| self.write(place)),
                 },
                 invalidates: is_deletion(log, place) && !self.are_locks[log.kind(place).pattern],
@@ -172,26 +209,35 @@ impl<'a> Touches<'a> {
         })
     }
 
+    /// The lookup that stands for the touch to which a read belongs.
+    fn main_read(&self, read: u32) -> u32 {
+        let log = self.log;
+        let lookup = some(log[read].cause)
+            .filter(|_| log[read].act == Act::Repeat)
+            .unwrap_or(read);
+        let other = self.pairs.get(&lookup).copied().unwrap_or(lookup);
+        std::cmp::min_by_key(lookup, other, |one| (!log[*one].refills(), *one))
+    }
+
+    /// The state of the whole key, by which a server counts its hits.
     fn state(&self, lookup: u32) -> State {
         let one = &self.log[lookup];
-        match self.habits[one.kind as usize].repeats_misses
+        if one.misses_field {
+            State::Fresh
+        } else if self.habits[one.kind as usize].repeats_misses
             && one.is_likely_miss()
-            && is_repeated(self.log, lookup)
+            && self.pairs.contains_key(&lookup)
         {
-            true => State::Missing,
-            false => one.state,
+            State::Missing
+        } else {
+            one.state
         }
     }
 
     fn is_miss(&self, read: u32) -> bool {
-        let log = self.log;
-        match some(log[read].cause).filter(|_| log[read].act == Act::Repeat) {
-            Some(first) => {
-                self.state(first) == State::Missing
-                    && log.refill(first).is_none_or(|refill| read < refill)
-            }
-            None => self.state(read) == State::Missing,
-        }
+        let main = self.main_read(read);
+        self.state(main) == State::Missing
+            && self.log.refill(main).is_none_or(|refill| read < refill)
     }
 
     /// What the `uses` of one key do together.
@@ -221,8 +267,8 @@ impl<'a> Touches<'a> {
         let read = next.filter(|next| reads_back(log, *next));
         let rest = read.into_iter().flat_map(|read| of_own_key(log, read));
         // The miss of another key has shown that this one is gone too.
-        let is_refill =
-            some(log[first].cause).is_some() && self.are_dependent[log.kind(first).pattern];
+        let is_refill = (some(log[first].cause).is_some() || !log[first].is_stored)
+            && self.are_dependent[log.kind(first).pattern];
         Touch {
             found: if is_refill {
                 Found::Missing
@@ -236,9 +282,12 @@ impl<'a> Touches<'a> {
     fn lookup(&self, place: u32) -> Touch {
         let log = self.log;
         let (one, habit) = (&log[place], self.habits[log[place].kind as usize]);
-        let touch = self.sum(of_own_key(log, place).chain([place]));
+        let reads = self.pairs.get(&place).copied().into_iter().chain([place]);
+        let touch = self.sum(reads.flat_map(|read| of_own_key(log, read).chain([read])));
         let found = match (self.state(place), habit.stale_ms) {
-            _ if one.is_assumed && !touch.stores && !habit.finds_nothing => Found::Unknown,
+            _ if one.is_assumed && !one.misses_field && !touch.stores && !habit.finds_nothing => {
+                Found::Unknown
+            }
             (State::Missing, _) if one.overlaps || !one.is_stored && !touch.stores => Found::Absent,
             (State::Missing, _) => Found::Missing,
             (State::Stale, Some(after_ms)) => Found::Stale { after_ms },
@@ -256,7 +305,7 @@ impl<'a> Touches<'a> {
             .filter(|next| log[*next].act == Act::Lookup);
         Touch {
             found,
-            is_shown: one.replied.is_some() || habit.shows_misses,
+            is_shown: (one.replied.is_some() || habit.shows_misses) && !log.kind(place).is_by_field,
             further: u8::try_from(further.count()).unwrap_or(u8::MAX),
             is_query: match found {
                 // An application that refills its misses has also asked for the ids that its database lacks.

@@ -73,6 +73,8 @@ pub(super) struct Use {
     pub(super) is_stored: bool,
     /// Whether the key is stored there, but without a field or member that the lookup names.
     pub(super) lacks_field: bool,
+    /// Whether that is a miss for the application.
+    pub(super) misses_field: bool,
     /// Whether the log has written or deleted the key before, so that it does not matter what the server had at first.
     pub(super) is_known: bool,
     pub(super) is_in_script: bool,

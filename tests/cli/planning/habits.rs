@@ -10,19 +10,19 @@ use super::{
 
 const SALE: &str = "--traffic 3x --database-limit 200/s --repeats crowd --growth *=same";
 
-fn pages() -> Shop {
+pub(super) fn pages() -> Shop {
     Shop {
         ttl_s: 60.0,
         ..Shop::new(200.0, 10_000, 0.9)
     }
 }
 
-fn today() -> Served {
+pub(super) fn today() -> Served {
     pages().traffic(1.0, 200.0).recorded(UNLIMITED, 40.0)
 }
 
 /// Returns a log with these times and commands, whose words have no spaces.
-fn log(mut commands: Vec<(f64, String)>) -> String {
+pub(super) fn log(mut commands: Vec<(f64, String)>) -> String {
     commands.sort_by(|a, b| a.0.total_cmp(&b.0));
     let line = |(at_s, words): (f64, String)| {
         let words = words.replace(' ', "\" \"");
@@ -33,7 +33,7 @@ fn log(mut commands: Vec<(f64, String)>) -> String {
 
 /// Returns today's requests for pages as the commands that `habit` gives for the page and for whether it was missing, each with its
 /// delay.
-fn requests(habit: impl Fn(&str, bool) -> Vec<(f64, String)>) -> Vec<(f64, String)> {
+pub(super) fn requests(habit: impl Fn(&str, bool) -> Vec<(f64, String)>) -> Vec<(f64, String)> {
     let (text, mut commands) = (today().log, Vec::new());
     let mut lines = text.lines().peekable();
     while let Some(line) = lines.next() {
@@ -45,11 +45,11 @@ fn requests(habit: impl Fn(&str, bool) -> Vec<(f64, String)>) -> Vec<(f64, Strin
     commands
 }
 
-fn set(key: &str) -> String {
+pub(super) fn set(key: &str) -> String {
     format!("SET {key} {} EX 60", "x".repeat(100))
 }
 
-fn cache_aside(page: &str, refill_s: Option<f64>) -> Vec<(f64, String)> {
+pub(super) fn cache_aside(page: &str, refill_s: Option<f64>) -> Vec<(f64, String)> {
     let refill = refill_s.map(|delay_s| (delay_s, set(page)));
     [(0.0, format!("GET {page}"))]
         .into_iter()
@@ -57,7 +57,7 @@ fn cache_aside(page: &str, refill_s: Option<f64>) -> Vec<(f64, String)> {
         .collect()
 }
 
-fn plan_of(commands: Vec<(f64, String)>, options: &str) -> Value {
+pub(super) fn plan_of(commands: Vec<(f64, String)>, options: &str) -> Value {
     let place = place_with(&today(), 1);
     save(&place, "today.monitor", log(commands));
     plan(&place, &format!("today.monitor {options}"))

@@ -5,6 +5,7 @@ mod curve;
 mod days;
 mod habits;
 mod memory;
+mod reactions;
 mod servers;
 mod shop;
 mod start;

@@ -26,6 +26,8 @@ pub(crate) struct Pattern {
     pub(crate) growth: KeyGrowth,
     pub(crate) shape: Shape,
     pub(crate) usage: Usage,
+    /// See [`Usage::until_stale`]. `usage` has no stale keys, because a workload cannot have any.
+    pub(crate) until_stale: Option<Usage>,
     /// Whether all keys exist before the traffic begins, as data that was loaded in advance does.
     pub(crate) is_preloaded: bool,
     pub(crate) classes: Vec<Class>,

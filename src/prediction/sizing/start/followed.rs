@@ -71,10 +71,7 @@ impl Followed {
         };
         of(
             pattern.usage,
-            pattern
-                .usage
-                .until_stale()
-                .map(|usage| Box::new(of(usage, None))),
+            pattern.until_stale.map(|usage| Box::new(of(usage, None))),
         )
     }
 

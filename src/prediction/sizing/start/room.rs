@@ -5,6 +5,7 @@
 use super::timeline::between;
 use crate::prediction::sizing::fitted::Fitted;
 use crate::prediction::sizing::forecast::{Forecast, Scenario};
+use crate::prediction::sizing::model::bisection::least;
 
 /// A pattern that can be evicted.
 struct Needs {
@@ -75,15 +76,6 @@ impl Room {
         if fits(oldest_s) {
             return oldest_s;
         }
-        let (mut low_s, mut high_s) = (0.0, oldest_s);
-        for _ in 0..f32::MANTISSA_DIGITS {
-            let middle_s = f64::midpoint(low_s, high_s);
-            *(if fits(middle_s) {
-                &mut low_s
-            } else {
-                &mut high_s
-            }) = middle_s;
-        }
-        high_s
+        least(oldest_s, |age_s| !fits(age_s))
     }
 }
