@@ -9,6 +9,17 @@ use crate::load::loadgen::resp::value::Value;
 use crate::load::targets::{Control, Info, TargetError};
 use crate::model::server_memory;
 
+/// The commands with which keys are sampled and logged.
+const SAMPLING: [&str; 7] = [
+    "dbsize",
+    "memory",
+    "monitor",
+    "object",
+    "pttl",
+    "randomkey",
+    "type",
+];
+
 /// Maximum number of databases of a server in which keys are searched. Servers have 16 unless they are configured otherwise.
 const DATABASES_MAX: u32 = 100_000;
 
@@ -167,14 +178,20 @@ impl Node {
     }
 
     /// Returns the memory in bytes of the latency histograms, which INFO counts as that of keys. A server has one for each command
-    /// that it has executed.
-    pub(super) fn histogram_bytes(&mut self) -> u64 {
-        let text = self.control.ask::<String>(&["INFO", "latencystats"]);
-        let commands = text
-            .unwrap_or_default()
-            .matches("latency_percentiles_usec_")
-            .count();
-        server_memory::histogram_bytes(commands as u64)
+    /// that it has executed. The second number leaves out those of earlier captures, which a new node does not get.
+    pub(super) fn histogram_bytes(&mut self) -> [u64; 2] {
+        let text = self
+            .control
+            .ask::<String>(&["INFO", "latencystats"])
+            .unwrap_or_default();
+        let commands = text.lines().filter_map(|line| {
+            line.strip_prefix("latency_percentiles_usec_")?
+                .split([':', '|'])
+                .next()
+        });
+        let others = commands.clone().filter(|name| !SAMPLING.contains(name));
+        [commands.count(), others.count()]
+            .map(|commands| server_memory::histogram_bytes(commands as u64))
     }
 
     fn random_keys(&mut self, database: u32, count: usize) -> Result<Vec<Vec<u8>>, CaptureError> {

@@ -110,8 +110,8 @@ struct Sampler {
     nodes: Vec<Node>,
     /// The reply of each node to INFO at the start of the capture.
     before: Vec<Info>,
-    /// The memory of the latency histograms of all nodes at that time, in bytes.
-    histogram_bytes: u64,
+    /// The memory of the latency histograms of all nodes at that time, in bytes. See [`Node::histogram_bytes`].
+    histogram_bytes: [u64; 2],
     began: Instant,
     parts: Vec<Part>,
     sampled: Vec<Answers>,
@@ -141,7 +141,7 @@ impl Sampler {
         let mut sampler = Self {
             nodes: Vec::new(),
             before: Vec::new(),
-            histogram_bytes: 0,
+            histogram_bytes: [0; 2],
             began: Instant::now(),
             parts: Vec::new(),
             sampled: Vec::new(),
@@ -177,8 +177,9 @@ impl Sampler {
         let histogram_bytes = node.histogram_bytes();
         let info = node.control.info()?;
         if product(&info).0 != "cachebench" {
-            self.histogram_bytes +=
-                histogram_bytes.min(key_memory::of_all_keys(&info).unwrap_or(0) * 9 / 10);
+            for (sum, bytes) in self.histogram_bytes.iter_mut().zip(histogram_bytes) {
+                *sum += bytes.min(key_memory::of_all_keys(&info).unwrap_or(0) * 9 / 10);
+            }
         }
         let databases = node.databases(&info, database)?;
         node.selects = databases.iter().any(|(number, _)| *number != database);
@@ -335,7 +336,7 @@ impl Sampler {
             activity.new_keys = after
                 .reports_keys()
                 .then(|| after.keys() as i64 - before.keys() as i64);
-            activity.other_bytes += self.histogram_bytes / self.nodes.len() as u64;
+            activity.other_bytes += self.histogram_bytes[1] / self.nodes.len() as u64;
             activity.reads_by_second = node.reads.by_second(self.began, own);
             Some(activity)
         });
@@ -398,7 +399,7 @@ impl Sampler {
             .iter()
             .map(key_memory::of_all_keys)
             .sum::<Option<u64>>();
-        let reported = reported.map(|bytes| bytes.saturating_sub(self.histogram_bytes));
+        let reported = reported.map(|bytes| bytes.saturating_sub(self.histogram_bytes[0]));
         let mut sampled: Vec<_> = self
             .sampled
             .iter()

@@ -1,6 +1,6 @@
 //! Finds by how much the traffic of a recording exceeds its mean at times, beyond chance.
 
-use super::chance::SIGMAS;
+use super::chance::{ENOUGH, SIGMAS};
 use super::model::members::quantile;
 
 /// The windows in which bursts are sought. Traffic that lasts for the longest one also changes what the cache holds.
@@ -56,7 +56,10 @@ fn busiest(roots: &[f64], least_scatter: f64) -> f64 {
     };
     let chance = SIGMAS * scatter(roots).max(least_scatter);
     let (mean, highest) = (mean_above(0.0), roots.iter().copied().fold(0.0, f64::max));
-    match highest - chance > mean.sqrt() + chance {
+    // Among empty windows the scatter does not show, and a few visitors who happen to meet would be a burst.
+    let is_sparse =
+        4 * roots.iter().filter(|root| **root == 0.0).count() > roots.len() && highest < ENOUGH;
+    match !is_sparse && highest - chance > mean.sqrt() + chance {
         true => mean_above(highest - chance) / mean,
         false => 1.0,
     }
@@ -85,6 +88,7 @@ mod tests {
             (60, 1, 150.0),
             (60, 40, 5.0),
             (3600, 1, 0.6),
+            (1800, 16, 0.1),
             (3600, 8, 1e4),
         ] {
             assert_eq!(peaks(seconds, reads_per_page, |_| pages_per_s), Peaks::EVEN);

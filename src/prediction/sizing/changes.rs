@@ -5,8 +5,8 @@ use super::details::Change;
 use super::fitted::FittedPattern;
 use super::forecast::Scenario;
 use super::key_growth::KeyGrowth;
+use super::pattern_names::with_pattern;
 use super::policy::Policy;
-use super::questions::with_pattern;
 use super::situation::{Outcome, Situation};
 use crate::model::stats::format;
 

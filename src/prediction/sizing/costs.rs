@@ -1,9 +1,5 @@
 //! Converts the misses of the model to what a server counts and to what the database gets.
 
-use super::fitted::FittedPattern;
-use super::forecast::Scenario;
-use super::key_growth::KeyGrowth;
-
 /// What the lookups of a pattern cause. The rates are those of the recording.
 #[derive(Debug, Clone, Copy, PartialEq)]
 pub(super) struct Costs {
@@ -47,33 +43,5 @@ impl Costs {
     /// The misses per second that the server has counted during the recording beyond those of the model.
     pub(super) fn further_misses_per_s(&self) -> f64 {
         self.absent_per_s + (self.misses - 1.0) * self.missing_per_s
-    }
-}
-
-/// The load of the database that a pattern causes.
-#[derive(Debug, Clone, Copy, Default)]
-pub(super) struct Queries {
-    /// For each lookup that finds its key missing or stale.
-    pub(super) per_refill: f64,
-    /// Per second with the recorded traffic, whatever the cache has.
-    pub(super) others_per_s: f64,
-}
-
-impl Scenario {
-    pub(super) fn queries(&self, pattern: &FittedPattern, place: usize) -> Queries {
-        let costs = pattern.costs;
-        if !self.reach_database[place] {
-            return Queries::default();
-        }
-        let is_named = pattern.options.reaches_database.is_some();
-        // A new visitor needs what a visitor with a lost key needs, such as a login.
-        let births_per_s =
-            f64::from(self.growth(pattern) == KeyGrowth::PerVisitor) * costs.births_per_s;
-        let absent_per_s =
-            f64::from(self.absent_is_query.unwrap_or(is_named)) * costs.unasked_per_s;
-        Queries {
-            per_refill: if is_named { 1.0 } else { costs.queries },
-            others_per_s: costs.other_queries_per_s + costs.queries * births_per_s + absent_per_s,
-        }
     }
 }

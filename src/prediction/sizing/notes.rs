@@ -5,7 +5,7 @@ use super::changes::EVICTED_MIN;
 use super::details::{Details, PatternResult};
 use super::key_growth::KeyGrowth;
 use super::orders::{too_slow, unknown_network};
-use super::questions::names;
+use super::pattern_names::names;
 use super::situation::{Outcome, Situation};
 use crate::model::stats::format;
 

@@ -5,16 +5,12 @@ use super::details::{OpenQuestion, PossibleAnswer};
 use super::fitted::{Fitted, FittedPattern};
 use super::forecast::Scenario;
 use super::key_growth::KeyGrowth;
-use super::model::day::DAY_S;
+use super::model::day::{DAY_S, HOUR_S};
+use super::pattern_names::{NAMES_MAX, names, with_pattern};
 use super::plan::Wishes;
 use super::policy::Policy;
 use super::situation::{Outcome, Situation};
 use crate::model::stats::format;
-
-/// The length of a short sale.
-const HOUR_S: f64 = 3600.0;
-/// Maximum number of patterns that a question names.
-const NAMES_MAX: usize = 4;
 
 pub(super) const ALL_PER_VISITOR: &str = "--growth '*=per_visitor'";
 
@@ -179,26 +175,6 @@ fn possible(choice: Choice, outcome: &Outcome) -> PossibleAnswer {
         needed_cache_bytes: outcome.needed_bytes,
         sale: outcome.sale.curve.shown(),
     }
-}
-
-/// Names the patterns that are `chosen`, as in "`a:*` and `b:*`"; nothing if there are none.
-pub(super) fn names(
-    fitted: &Fitted,
-    chosen: impl Fn(usize, &FittedPattern) -> bool,
-) -> Option<String> {
-    let patterns = fitted
-        .patterns
-        .iter()
-        .enumerate()
-        .filter(|(place, one)| chosen(*place, one));
-    let names: Vec<String> = patterns.map(|(_, one)| format!("`{}`", one.name)).collect();
-    (!names.is_empty()).then(|| format::list(&names, NAMES_MAX))
-}
-
-/// Returns an option with a pattern as a shell needs it, as in `--ttl 'page:*=10m'`.
-pub(super) fn with_pattern(option: &str, pattern: &FittedPattern, value: &str) -> String {
-    let name = pattern.name.trim_end_matches(super::evidence::WITHOUT_TTL);
-    format!("{option} '{}{value}'", name.replace('\'', "?"))
 }
 
 fn growth(fitted: &Fitted) -> Option<Question> {

@@ -3,8 +3,8 @@
 use super::evidence::SizesFrom;
 use super::fitted::{Fitted, MISFIT_NOTED};
 use super::key_growth::KeyGrowth;
+use super::pattern_names::names;
 use super::popularity::ASSUMED_HOTTEST;
-use super::questions::names;
 use super::reading::{Attempt, FIGURE_ERROR_MAX, Reader};
 use super::today::RECORD;
 use crate::model::server_memory::unmeasured;

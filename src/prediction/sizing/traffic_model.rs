@@ -176,14 +176,10 @@ impl Fitted {
         classes.retain(|class| {
             class.all_touches_per_s() > least || pattern.fixed.is_some() && class.keys >= 0.5
         });
+        let first_reads = (births > 0.0).then(|| first_reads / births);
         let missed = self.missed_share.max(0.5);
         let usage = Usage {
-            first_reads: missed
-                * if births > 0.0 {
-                    first_reads / births
-                } else {
-                    grid.usage.first_reads
-                },
+            first_reads: missed * first_reads.unwrap_or(grid.usage.first_reads),
             reads: missed * grid.usage.reads,
             updates: grid.usage.updates.max(1.0 - missed),
             ..grid.usage

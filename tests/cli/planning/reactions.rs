@@ -5,9 +5,7 @@ use std::collections::HashMap;
 use serde_json::Value;
 
 use super::habits::{cache_aside, pages, plan_of, requests, set};
-use super::{
-    UNLIMITED, line, must_be_near, number, pattern, place_with, plan, refused, with_sessions,
-};
+use super::{UNLIMITED, must_be_near, number, pattern, place_with, plan, refused, with_sessions};
 
 const SALE: &str = "--traffic 3x --repeats crowd";
 
@@ -173,13 +171,16 @@ fn a_log_shows_the_growth_and_a_sample_asks_for_it() {
         assert_eq!(pattern(&answer, name)["growth_reason"], reason);
         assert!(place.text("out/plan.html").contains(reason));
     }
-    let asked = place.must_end(0, &line(&format!("keys.json {question}")));
-    asked.must_be(
-        0,
-        &[
-            "One question decides whether that is enough",
-            "belong to one visitor each",
-        ],
+    let asked = plan(&place, &format!("keys.json {question}"));
+    let answers = &asked["open_questions"][0]["answers"];
+    assert_eq!(
+        [0, 1].map(|place| &answers[place]["order"]["satisfies_goal"]),
+        [true, false]
+    );
+    assert!(
+        place
+            .text("out/plan.html")
+            .contains("One question decides whether that is enough")
     );
     refused(
         &place,
