@@ -66,11 +66,13 @@ fn keys_without_ttl(info: &Info) -> f64 {
 
 /// Whether a text that begins like this is the output of INFO.
 pub(crate) fn is_info(begin: &str) -> bool {
-    let mut lines = begin.lines().map(str::trim).filter(|line| !line.is_empty());
+    let lines = begin.lines().map(str::trim).filter(|line| !line.is_empty());
     let headings = ["# Server", "# Clients", "# Memory", "# Stats"];
+    // A prompt may come first.
     lines
-        .next()
-        .is_some_and(|line| headings.contains(&line) || line.starts_with("redis_version:"))
+        .clone()
+        .take(2)
+        .any(|line| headings.contains(&line) || line.starts_with("redis_version:"))
         || lines.filter_map(field).collect::<BTreeSet<_>>().len() > 2
 }
 

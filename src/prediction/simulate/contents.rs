@@ -58,6 +58,8 @@ struct Collection {
     has_cap: bool,
     has_window: bool,
     was_drained: bool,
+    /// Whether it is a stream that is cut by age. Its new ids follow the clock of the execution, so its size there means little.
+    has_min_id: bool,
 }
 
 impl Follower {
@@ -129,7 +131,12 @@ impl Follower {
                 };
                 let rising = one.rising(self.now_s);
                 if rising.is_none_or(|rising| rising.lasts_s.is_finite()) {
-                    passing += one.peak_bytes - one.filled_bytes;
+                    passing += one.peak_bytes
+                        - if one.has_min_id {
+                            0.0
+                        } else {
+                            one.filled_bytes
+                        };
                     members += one.longest.min(one.gains.into()) as f64;
                 }
                 contents.rising.extend(rising);
@@ -229,6 +236,7 @@ impl Collection {
             self.has_cap = true;
         } else if matches!(known.write, Some(Write::Cut(..))) || has(b"minid") {
             self.has_window = true;
+            self.has_min_id = has(b"minid");
         } else if matches!(known.write, Some(Write::Pop(..) | Write::Remove(..)))
             || known.has(Flag::Trims)
         {
@@ -245,7 +253,7 @@ impl Collection {
     }
 
     fn follows_traffic(&self) -> bool {
-        self.gains >= GAINS_MIN && (!self.has_cap || self.was_drained)
+        self.has_min_id || self.gains >= GAINS_MIN && (!self.has_cap || self.was_drained)
     }
 
     fn rising(&self, log_s: f64) -> Option<Rising> {

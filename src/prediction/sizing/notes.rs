@@ -252,9 +252,7 @@ fn unsatisfied(situation: &Situation<'_>, outcome: &Outcome) -> String {
     let count = |per_s: f64| format::count(per_s.ceil() as u64);
     let is_sample_of_full = fitted.basis.source == SourceKind::KeySample && fitted.reading.evicts;
     match situation.goal {
-        Goal::DatabaseLimitPerS(limit)
-            if at_best <= limit && fewest > limit && is_sample_of_full =>
-        {
+        Goal::DatabaseLimitPerS(limit) if fewest > limit && is_sample_of_full => {
             format!(
                 "The server evicts keys, and a sample contains only those that are left. It therefore cannot tell whether a larger \
              cache keeps the database below {} requests per second. Record a log too (`cachebench capture redis://HOST \

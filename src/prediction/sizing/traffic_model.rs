@@ -4,6 +4,7 @@ use super::fitted::{Fitted, FittedPattern};
 use super::forecast::Forecast;
 use super::key_growth::KeyGrowth;
 use super::model::bisection::least;
+use super::model::day::DAY_S;
 use super::model::members::{MEMBERS, Members};
 use super::model::{Class, Model, Pattern, Usage};
 use super::policy::Policy;
@@ -103,6 +104,13 @@ impl Fitted {
             - other_misses_per_s
             - by_ttl.iter().map(|parts| reads(parts)).sum::<f64>();
         for (parts, fitted) in by_ttl.iter_mut().zip(&self.patterns) {
+            if fitted.fixed.is_some()
+                && fitted.reads_per_s < Some(HOT)
+                && fitted.members(&forecast.scenario, 1.0).0 > 0.5
+            {
+                parts.iter_mut().for_each(only_load);
+                continue;
+            }
             let has = reads(parts);
             let logged = fitted
                 .reads_per_s
@@ -221,6 +229,15 @@ fn without_stale_keys(mut pattern: Pattern) -> Pattern {
         });
     }
     pattern
+}
+
+/// A workload would send a whole collection for each member that the application adds.
+fn only_load(pattern: &mut Pattern) {
+    pattern.usage = Usage::CACHE_ASIDE;
+    pattern
+        .classes
+        .iter_mut()
+        .for_each(|class| class.touches_per_s = 1.0 / DAY_S);
 }
 
 fn is_hot(class: &Class) -> bool {

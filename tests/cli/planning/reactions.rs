@@ -4,8 +4,10 @@ use std::collections::HashMap;
 
 use serde_json::Value;
 
-use super::habits::{cache_aside, pages, plan_of, requests, set};
-use super::{UNLIMITED, must_be_near, number, pattern, place_with, plan, refused, with_sessions};
+use super::habits::{cache_aside, log, pages, plan_of, requests, set, today};
+use super::{
+    UNLIMITED, must_be_near, number, pattern, place_with, plan, refused, room, save, with_sessions,
+};
 
 const SALE: &str = "--traffic 3x --repeats crowd";
 
@@ -81,16 +83,14 @@ fn an_absent_key_is_a_miss_but_no_query() {
     let tokens =
         (16_000..20_000).map(|token| (f64::from(token) / 100.0, format!("EXISTS revoked:{token}")));
     commands.extend(tokens);
-    let today = super::habits::today();
+    let today = today();
     let (place, mut capture) = (place_with(&today, 1), today.capture(2000));
     capture["reads_per_s"] = 300.into();
     capture["hit_ratio"] = (today.hit_ratio() * 2.0 / 3.0).into();
-    super::save(&place, "keys.json", capture.to_string());
-    super::save(&place, "today.monitor", super::habits::log(commands));
+    save(&place, "keys.json", capture.to_string());
+    save(&place, "today.monitor", log(commands));
     let answer = plan(&place, &format!("keys.json today.monitor {SALE}"));
-    let sale = pages()
-        .traffic(3.0, 200.0)
-        .served(super::room(&answer), 60.0);
+    let sale = pages().traffic(3.0, 200.0).served(room(&answer), 60.0);
     must_be_near(
         &answer["order"]["database_per_s"]["value"],
         sale.misses(),
@@ -187,4 +187,36 @@ fn a_log_shows_the_growth_and_a_sample_asks_for_it() {
         &format!("keys.json {question} --constant 120%"),
         &["--constant"],
     );
+}
+
+#[test]
+fn a_stream_that_is_cut_by_age_grows_with_the_traffic() {
+    let entries = (1600..2000_u64).map(|tenths| {
+        (
+            tenths as f64 / 10.0,
+            format!(
+                "XADD events MINID ~ {} * body x",
+                4_000_000_000_000 + 100 * tenths
+            ),
+        )
+    });
+    let today = today();
+    let (place, mut capture) = (place_with(&today, 1), today.capture(1000));
+    let bytes = capture["dataset_bytes"].as_u64().unwrap();
+    capture["dataset_bytes"] = (2 * bytes).into();
+    capture["maxmemory_policy"] = "noeviction".into();
+    capture["sampled"][0] =
+        serde_json::json!({ "pattern": "*", "idle_s": 0.0, "memory_bytes": bytes });
+    save(&place, "keys.json", capture.to_string());
+    save(
+        &place,
+        "today.monitor",
+        log(entries.chain(plain()).collect()),
+    );
+    let answer = plan(
+        &place,
+        &format!("keys.json today.monitor {SALE} --lasts 1m"),
+    );
+    let stream = &answer["patterns"][0];
+    must_be_near(&stream["sale"]["memory_bytes"], 3.0 * bytes as f64, 0.1);
 }

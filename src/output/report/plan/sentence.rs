@@ -32,7 +32,7 @@ pub(super) fn detailed_sentence(answer: &Answer, details: &Details) -> String {
     let main = if answer.order.satisfies_goal {
         format!("For {traffic} order {order} with {policy}: {achieved}.")
     } else {
-        let unsatisfied = unsatisfied(answer);
+        let unsatisfied = unsatisfied(answer, details);
         format!("For {traffic} {unsatisfied} is {order} with {policy}: {achieved}.")
     };
     let open = details.open_questions.iter().find(|open| {
@@ -72,7 +72,7 @@ pub(super) fn detailed_sentence(answer: &Answer, details: &Details) -> String {
 }
 
 /// Says that no order satisfies the goal, or that the data do not show whether one does. The best order follows.
-fn unsatisfied(answer: &Answer) -> String {
+fn unsatisfied(answer: &Answer, details: &Details) -> String {
     let goal = match answer.question.goal {
         Goal::DatabaseLimitPerS(limit) => {
             format!(
@@ -82,8 +82,15 @@ fn unsatisfied(answer: &Answer) -> String {
         }
         Goal::NearBestHitRatio(_) => "comes close to the best hit ratio".to_owned(),
     };
+    // A sample does not show whether anybody asks again for the keys that were evicted.
+    let lacks_keys = answer.basis.source == SourceKind::KeySample
+        && answer.needed_cache_bytes.is_none()
+        && details
+            .patterns
+            .iter()
+            .any(|one| one.today.evicted_per_s > Some(0.0));
     match answer.basis.source {
-        _ if !is_undecided(answer, &answer.order) => {
+        _ if !lacks_keys && !is_undecided(answer, &answer.order) => {
             format!("no possible order {goal}. The best")
         }
         SourceKind::KeySample => format!(

@@ -50,13 +50,13 @@ fn settings(answer: &Answer, details: &Details) -> String {
     }
 }
 
-/// Returns the `maxmemory` of an order as `redis.conf` expects it, rounded down to whole megabytes.
+/// Returns the `maxmemory` of an order as `redis.conf` expects it, rounded down by less than 1%.
 fn maxmemory(order: &Order) -> String {
     match order.maxmemory_bytes {
         bytes if bytes >= GIGABYTE && bytes % GIGABYTE < MEGABYTE => {
             format!("{}gb", bytes / GIGABYTE)
         }
-        bytes if bytes >= MEGABYTE => format!("{}mb", bytes / MEGABYTE),
+        bytes if 100 * (bytes % MEGABYTE) < bytes => format!("{}mb", bytes / MEGABYTE),
         bytes => bytes.to_string(),
     }
 }
