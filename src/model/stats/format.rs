@@ -24,15 +24,28 @@ pub fn redis_memory(value: f64) -> String {
     format!("{} {unit}", three_digits(scaled))
 }
 
-/// Formats an estimated count with two significant digits: `85`, `2,900`, `42k`.
+/// Formats an estimated count with two significant digits: `0.26`, `85`, `2,900`, `42k`.
 #[must_use]
 pub fn estimated_count(value: f64) -> String {
+    if (1e-6..10.0).contains(&value) {
+        let scale = 10_f64.powf(1.0 - value.log10().floor());
+        return ((value * scale).round() / scale).to_string();
+    }
     let power = 10_f64.powf((value.abs().log10().floor() - 1.0).max(0.0));
     let rounded = (value / power).round() * power;
     if rounded < 10_000.0 {
         count(rounded.max(0.0) as u64)
     } else {
         short(rounded)
+    }
+}
+
+/// Formats a limit that a user has given, with all its digits: `0.257`, `165`, `2,950`, `42k`.
+pub(crate) fn limit(value: f64) -> String {
+    match value {
+        ..1000.0 => (value as f32).to_string(),
+        10_000.0..1e6 if value % 1000.0 == 0.0 => short(value),
+        _ => count(value.round() as u64),
     }
 }
 

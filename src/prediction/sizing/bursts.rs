@@ -29,6 +29,24 @@ impl Peaks {
             burst: all.into_iter().fold(1.0, f64::max) / minute,
         }
     }
+
+    /// A burst for rarely used keys raises the queries more than the reads.
+    pub(super) fn with_queries(self, by_second: &[u32]) -> Self {
+        // A log may begin with an empty cache, which is no burst.
+        let mean = by_second.iter().copied().map(f64::from).sum::<f64>() / by_second.len() as f64;
+        let warm = &by_second[by_second
+            .iter()
+            .take_while(|queries| f64::from(**queries) > mean)
+            .count()..];
+        let rises = warm
+            .iter()
+            .skip(warm.len() / 2)
+            .any(|queries| f64::from(*queries) > mean);
+        Self {
+            burst: self.burst.max(f64::from(rises) * Self::of(warm).burst),
+            ..self
+        }
+    }
 }
 
 /// The square roots of the counts in whole windows. Their scatter does not depend on the rate.
@@ -93,6 +111,17 @@ mod tests {
         ] {
             assert_eq!(peaks(seconds, reads_per_page, |_| pages_per_s), Peaks::EVEN);
         }
+    }
+
+    #[test]
+    fn bursts_of_queries_count_but_a_cold_start_does_not() {
+        let burst = |queries: fn(u32) -> u32| {
+            Peaks::EVEN
+                .with_queries(&Vec::from_iter((0..60).map(queries)))
+                .burst
+        };
+        assert_eq!(burst(|second| if second % 10 < 8 { 100 } else { 400 }), 2.5);
+        assert_eq!(burst(|second| 100_000 / (second + 10)), 1.0);
     }
 
     #[test]

@@ -27,7 +27,7 @@ use super::reading::{Attempt, FIGURE_ERROR_MAX, Reader, Reading};
 use super::sampled_keys::{bytes_per_request, check_sample};
 use super::sizes_by_use::SizesByUse;
 use super::source_notes::source_notes;
-use super::today::{Disagreement, Today, rough};
+use super::today::{Disagreement, Today};
 use super::uncertainty::Uncertainty;
 use super::unknown_lookups::settled;
 use crate::model::server_memory::ServerVersion;
@@ -240,7 +240,7 @@ impl Fitted {
             },
             today: today.clone(),
             constant_share: 0.0,
-            day: reading.day,
+            day: reading.day.shown_in(attempt.fit.age),
             basis: basis(reader, &patterns),
             popularity: popularity(reader, &patterns),
             server: sources.server,
@@ -381,7 +381,7 @@ impl Fitted {
         self.notes.push(format!(
             "The model has {} {what}, but today's server has {}, so the intervals are wider. Before you order, run the \
              application's own load test on a server of this size.",
-            rough(model), rough(server)
+            format::estimated_count(model), format::estimated_count(server)
         ));
     }
 

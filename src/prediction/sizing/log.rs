@@ -107,6 +107,7 @@ impl Log {
         let tick_ms = spread(&mut collected.touches);
         let seconds = (collected.last_ms as f64 + tick_ms) / 1000.0;
         collected.reads_by_second.truncate(seconds as usize);
+        collected.queries_by_second.truncate(seconds as usize);
         Self {
             patterns,
             keys: collected.keys,
@@ -120,7 +121,9 @@ impl Log {
             seconds,
             requests: collected.requests,
             peaks: match has_seconds {
-                true => Peaks::of(&collected.reads_by_second),
+                true => {
+                    Peaks::of(&collected.reads_by_second).with_queries(&collected.queries_by_second)
+                }
                 false => Peaks::EVEN,
             },
             has_times: collected.last_ms > 0,

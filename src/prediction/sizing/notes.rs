@@ -257,20 +257,20 @@ fn unsatisfied(situation: &Situation<'_>, outcome: &Outcome) -> String {
                 "The server evicts keys, and a sample contains only those that are left. It therefore cannot tell whether a larger \
              cache keeps the database below {} requests per second. Record a log too (`cachebench capture redis://HOST \
              --with-log`), and give both files.",
-                count(limit)
+                format::limit(limit)
             )
         }
         Goal::DatabaseLimitPerS(limit) if at_best > limit => format!(
             "No cache keeps the database below {} requests per second: even with unlimited memory, about {} requests per second \
              are for keys that are new, have expired or were deleted. Load such keys into the cache before the sale, let them \
              expire later, or make the database faster.",
-            count(limit),
+            format::limit(limit),
             count(fewest)
         ),
         Goal::DatabaseLimitPerS(limit) if fewest > limit => format!(
             "The data do not show whether any cache keeps the database below {} requests per second: even with unlimited memory, \
              {} to {} requests per second may miss the cache. A trace of a longer time gives a clear answer.",
-            count(limit),
+            format::limit(limit),
             count(at_best),
             count(largest.high * sale.reads_per_s)
         ),

@@ -25,14 +25,6 @@ const REUSE_MIN: f64 = 1.12;
 pub(super) const RECORD: &str = "record a log together with a sample (`cachebench capture redis://HOST \
                                  --with-log --out keys.json`), and give both files";
 
-/// Rounds a count or a rate, but never to 0.
-pub(super) fn rough(value: f64) -> String {
-    match value > 0.0 && value < 10.0 {
-        true => format!("{value:.*}", (1.0 - value.log10().floor()) as usize),
-        false => format::estimated_count(value),
-    }
-}
-
 /// Why there is no order: the sources contradict each other.
 #[derive(Debug, Clone, PartialEq, Error)]
 pub(crate) enum Disagreement {
@@ -52,9 +44,9 @@ pub(crate) enum Disagreement {
         "the idle times in the RDB file do not show the hits: only {} different keys are used per second, and a hit ratio of {} \
          means {} misses per second. The file of a replica that serves no reads looks like this. Check `--rate` and \
          `--hit-ratio`, and use the file of a master, or sample it with `cachebench capture redis://HOST`",
-        rough(*used_per_s),
+        format::estimated_count(*used_per_s),
         format::percent(*hit_ratio),
-        rough(*misses_per_s)
+        format::estimated_count(*misses_per_s)
     )]
     NoReuse {
         used_per_s: f64,
@@ -65,8 +57,8 @@ pub(crate) enum Disagreement {
         "a hit ratio of {} means {} misses per second, but the idle times and TTLs show that about {} keys are stored per second. \
          Check the hit ratio and the rate. If most keys are written without a miss, {RECORD}",
         format::percent(*hit_ratio),
-        rough(*misses_per_s),
-        rough(*stored_per_s)
+        format::estimated_count(*misses_per_s),
+        format::estimated_count(*stored_per_s)
     )]
     TooFewMisses {
         hit_ratio: f64,

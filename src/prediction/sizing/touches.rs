@@ -108,8 +108,9 @@ pub(crate) struct TouchCollector {
     pub(super) requests: u64,
     first_ms: Option<u64>,
     pub(super) last_ms: u64,
-    /// The touches that read in each second.
+    /// The touches that read in each second, and those that a log shows to ask the database.
     pub(super) reads_by_second: Vec<u32>,
+    pub(super) queries_by_second: Vec<u32>,
 }
 
 impl TouchCollector {
@@ -153,6 +154,12 @@ impl TouchCollector {
             if is_read && second < TOUCHES_MAX {
                 self.reads_by_second.resize(second + 1, 0);
                 self.reads_by_second[second] += 1;
+                self.queries_by_second.resize(second + 1, 0);
+                self.queries_by_second[second] += u32::from(
+                    one.context
+                        .and_then(|context| context.touch)
+                        .is_some_and(|touch| touch.is_query),
+                );
             }
         }
         self.requests += 1;

@@ -42,7 +42,7 @@ fn name(answer: &Answer, hit_ratio: f64) -> String {
         Goal::DatabaseLimitPerS(limit) => {
             format!(
                 "goal: hit ratio {hit_ratio} (database: {}/s)",
-                format::estimated_count(limit)
+                format::limit(limit)
             )
         }
         Goal::NearBestHitRatio(difference) => {

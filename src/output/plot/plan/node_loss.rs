@@ -195,9 +195,6 @@ pub(super) fn limit_entry(answer: &Answer) -> Option<Entry> {
     Some(Entry {
         ink: LIMIT,
         swatch: Swatch::Dashed,
-        name: format!(
-            "limit of the database: {}/s",
-            format::estimated_count(limit)
-        ),
+        name: format!("limit of the database: {}/s", format::limit(limit)),
     })
 }

@@ -153,7 +153,7 @@ fn goal(answer: &Answer) -> String {
         Goal::DatabaseLimitPerS(limit) => {
             format!(
                 "at most {} requests/s for the database",
-                format::estimated_count(limit)
+                format::limit(limit)
             )
         }
         Goal::NearBestHitRatio(difference) => format!(

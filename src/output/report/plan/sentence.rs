@@ -75,10 +75,7 @@ pub(super) fn detailed_sentence(answer: &Answer, details: &Details) -> String {
 fn unsatisfied(answer: &Answer, details: &Details) -> String {
     let goal = match answer.question.goal {
         Goal::DatabaseLimitPerS(limit) => {
-            format!(
-                "keeps the database below {}/s",
-                format::estimated_count(limit)
-            )
+            format!("keeps the database below {}/s", format::limit(limit))
         }
         Goal::NearBestHitRatio(_) => "comes close to the best hit ratio".to_owned(),
     };

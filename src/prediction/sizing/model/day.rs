@@ -24,6 +24,15 @@ impl Default for Day {
 
 impl Day {
     pub(super) fn new(waves: [f64; WAVES]) -> Self {
+        Self::up_to(waves, f64::INFINITY)
+    }
+
+    /// Lets no hour be busier than those of the last `seconds`. Waves that follow a steep rise overshoot where no key shows them.
+    pub(in crate::prediction::sizing) fn shown_in(&self, seconds: f64) -> Self {
+        Self::up_to(self.waves, self.busiest(seconds).1)
+    }
+
+    fn up_to(waves: [f64; WAVES], highest: f64) -> Self {
         let mut hours = [(1.0, 0.0); 25];
         for hour in 1..hours.len() {
             let levels = waves.chunks(2).zip(1..).map(|(pair, per_day)| {
@@ -32,7 +41,8 @@ impl Day {
                 // The waves of any curve without jumps shrink at least this fast.
                 (pair[0] * (cos - 1.0) + pair[1] * sin) / (per_day * per_day)
             });
-            let (traffic, (later, worth_s)) = (levels.sum::<f64>().exp(), hours[hour - 1]);
+            let (traffic, (later, worth_s)) =
+                (levels.sum::<f64>().exp().min(highest), hours[hour - 1]);
             hours[hour] = (traffic, worth_s + HOUR_S * traffic.midpoint(later));
         }
         Self { waves, hours }
