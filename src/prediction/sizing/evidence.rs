@@ -395,9 +395,11 @@ impl<'a> Known<'a> {
         }
     }
 
-    /// The number of keys in the log, if it is the only source and keeps using the same ones.
+    /// The number of keys in the log, if it is the only source and keeps using the same few, which are too few for a law of popularity.
     pub(super) fn closed_keys(&self) -> Option<f64> {
-        let logged = self.logged.filter(|_| self.keys == 0.0)?;
+        let logged = self
+            .logged
+            .filter(|one| self.keys == 0.0 && one.keys < ENOUGH)?;
         let habits = &logged.habits;
         (habits.firsts.touches() == 0.0 && habits.all.touches() > ENOUGH * logged.keys)
             .then_some(logged.keys)

@@ -133,13 +133,7 @@ impl Fitted {
         }
         let patterns = by_ttl.into_iter().flatten();
         let mut patterns = Vec::from_iter(patterns.filter(|one| !one.classes.is_empty()));
-        // The logged reads of the patterns include those that always miss, which the model has apart.
-        let excess = reads(&patterns) + other_misses_per_s - forecast.reads_per_s;
-        let hot_reads = |one: &Pattern| hot_touches(one) * one.usage.reads;
-        let share = excess.max(0.0) / patterns.iter().map(hot_reads).sum::<f64>().max(HOT);
-        for pattern in &mut patterns {
-            set_reads(pattern, pattern.reads_per_s() - share * hot_reads(pattern));
-        }
+        limit_reads(&mut patterns, forecast.reads_per_s - other_misses_per_s);
         Model {
             patterns,
             other_misses_per_s,
@@ -238,6 +232,16 @@ fn only_load(pattern: &mut Pattern) {
         .classes
         .iter_mut()
         .for_each(|class| class.touches_per_s = 1.0 / DAY_S);
+}
+
+/// The logged reads of the patterns include those that always miss, which the model has apart.
+fn limit_reads(patterns: &mut [Pattern], most_per_s: f64) {
+    let excess = patterns.iter().map(Pattern::reads_per_s).sum::<f64>() - most_per_s;
+    let hot_reads = |one: &Pattern| hot_touches(one) * one.usage.reads;
+    let share = excess.max(0.0) / patterns.iter().map(hot_reads).sum::<f64>().max(HOT);
+    for pattern in patterns {
+        set_reads(pattern, pattern.reads_per_s() - share * hot_reads(pattern));
+    }
 }
 
 fn is_hot(class: &Class) -> bool {
