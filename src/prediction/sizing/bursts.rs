@@ -1,6 +1,6 @@
 //! Finds by how much the traffic of a recording exceeds its mean at times, beyond chance.
 
-use super::chance::{ENOUGH, SIGMAS};
+use super::chance::{ENOUGH, SIGMAS, is_more};
 use super::model::members::quantile;
 
 /// The windows in which bursts are sought. Traffic that lasts for the longest one also changes what the cache holds.
@@ -42,9 +42,11 @@ impl Peaks {
             .iter()
             .skip(warm.len() / 2)
             .any(|queries| f64::from(*queries) > mean);
-        Self {
-            burst: self.burst.max(f64::from(rises) * Self::of(warm).burst),
-            ..self
+        let (burst, usual) = (Self::of(warm).burst, mean * WINDOWS_S[1] as f64);
+        if rises && is_more(burst * usual, self.burst * usual) {
+            Self { burst, ..self }
+        } else {
+            self
         }
     }
 }
