@@ -49,6 +49,7 @@ mod serve;
 mod server_name;
 mod signals;
 mod simulate;
+mod size_objective;
 mod terminal;
 mod time_left;
 mod trace_args;

@@ -10,8 +10,8 @@ use super::server_name::server_named;
 use super::trace_args::TraceArgs;
 use super::workload_args::{read_plan, refuse_replaced};
 use super::workload_source::is_workload;
-use super::{Exit, run};
-use crate::model::plan::{Directive, MEMORY_LIKE, Plan, Target};
+use super::{Exit, run, size_objective};
+use crate::model::plan::{Capacity, Directive, MEMORY_LIKE, Plan, Target};
 use crate::model::recording::records::Recording;
 use crate::model::recording::warning::Warning;
 use crate::model::server_memory::ServerMemory;
@@ -64,6 +64,10 @@ pub(super) struct Arguments {
     /// valkey-9.1 [default: `memory-like` of a workload, or the most similar one to its target; for a trace, only names and values count]
     #[arg(long, value_name = "SERVER")]
     server: Option<String>,
+    /// Find the smallest cache that meets a condition, such as "hit_ratio >= 90%", among the sizes of --capacity or among all; may be
+    /// repeated
+    #[arg(long, value_name = "CONDITION")]
+    objective: Vec<String>,
     /// Share of the keys to simulate, such as 1%, for traces whose keys do not fit into memory
     #[arg(long, value_name = "SHARE", default_value = "100%", value_parser = workload::share)]
     sample: f64,
@@ -94,14 +98,20 @@ pub(super) fn run(arguments: &Arguments) -> anyhow::Result<Exit> {
     };
     let has_one_load = !plan.has_own_plans();
     let recording = simulate::own_plans::for_each(plan, |mut plan| {
-        let settings = arguments.settings(&mut plan, is_workload)?;
+        let settings = arguments.caches(&mut plan, is_workload)?;
+        let objectives = size_objective::add(&arguments.objective, &mut plan)?;
         let has_bytes = |one: &CacheSetting| matches!(one.size, CacheSize::Bytes { .. });
-        if arguments.server.is_some() && has_one_load && !settings.iter().any(has_bytes) {
+        if arguments.server.is_some()
+            && has_one_load
+            && objectives.is_empty()
+            && !settings.iter().any(has_bytes)
+        {
             let message = "--server has no effect, because no cache has a size in bytes; leave it out, or add one, as in --capacity 64mb";
             return Err(BadInput(message.to_owned()).into());
         }
         let work = || simulate::simulate(&plan, &settings, arguments.sample, run::own_command());
         let mut recording = LongStep::run("simulating", false, work).map_err(BadInput::from)?;
+        size_objective::excuse_smaller(&mut recording, &objectives);
         let mut directives = plan
             .variants
             .iter()
@@ -180,7 +190,8 @@ impl Arguments {
     }
 
     fn overrides(&self) -> Overrides {
-        let replaced = (!self.capacity.is_empty()).then(|| "compare.capacity=".to_owned());
+        let replaced = (!self.capacity.is_empty() || !self.objective.is_empty())
+            .then(|| "compare.capacity=".to_owned());
         Overrides {
             seed: self.seed,
             set: self.set.iter().cloned().chain(replaced).collect(),
@@ -190,7 +201,42 @@ impl Arguments {
     }
 
     /// Returns the caches to simulate, and makes them the variants of `plan`.
-    fn settings(&self, plan: &mut Plan, is_workload: bool) -> anyhow::Result<Vec<CacheSetting>> {
+    fn caches(&self, plan: &mut Plan, is_workload: bool) -> anyhow::Result<Vec<CacheSetting>> {
+        let with = |plan: &mut Plan, sizes: &[Capacity]| self.settings(plan, is_workload, sizes);
+        if self.objective.is_empty() || !self.capacity.is_empty() {
+            let sizes: Result<Vec<_>, _> = self
+                .capacity
+                .iter()
+                .map(|text| workload::capacity(text))
+                .collect();
+            return with(
+                plan,
+                &sizes.map_err(|error| BadInput(format!("--capacity: {error}")))?,
+            );
+        }
+        // An assumed rate would change with each size that is tried.
+        let (sizes, rate) = (
+            size_objective::search(&self.objective, plan, &with, self.sample)?,
+            plan.nominal_rate,
+        );
+        let settings = with(
+            plan,
+            if sizes.is_empty() {
+                &[Capacity::AsConfigured]
+            } else {
+                &sizes
+            },
+        );
+        plan.nominal_rate = rate;
+        settings
+    }
+
+    fn settings(
+        &self,
+        plan: &mut Plan,
+        is_workload: bool,
+        sizes: &[Capacity],
+    ) -> anyhow::Result<Vec<CacheSetting>> {
         let server = self.server.as_deref().map(server_named).transpose()?;
         if let (Some(name), Some(server)) = (&self.server, server) {
             replace_memory_like(plan, name, server)?;
@@ -202,15 +248,8 @@ impl Arguments {
         let policies = self.policy.iter().map(|name| {
             Policy::named(name).map_err(|error| BadInput(format!("--policy: {error}")))
         });
-        let sizes = self.capacity.iter().map(|text| {
-            let capacity = workload::capacity(text);
-            let capacity = capacity.map_err(|error| BadInput(format!("--capacity: {error}")))?;
-            Ok(variants::size(capacity, server))
-        });
-        let (policies, sizes) = (
-            policies.collect::<Result<Vec<_>, BadInput>>()?,
-            sizes.collect::<Result<Vec<_>, BadInput>>()?,
-        );
+        let policies = policies.collect::<Result<Vec<_>, BadInput>>()?;
+        let sizes = Vec::from_iter(sizes.iter().map(|size| variants::size(*size, server)));
         let settings = variants::choose(plan, server, &policies, &sizes, self.sample);
         Ok(settings.map_err(BadInput::from)?)
     }

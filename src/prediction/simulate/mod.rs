@@ -35,6 +35,7 @@ pub(crate) mod request;
 mod segmented_lru;
 mod server_policy;
 mod setting;
+pub(crate) mod smallest;
 mod steps;
 mod tables;
 mod timing;

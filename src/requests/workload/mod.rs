@@ -22,6 +22,8 @@ pub(crate) mod expression;
 mod from_yaml;
 mod given;
 mod json_schema;
+#[cfg(test)]
+mod manual;
 pub(crate) mod nominal_rate;
 pub(crate) mod objectives;
 mod overrides;

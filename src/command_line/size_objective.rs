@@ -1,0 +1,78 @@
+//! `simulate --objective`: which sizes are simulated, and which of them must meet it.
+
+use super::long_step::LongStep;
+use crate::model::plan::{Capacity, Expectation, Plan};
+use crate::model::recording::records::Recording;
+use crate::prediction::simulate::{CacheSetting, SimulateError, smallest};
+use crate::requests::workload::objectives::{add_objectives, objective};
+use crate::support::input::BadInput;
+
+/// Returns the caches with some sizes, and makes them the variants of a plan.
+type Caches<'a> = &'a dyn Fn(&mut Plan, &[Capacity]) -> anyhow::Result<Vec<CacheSetting>>;
+
+/// Adds the conditions in `texts` to the expectations of `plan`, and returns them.
+pub(super) fn add(texts: &[String], plan: &mut Plan) -> anyhow::Result<Vec<Expectation>> {
+    let mut all = Vec::new();
+    for text in texts {
+        let mut own = objective("--objective", text, plan)?;
+        let is_measured = |one: &Expectation| {
+            !one.text
+                .split_once(": ")
+                .is_some_and(|(phase, _)| plan.is_warm_up(phase))
+        };
+        if own.iter().any(is_measured) {
+            own.retain(is_measured);
+        }
+        all.extend(own);
+    }
+    add_objectives(plan, &all).map_err(BadInput)?;
+    Ok(all)
+}
+
+/// Returns the smallest size for each variant, and twice the largest to compare. It is empty if no size is enough.
+pub(super) fn search(
+    texts: &[String],
+    plan: &Plan,
+    caches: Caches<'_>,
+    share: f64,
+) -> anyhow::Result<Vec<Capacity>> {
+    let mut last = Ok(Vec::new());
+    for unit in [Capacity::Bytes, Capacity::Keys] {
+        let mut trial = plan.clone();
+        let settings = caches(&mut trial, &[unit(1)])?;
+        trial.nominal_rate = plan.nominal_rate;
+        let objectives = add(texts, &mut trial)?;
+        let work = || smallest::sizes(&trial, &settings, &objectives, share);
+        last = LongStep::run("searching for the smallest cache", false, work).map(|mut sizes| {
+            sizes.extend(sizes.iter().max().map(|most| 2 * most));
+            sizes.sort_unstable();
+            sizes.into_iter().map(unit).collect()
+        });
+        if !matches!(
+            last,
+            Err(SimulateError::NoSizes | SimulateError::BeladyInBytes)
+        ) {
+            break;
+        }
+    }
+    Ok(last.map_err(BadInput::from)?)
+}
+
+/// The `objectives` ask for a size, so once a cache meets all of them, it is no failure that smaller ones do not.
+pub(super) fn excuse_smaller(recording: &mut Recording, objectives: &[Expectation]) {
+    let is_objective = |text: &str| objectives.iter().any(|one| one.text == text);
+    let missed = recording
+        .expectations
+        .iter()
+        .filter(|one| is_objective(&one.text) && !one.held);
+    let missed = Vec::from_iter(missed.map(|one| one.variant.clone()));
+    if recording
+        .variants
+        .iter()
+        .any(|one| !missed.contains(&one.label))
+    {
+        recording
+            .expectations
+            .retain(|one| !is_objective(&one.text) || !missed.contains(&one.variant));
+    }
+}
