@@ -4,9 +4,8 @@
 #
 # The same requests are sent to 3, 4 and 6 masters, with uniform and with skewed keys. All nodes share the cores of this machine
 # with the load generator, so the requests per second say little. But each node is a single thread, so on separate cores the
-# busiest node would limit the cluster. The workload therefore compares busiest_node_rate: the requests to all nodes per second
-# of CPU time of the busiest one. It grows less than the number of masters, because some keys are more popular than others, and
-# because a node needs more CPU time per request when fewer requests arrive together.
+# busiest node would limit the cluster. The answer therefore rests on the share of the requests that this node gets. With
+# skewed keys, that share falls more slowly than masters are added, because the most popular key stays on one node.
 #
 #   cachebench run cluster_growth.yaml
 name: cluster_growth

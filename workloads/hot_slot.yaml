@@ -9,6 +9,7 @@
 #   cachebench run hot_slot.yaml
 name: hot_slot
 question: How evenly is a skewed load distributed over the nodes of a cluster?
+answer: [even.busiest_node_share, skewed.busiest_node_share, steep.busiest_node_share]
 seed: 42
 target: { embedded-cluster: { masters: 3 } }
 

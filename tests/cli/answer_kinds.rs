@@ -10,7 +10,7 @@ use cachebench::workload;
 use crate::tool::{Ending, Place, cachebench};
 
 /// Runs a workload as if the machine were idle.
-fn run(yaml: &str) -> Recording {
+pub(crate) fn run(yaml: &str) -> Recording {
     let plan = workload::parse(yaml).unwrap_or_else(|problems| panic!("{problems}"));
     let mut recording = crate::common::run_plan(&plan, &mut NoObserver, &StopFlag::new()).unwrap();
     phases(&mut recording).for_each(|phase| phase.client_delayed_s = 0.0);
@@ -55,8 +55,12 @@ const NIGHT: &str = "allkeys-lru had the highest hit ratio in phase \u{201c}nigh
 fn a_warm_up_does_not_rank_policies() {
     let hits = [[100, 900], [990, 480]];
     assert_eq!(answer(&policies("name: day, warm_up: true", hits)), NIGHT);
-    assert_eq!(answer(&policies("name: Warm-Up", hits)), NIGHT);
+
     let day = "In the earlier phase \u{201c}day\u{201d}, allkeys-lfu was ahead of allkeys-lru: 99% against 10%.";
+    assert_eq!(
+        answer(&policies("name: Warm-Up", hits)),
+        format!("{NIGHT} {}", day.replace("day", "Warm-Up"))
+    );
     assert_eq!(
         answer(&policies("name: day", hits)),
         format!("{NIGHT} {day}")
@@ -65,12 +69,12 @@ fn a_warm_up_does_not_rank_policies() {
 
 #[test]
 fn chance_errors_and_an_early_end_make_no_winner() {
-    let close = answer(&policies("name: warm", [[0, 700], [0, 710]]));
+    let close = answer(&policies("name: warm, warm_up: true", [[0, 700], [0, 710]]));
     assert!(
         close.starts_with("No clear difference in the hit ratio"),
         "{close}"
     );
-    let mut recording = policies("name: warm", [[0, 900], [0, 480]]);
+    let mut recording = policies("name: warm, warm_up: true", [[0, 900], [0, 480]]);
     let mut refusing = recording.clone();
     phases(&mut refusing)
         .next()
@@ -186,7 +190,11 @@ survival: {}
 }
 
 /// Runs a command on recordings, and returns its JSON output.
-fn output(command: &str, recordings: &[&Recording], options: &[&str]) -> serde_json::Value {
+pub(crate) fn output(
+    command: &str,
+    recordings: &[&Recording],
+    options: &[&str],
+) -> serde_json::Value {
     let folder = tempfile::tempdir().unwrap();
     let mut line = cachebench();
     line.current_dir(folder.path()).arg(command);
@@ -223,8 +231,8 @@ fn a_comparison_begins_with_its_verdict() {
     ];
     assert_eq!(
         output("compare", &runs.each_ref(), &[])["answer"],
-        "B is worse than A: hit ratio in phase \u{201c}read\u{201d} 48% instead of 90% (−42 points). C shows no clear difference from A. \
-         D is worse than A: number of failed requests in phase \u{201c}warm\u{201d} 5 instead of 0."
+        "B (1) is worse than A (0): hit ratio in phase \u{201c}read\u{201d} 48% instead of 90% (−42 points). C (2) agrees with A (0): no clear difference. \
+         D (3) is worse than A (0): number of failed requests in phase \u{201c}warm\u{201d} 5 instead of 0."
     );
 }
 
@@ -247,7 +255,7 @@ fn applications_are_compared_by_their_own_memory() {
         compared["answer"]
             .as_str()
             .unwrap()
-            .starts_with("B is worse than A: cache memory"),
+            .starts_with("B (1) is worse than A (0): cache memory"),
         "{}",
         compared["answer"]
     );
@@ -304,7 +312,7 @@ fn a_starved_machine_makes_only_reachable_limits_inconclusive() {
     let compared = output("compare", &[&idle, &starved], &[]);
     assert_eq!(
         compared["answer"],
-        "B shows no clear difference from A. Speed is inconclusive, because the machine was too busy."
+        "B (1) agrees with A (0): no clear difference. Speed is inconclusive, because the machine was too busy."
     );
     // A server that takes the cores itself is a result.
     phases(&mut starved).last().unwrap().server_cpu_s = Some(60.0 * f64::from(idle.machine.cores));
@@ -368,11 +376,11 @@ fn a_simulation_does_not_recommend_the_optimum() {
 #[test]
 fn a_limit_is_not_ranked_as_the_memory_that_a_variant_needs() {
     let told = answer(&run(
-        "question: How much memory do we need?\ntarget: { embedded: { maxmemory-policy: allkeys-lru } }\nkeys: { count: 1000 }\n\
+        "expect: [ server.used_memory < 1gb ]\ntarget: { embedded: { maxmemory-policy: allkeys-lru } }\nkeys: { count: 1000 }\n\
          compare: { maxmemory: [100kb, 4mb] }\nphases: [ save: { pipeline: 10 }, read: { pipeline: 10 } ]",
     ));
     assert!(
-        told.starts_with("Keys were evicted") && !told.contains("lowest peak memory"),
+        told.starts_with("Hit ratio") && !told.contains("lowest peak memory"),
         "{told}"
     );
     assert!(told.contains("and 100% with 4 MiB."), "{told}");

@@ -58,6 +58,7 @@ fn run(name: &str, divisor: u64, set: &[&str]) -> Answered {
         .for_each(|phase| phase.client_delayed_s = 0.0);
     let answer = Figures::of(&recording).answer;
     assert!(answer.chars().count() <= 7 * 80, "{answer}");
+    crate::one_answer::must_agree(&recording);
     Answered { recording, answer }
 }
 
@@ -319,7 +320,7 @@ fn the_key_space_that_loses_comes_first() {
         "sessions",
         &percent(best("sessions")),
     ]);
-    let shop = run("black_friday", 200, &[]);
+    let shop = run("black_friday", 200, &["compare.maxmemory=[64mb]"]);
     let of = |space| {
         format!(
             "{} of \u{201c}{space}",

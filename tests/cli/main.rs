@@ -36,6 +36,7 @@ mod metrics;
 mod mishaps;
 mod modes;
 mod old_paths;
+mod one_answer;
 mod one_line;
 mod page;
 mod peers;

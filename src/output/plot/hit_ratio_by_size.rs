@@ -8,6 +8,8 @@ use super::panel::{Panel, draw_x_axis_name, draw_y_axis_name};
 use super::svg::Svg;
 use super::theme;
 use super::theme::Ink;
+use crate::model::plan::metric::PhaseMeasure;
+use crate::model::recording::metric::{Scope, Selector};
 use crate::model::recording::records::{Recording, VariantRecord};
 use crate::model::stats::format;
 
@@ -29,9 +31,18 @@ type Dot = (Ink, (f64, f64));
 /// # Errors
 /// When the SVG cannot be written, which would be a bug.
 pub(super) fn draw(recording: &Recording) -> Result<Option<Svg>, PlotError> {
+    Ok(draw_of(
+        recording,
+        "hit ratio",
+        Scope::ALL.metric(PhaseMeasure::HitRatio),
+    ))
+}
+
+/// Like [`draw`], for the hit ratio of a phase or a key space.
+pub(crate) fn draw_of(recording: &Recording, title: &str, hits: Selector<'_>) -> Option<Svg> {
     // With different loads or targets, a line for each policy would mix them. `variant_curves` shows these.
     if recording.plan.has_own_plans() {
-        return Ok(None);
+        return None;
     }
     let mut units: Vec<bool> = recording
         .variants
@@ -42,7 +53,7 @@ pub(super) fn draw(recording: &Recording) -> Result<Option<Svg>, PlotError> {
     units.dedup();
     // Sizes in keys and sizes in bytes do not fit on the same axis.
     let [is_in_keys] = units[..] else {
-        return Ok(None);
+        return None;
     };
     // Limits that were calibrated for the same number of keys are one size.
     if !is_in_keys
@@ -52,27 +63,27 @@ pub(super) fn draw(recording: &Recording) -> Result<Option<Svg>, PlotError> {
             crate::model::plan::Capacity::Keys(_)
         )
     {
-        return Ok(None);
+        return None;
     }
-    let (lines, left_out) = lines(recording);
+    let (lines, left_out) = lines(recording, hits);
     let most = lines.iter().map(|line| line.points.len()).max();
     if most.is_none_or(|most| most < SIZES_MIN) {
-        return Ok(None);
+        return None;
     }
     let how_to_read = how_to_read(recording, &lines, left_out);
-    let dots = dots(recording);
-    let lay_out = |canvas: &mut Canvas| lay_out(canvas, &lines, &dots, is_in_keys);
-    Ok(Some(canvas::draw(
+    let dots = dots(recording, hits);
+    let lay_out = |canvas: &mut Canvas| lay_out(canvas, &lines, &dots, title, is_in_keys);
+    Some(canvas::draw(
         "Hit ratio by cache size",
         &how_to_read,
         lay_out,
-    )))
+    ))
 }
 
 /// Returns the variants if they have colours. The lines of the policies are then grey.
-fn dots(recording: &Recording) -> Vec<Dot> {
+fn dots(recording: &Recording, hits: Selector<'_>) -> Vec<Dot> {
     let dot = |variant| {
-        let at = (size(variant)?.0.log10(), hit_ratio(variant)?);
+        let at = (size(variant)?.0.log10(), hits.value(variant)?);
         Some((Ink::of_variant(recording, variant), at))
     };
     let dots = recording.variants.iter().filter_map(dot);
@@ -80,7 +91,13 @@ fn dots(recording: &Recording) -> Vec<Dot> {
         .collect()
 }
 
-fn lay_out(canvas: &mut Canvas, lines: &[Line<'_>], dots: &[Dot], is_in_keys: bool) -> f64 {
+fn lay_out(
+    canvas: &mut Canvas,
+    lines: &[Line<'_>],
+    dots: &[Dot],
+    title: &str,
+    is_in_keys: bool,
+) -> f64 {
     let ink = if dots.is_empty() {
         Ink::Series
     } else {
@@ -120,7 +137,7 @@ fn lay_out(canvas: &mut Canvas, lines: &[Line<'_>], dots: &[Dot], is_in_keys: bo
     }
     let end = |line: &Line<'_>| line.points.last().and_then(|(x, y)| Some((*x, (*y)?)));
     labels::beside_ends(canvas, &panel, &entries, lines.iter().map(end));
-    draw_y_axis_name(canvas, &area, "hit ratio");
+    draw_y_axis_name(canvas, &area, title);
     let name = if is_in_keys {
         "number of keys that fit (log)"
     } else {
@@ -171,10 +188,10 @@ fn draw_line(canvas: &mut Canvas, panel: &Panel, line: &Line<'_>, ink: Ink, is_i
 
 /// Returns a line for each eviction policy, with its sizes in ascending order, and the number of policies that are left out
 /// because there are no more colours. The optimal policy `belady` is never left out.
-fn lines(recording: &Recording) -> (Vec<Line<'_>>, usize) {
+fn lines<'a>(recording: &'a Recording, hits: Selector<'_>) -> (Vec<Line<'a>>, usize) {
     let mut lines: Vec<Line<'_>> = Vec::new();
     for variant in &recording.variants {
-        let (Some((size, _)), Some(hit_ratio)) = (size(variant), hit_ratio(variant)) else {
+        let (Some((size, _)), Some(hit_ratio)) = (size(variant), hits.value(variant)) else {
             continue;
         };
         let policy = variant
@@ -211,9 +228,4 @@ fn size(variant: &VariantRecord) -> Option<(f64, bool)> {
     let bytes = Some(repetition.maxmemory_bytes).filter(|bytes| *bytes > 0);
     let keys = repetition.capacity_keys.map(|keys| (keys as f64, true));
     keys.or_else(|| Some((bytes? as f64, false)))
-}
-
-/// Returns the hit ratio of all phases and repetitions together.
-fn hit_ratio(variant: &VariantRecord) -> Option<f64> {
-    variant.reads().hit_ratio()
 }

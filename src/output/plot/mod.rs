@@ -13,7 +13,7 @@ mod cluster_events;
 mod delivery_percentiles;
 mod errors;
 mod grid;
-mod hit_ratio_by_size;
+pub(crate) mod hit_ratio_by_size;
 mod knee;
 mod labels;
 mod latency_heatmap;

@@ -1,9 +1,9 @@
 //! Chooses what the page of a run shows first: the tiles and the plots that belong to its answer.
 
 use super::document::{Block, Section, Tile};
-use super::headline::{Headline, Rating, Topic, resize};
-use crate::model::plan::metric::{PhaseMeasure, RunMeasure};
-use crate::model::recording::metric::{Scope, Selector};
+use super::headline::{Headline, Rating, Topic};
+use crate::model::plan::metric::{AnyMetric, PhaseMeasure, RunMeasure};
+use crate::model::recording::metric::Selector;
 use crate::model::recording::records::Recording;
 use crate::output::plot::{self, Plot, PlotError};
 
@@ -12,6 +12,8 @@ const SIDE_BY_SIDE: &str = "variants";
 
 /// The name of the plot with these metrics over the numbers in `compare`. If there is one, it comes first.
 const CURVES: &str = "curves";
+
+const BY_SIZE: &str = "hit_ratio_by_size";
 
 /// A taller plot would not end within the first 1,000 pixels of the page.
 const HEIGHT_MAX: f64 = 520.0;
@@ -26,87 +28,51 @@ pub(super) fn plots(recording: &Recording, headline: &Headline) -> Result<Vec<Pl
     let own = own
         .into_iter()
         .filter_map(|(name, svg)| Some(Plot { name, svg: svg? }));
-    Ok(own.chain(plot::all(recording)?).collect())
+    let mut plots: Vec<Plot> = own.chain(plot::all(recording)?).collect();
+    let hits = metrics
+        .iter()
+        .find(|(_, one)| matches!(one, Selector::Requests(_, PhaseMeasure::HitRatio)));
+    let by_size =
+        hits.and_then(|(title, hits)| plot::hit_ratio_by_size::draw_of(recording, title, *hits));
+    if let Some((plot, svg)) = plots
+        .iter_mut()
+        .find(|one| one.name == BY_SIZE)
+        .zip(by_size)
+    {
+        plot.svg = svg;
+    }
+    Ok(plots)
 }
 
-/// Returns the metrics that tell variants apart in the topic of the answer, each with its title.
-fn metrics<'a>(recording: &Recording, headline: &'a Headline) -> Vec<(String, Selector<'a>)> {
-    use PhaseMeasure::{DeliveryPercentile, Errors, LatencyPercentile};
+/// Returns the metrics that the answer cites, each with its title.
+fn metrics<'a>(recording: &'a Recording, headline: &Headline) -> Vec<(String, Selector<'a>)> {
     let groups = recording.plan.survival.group_names();
-    let of_run = |measure: RunMeasure| (measure.title(&groups), Selector::Run(measure));
-    let measures: &[PhaseMeasure] = match headline.topic {
-        Topic::Nothing => &[],
-        Topic::Survival => {
-            return (0..groups.len())
-                .map(RunMeasure::GroupSurvival)
-                .map(of_run)
-                .collect();
-        }
-        Topic::Memory => {
-            return [RunMeasure::UsedMemory, RunMeasure::EvictedKeys]
-                .map(of_run)
-                .into();
-        }
-        Topic::Resize => return metrics_of_resize(headline),
-        Topic::HitRatio => &[PhaseMeasure::HitRatio, Errors],
-        Topic::Outage => &[PhaseMeasure::Recovery, Errors, PhaseMeasure::Duplicates],
-        Topic::Balance => &[
-            PhaseMeasure::BusiestNodeShare,
-            PhaseMeasure::BusiestNodeRate,
-        ],
-        Topic::Application => &[
-            LatencyPercentile(95.0),
-            PhaseMeasure::Queries,
-            PhaseMeasure::CacheMemory,
-        ],
-        Topic::Delivery => &[
-            DeliveryPercentile(50.0),
-            DeliveryPercentile(99.0),
-            PhaseMeasure::Lost,
-        ],
-        Topic::Errors => &[Errors, PhaseMeasure::Corrupt],
-        Topic::Speed => &[
-            PhaseMeasure::Throughput,
-            LatencyPercentile(50.0),
-            LatencyPercentile(99.0),
-        ],
-    };
-    let of_measure = |measure: &'a PhaseMeasure| {
-        headline.phases.iter().map(move |phase| {
-            let selector = Scope::phase(phase).metric(*measure);
-            (
-                format!("{phase}: {}", measure.title().replace('_', " ")),
-                selector,
-            )
-        })
-    };
-    let searching = headline
-        .phases
-        .iter()
-        .filter(|phase| recording.plan.search(phase).is_some());
-    let highest = searching.map(|phase| {
-        (
-            format!("{phase}: highest rate"),
-            Scope::phase(phase).metric(PhaseMeasure::HighestRate),
-        )
-    });
-    // The throughput of a search only repeats its result.
-    let has_search = highest.clone().next().is_some();
-    let measures = measures
-        .iter()
-        .filter(|one| !has_search || **one != PhaseMeasure::Throughput);
-    highest.chain(measures.flat_map(of_measure)).collect()
-}
-
-/// Returns the moved keys of the first phase of the answer, and the hit ratio and the balance of its last one.
-fn metrics_of_resize(headline: &Headline) -> Vec<(String, Selector<'_>)> {
-    let (first, last) = (headline.phases.first(), headline.phases.last());
-    let measures = resize::MEASURES.into_iter().zip([first, last, last]);
-    let titled = measures.filter_map(|(measure, phase)| {
-        let title = format!("{}: {}", phase?, measure.title().replace('_', " "));
-        Some((title, Scope::phase(phase?).metric(measure)))
+    let titled = headline.series.iter().filter_map(|one| {
+        let title = match one.metric? {
+            AnyMetric::Run(measure) => measure.title(&groups),
+            AnyMetric::Phase(_, _, measure) => {
+                let place = format!("{} {}", one.phase, one.part);
+                format!(
+                    "{}: {}",
+                    place.trim_end(),
+                    measure.title().replace('_', " ")
+                )
+            }
+        };
+        Some((title, Selector::of(&recording.plan, one.metric?)?))
     });
     titled.collect()
+}
+
+/// Whether the usual first plot of the topic lacks the deciding metric, which the bars always have.
+fn needs_bars(headline: &Headline) -> bool {
+    let deciding = headline.series.first().and_then(|one| one.metric);
+    deciding.is_some_and(|metric| match headline.topic {
+        Topic::Survival => !matches!(metric, AnyMetric::Run(RunMeasure::GroupSurvival(_))),
+        Topic::HitRatio => !matches!(metric, AnyMetric::Phase(_, _, PhaseMeasure::HitRatio)),
+        Topic::Application | Topic::Delivery | Topic::Memory | Topic::Balance => true,
+        Topic::Nothing | Topic::Outage | Topic::Resize | Topic::Errors | Topic::Speed => false,
+    })
 }
 
 /// Returns the names of the plots about a topic, the most telling first.
@@ -117,7 +83,7 @@ fn telling(topic: Topic) -> &'static [&'static str] {
             "survival_by_last_access",
             SIDE_BY_SIDE,
         ],
-        Topic::HitRatio => &["hit_ratio_by_size", SIDE_BY_SIDE, "timeline"],
+        Topic::HitRatio => &[BY_SIZE, SIDE_BY_SIDE, "timeline"],
         Topic::Outage => &[
             "clients",
             "application",
@@ -149,8 +115,9 @@ pub(super) struct Plots {
 }
 
 impl Plots {
-    pub(super) fn of(plots: &[Plot], topic: Topic) -> Self {
-        let names = [&[CURVES], telling(topic)].concat();
+    pub(super) fn of(plots: &[Plot], headline: &Headline) -> Self {
+        let bars = needs_bars(headline).then_some(SIDE_BY_SIDE);
+        let names = [&[CURVES], bars.as_slice(), telling(headline.topic)].concat();
         let rank = |plot: &Plot| {
             let fits = plot
                 .svg

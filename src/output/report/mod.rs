@@ -5,6 +5,7 @@
 //! recordings, [`trend`] shows one metric over many, [`gate`] shows the result of a gate, and [`plan`] the answer of
 //! `cachebench plan`. Since a report depends only on recordings, it can be created again at any time.
 
+mod answer_table;
 mod application;
 mod cells;
 mod clients;
@@ -72,7 +73,7 @@ pub(crate) fn describe(
     let headline = headline::with_figures(recording, variants);
     let is_about = |topics: &[Topic]| topics.contains(&headline.topic);
     let is_page = plots.is_some();
-    let plots = layout::Plots::of(plots.unwrap_or_default(), headline.topic);
+    let plots = layout::Plots::of(plots.unwrap_or_default(), &headline);
     let is_summed_up = clients::compares_libraries(recording);
     let is_outage = is_about(&[Topic::Outage]) && !is_summed_up;
     let is_load = is_about(&[Topic::Speed, Topic::HitRatio, Topic::Errors, Topic::Memory]);
@@ -80,6 +81,7 @@ pub(crate) fn describe(
     let sections = vec![
         layout::tiles(&headline),
         plots.deciding,
+        answer_table::section(recording, &headline),
         deciding_bytes,
         Section::notices(figures.warnings.iter().map(Notice::warning)),
         expectations::section(figures),

@@ -4,7 +4,7 @@ use crate::model::recording::records::{Recording, VariantRecord};
 use crate::model::stats::Summary;
 
 /// The default value of `maxmemory-samples` in Redis.
-const SAMPLES: &str = "5";
+pub(super) const SAMPLES: &str = "5";
 /// Agreement with exact LRU above which no explanation is shown.
 const AGREEMENT_MAX: f64 = 0.99;
 
@@ -25,7 +25,7 @@ pub(super) fn explanation(recording: &Recording) -> Option<String> {
     ))
 }
 
-fn differs_from_lru(recording: &Recording, variant: &VariantRecord) -> bool {
+pub(super) fn differs_from_lru(recording: &Recording, variant: &VariantRecord) -> bool {
     let policy = directive(recording, variant, "maxmemory-policy");
     let survivals = variant
         .repetitions

@@ -29,7 +29,7 @@ pub(super) struct MetricSpec<'a> {
     pub(super) metric: AnyMetric,
     /// The name of the phase that the metric describes; `None` for a metric of the whole repetition.
     pub(super) phase: Option<&'a str>,
-    selector: Selector<'a>,
+    pub(super) selector: Selector<'a>,
 }
 
 impl MetricSpec<'_> {

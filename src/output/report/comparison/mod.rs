@@ -3,6 +3,7 @@
 //! The first recording is the baseline. The confidence intervals (Welch's t-test) are computed from the repetitions
 //! within each recording. They do not cover changes of the machine between the recordings, and the report says so.
 
+mod calibration;
 mod change;
 mod metrics;
 mod sections;
@@ -308,6 +309,13 @@ fn rows(recordings: &[(String, Recording)]) -> Vec<Row> {
                         .iter_mut()
                         .filter(|one| is_open && one.is_clear())
                         .for_each(|one| one.verdict = Verdict::Unclear);
+                    if theirs.is_some_and(|one| {
+                        calibration::explains(spec.selector, [(first, variant), (other, one)])
+                    }) {
+                        change
+                            .iter_mut()
+                            .for_each(|one| one.verdict = Verdict::Same);
+                    }
                 }
                 Some(row)
             }));

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use super::letter;
+use super::{calibration, letter};
 use crate::model::plan::metric::{PhaseMeasure, RunMeasure};
 use crate::model::plan::{Better, Load, Phase, Plan, Unit};
 use crate::model::recording::metric::phase_names;
@@ -32,6 +32,10 @@ struct Findings {
     /// Whether a speed differs, but the runs do not say enough about it.
     has_open_speed: bool,
     is_doubted: bool,
+    /// Whether any metric was measured on both sides.
+    has_compared: bool,
+    /// Whether a difference was put down to the calibration.
+    is_tolerated: bool,
 }
 
 /// Returns the verdicts on all recordings after the first.
@@ -54,7 +58,12 @@ pub(super) fn verdict(recordings: &[(String, Recording)]) -> String {
                     letter(index),
                     letter(at)
                 ),
-                None => sentence(&letter(index), &findings.all, most),
+                None => sentence(
+                    &side(recordings, index),
+                    &side(recordings, 0),
+                    findings,
+                    most,
+                ),
             },
         );
     }
@@ -78,9 +87,36 @@ pub(super) fn verdict(recordings: &[(String, Recording)]) -> String {
     sentences.join(" ")
 }
 
-fn sentence(name: &str, all: &[Finding], most: usize) -> String {
+/// Names a recording by its letter, and by its server or else the part of its path that tells it from the others.
+fn side(recordings: &[(String, Recording)], index: usize) -> String {
+    let servers = recordings
+        .iter()
+        .map(|(_, one)| one.of_all_servers(|server| server.product()));
+    let depth = recordings
+        .iter()
+        .map(|(path, _)| path.split('/').count())
+        .max()
+        .unwrap_or(0);
+    let parts = (0..depth).map(|up| {
+        let part = |path: &str| {
+            path.trim_end_matches('/')
+                .rsplit('/')
+                .nth(up)
+                .unwrap_or(".")
+                .to_owned()
+        };
+        recordings.iter().map(|(path, _)| part(path)).collect()
+    });
+    let mut names = std::iter::once(servers.collect::<Vec<String>>()).chain(parts);
+    let names = names.find(|names| names.iter().collect::<BTreeSet<_>>().len() == names.len());
+    let name = names.as_ref().and_then(|names| names.get(index));
+    let name = name.or(recordings.get(index).map(|(path, _)| path));
+    format!("{} ({})", letter(index), name.map_or("", String::as_str))
+}
+
+fn sentence(name: &str, first: &str, found: &Findings, most: usize) -> String {
     let tell = |is_worse, most: usize| {
-        let texts = all.iter().filter(|one| one.is_worse == is_worse);
+        let texts = found.all.iter().filter(|one| one.is_worse == is_worse);
         let mut texts: Vec<String> = texts.map(|one| one.text.clone()).collect();
         let more = texts.len().saturating_sub(most);
         texts.truncate(most);
@@ -93,14 +129,20 @@ fn sentence(name: &str, all: &[Finding], most: usize) -> String {
         tell(None, most),
     ) {
         (Some(_), Some(_), _) => format!(
-            "{name} is worse than A in one respect: {}. It is better in another: {}.",
+            "{name} is worse than {first} in one respect: {}. It is better in another: {}.",
             tell(Some(true), 1).unwrap_or_default(),
             tell(Some(false), 1).unwrap_or_default()
         ),
-        (Some(worse), None, _) => format!("{name} is worse than A: {worse}."),
-        (None, Some(better), _) => format!("{name} is better than A: {better}."),
-        (None, None, Some(different)) => format!("{name} keeps other keys than A: {different}."),
-        (None, None, None) => format!("{name} shows no clear difference from A."),
+        (Some(worse), None, _) => format!("{name} is worse than {first}: {worse}."),
+        (None, Some(better), _) => format!("{name} is better than {first}: {better}."),
+        (None, None, Some(different)) => {
+            format!("{name} keeps other keys than {first}: {different}.")
+        }
+        _ if !found.has_compared => format!("{name} has no result in common with {first}."),
+        _ if found.is_tolerated => {
+            format!("{name} agrees with {first} within the tolerance of the calibrated capacity.")
+        }
+        _ => format!("{name} agrees with {first}: no clear difference."),
     }
 }
 
@@ -142,6 +184,7 @@ impl Findings {
     ) -> Option<(f64, f64)> {
         let [(_, a), (_, b)] = sides;
         let (before, now) = (subject.selector.value(a)?, subject.selector.value(b)?);
+        self.has_compared = true;
         let definition = subject.selector.definition();
         let either = |is: &dyn Fn(&Recording, &VariantRecord) -> bool| {
             sides.iter().any(|(run, variant)| is(run, variant))
@@ -157,6 +200,10 @@ impl Findings {
                 .is_empty()
         });
         let differs = subject.differs(a, b);
+        if differs && calibration::explains(subject.selector, sides) {
+            self.is_tolerated = true;
+            return None;
+        }
         if subject.is_speed() {
             let is_large = before.max(now) > SPEED_FACTOR * before.min(now);
             let is_sure = differs && !(is_doubted && suffers(definition));

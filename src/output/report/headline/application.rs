@@ -1,7 +1,7 @@
 //! Whether an application held its objective, and what that cost its database.
 
 use super::draft::Draft;
-use super::model::Rating;
+use super::model::{Rating, Series};
 use super::phases;
 use super::ranking::{self, Entry, labels, listing};
 use super::run::{Run, Variant};
@@ -45,6 +45,11 @@ pub(super) fn tell(run: &Run<'_>, draft: &mut Draft) {
     let costs = costs(run, phase, draft);
     draft.add(costs);
     let mut stale = entries(run, phase, |one| Some(one.stale_share?.mean));
+    if stale.iter().any(|one| one.value > 0.0) {
+        draft.cite_as(head("stale", phase), &stale, |one| {
+            format::percent(one.value)
+        });
+    }
     stale.retain(|one| one.value > 0.0);
     stale.reverse();
     if let Some(most) = stale.first() {
@@ -59,6 +64,14 @@ pub(super) fn tell(run: &Run<'_>, draft: &mut Draft) {
             "Stale page views: {}.",
             listing(run, &stale, format::percent)
         ));
+    }
+}
+
+fn head(name: &str, phase: &Phase) -> Series {
+    Series {
+        name: name.to_owned(),
+        phase: phase.name.clone(),
+        ..Series::default()
     }
 }
 
@@ -88,6 +101,12 @@ fn entries<'a>(
 fn objective(run: &Run<'_>, phase: &Phase, draft: &mut Draft) -> Option<String> {
     let all = entries(run, phase, |one| Some(one.response_p95_s));
     let objective = format::seconds(figures(all.first()?.variant, phase)?.objective_s);
+    let p95 = run.subject(phase, PhaseMeasure::LatencyPercentile(95.0));
+    draft.cite_as(p95.series(), &all, |one| {
+        figures(one.variant, phase)
+            .map(ApplicationFigures::response)
+            .unwrap_or_default()
+    });
     let (mut held, mut missed, mut unknown) = (Vec::new(), Vec::new(), Vec::new());
     for Entry { variant, .. } in &all {
         let one = figures(*variant, phase)?;
@@ -141,6 +160,9 @@ fn costs(run: &Run<'_>, phase: &Phase, draft: &mut Draft) -> Option<String> {
         ))
     };
     let queries = entries(run, phase, |one| Some(one.queries_per_s?.mean));
+    draft.cite_as(head("queries", phase), &queries, |one| {
+        Unit::Rate.format(one.value)
+    });
     let fewest = queries.first()?;
     let variant = run.is_compared.then_some(fewest.variant.label);
     draft.figure(
@@ -164,12 +186,18 @@ fn costs(run: &Run<'_>, phase: &Phase, draft: &mut Draft) -> Option<String> {
             &Subject::of_phase(run.plan, &phase.name, PhaseMeasure::DuplicateQueries),
         );
         duplicates.sort_by(|a, b| a.value.total_cmp(&b.value));
+        draft.cite(run, &run.subject(phase, PhaseMeasure::DuplicateQueries));
         let say = |count| Unit::Count.format(count);
         told.extend(ends(duplicates, say).map(|told| format!("duplicate queries: {told}")));
     } else {
         let memory = entries(run, phase, |one| {
             Some(one.memory_bytes?.mean).filter(|bytes| *bytes > 0.0)
         });
+        draft.cite_as(
+            run.subject(phase, PhaseMeasure::CacheMemory).series(),
+            &memory,
+            |one| format::bytes(one.value),
+        );
         told.extend(
             ends(memory, format::bytes).map(|told| format!("memory of the caches: {told}")),
         );
@@ -214,6 +242,7 @@ fn outage(run: &Run<'_>, index: usize, draft: &mut Draft) -> Option<String> {
     });
     let mut entries: Vec<Entry<'_>> = entries.collect();
     entries.sort_by(|a, b| b.value.total_cmp(&a.value));
+    draft.cite_derived("slow for", &entries, format::seconds);
     let worst = *entries.first()?;
     let (slow, fine) = entries.split_at(entries.partition_point(|one| one.value > 0.0));
     let (what, objective) = (

@@ -1,8 +1,9 @@
 //! How the requests spread over the nodes of a cluster.
 
 use super::draft::Draft;
+use super::model::Series;
 use super::phases;
-use super::ranking::{self, listing, values};
+use super::ranking::{self, Entry, listing, values};
 use super::run::Run;
 use super::subject::Subject;
 use super::words::{capitalized, join};
@@ -27,15 +28,22 @@ pub(super) fn tell(run: &Run<'_>, draft: &mut Draft) {
         for subject in &subjects {
             values(run, subject)
                 .iter()
-                .for_each(|one| draft.value(subject, one.value));
+                .for_each(|one| draft.value(run, subject, one.value));
         }
         return draft.say(of_single(run, &subjects));
     }
     let Some(last) = subjects.last() else {
         return;
     };
-    let told = subjects.iter().map(|subject| {
+    for subject in &subjects {
         draft.about(subject.phase);
+        draft.cite(run, subject);
+    }
+    ranking::show(run, last, &values(run, last), false, draft);
+    if let Some(growth) = growth(run, &subjects, draft) {
+        return draft.say(growth);
+    }
+    let told = subjects.iter().map(|subject| {
         let shares = listing(run, &values(run, subject), |share| subject.format(share));
         format!("{shares}{}", subject.place)
     });
@@ -43,16 +51,56 @@ pub(super) fn tell(run: &Run<'_>, draft: &mut Draft) {
     draft.say(format!(
         "Share of the requests on the busiest node: {told}."
     ));
-    ranking::show(run, last, &values(run, last), false, draft);
+
     // The nodes share the cores of one machine, so their throughput says little. CPU time hardly depends on that.
     let rate = Subject::of_phase(
         run.plan,
         last.phase.unwrap_or_default(),
         PhaseMeasure::BusiestNodeRate,
     );
+    draft.cite(run, &rate);
     let rates = values(run, &rate);
     let listed = listing(run, &rates, |value| rate.format(value));
     draft.add((!rates.is_empty()).then(|| format!("{}: {listed}.", capitalized(&rate.title()))));
+}
+
+/// Says by how much more masters can raise the throughput, if each variant has another number of them.
+fn growth(run: &Run<'_>, subjects: &[Subject<'_>], draft: &mut Draft) -> Option<String> {
+    let masters = |one: &Entry<'_>| {
+        run.plan
+            .variants
+            .get(one.variant.index)
+            .and_then(|one| one.masters)
+    };
+    let (mut factors, mut ends) = (Vec::new(), None);
+    for subject in subjects {
+        let mut entries = values(run, subject);
+        entries.sort_by_key(masters);
+        entries
+            .is_sorted_by(|a, b| masters(a) < masters(b))
+            .then_some(())?;
+        let [fewest, .., most] = entries[..] else {
+            return None;
+        };
+        let factor = |one: &Entry<'_>| format!("{:.1}x", fewest.value / one.value);
+        let head = Series {
+            name: "possible growth".to_owned(),
+            metric: None,
+            ..subject.series()
+        };
+        draft.cite_as(head, &entries, factor);
+        factors.push(format!("{}{}", factor(&most), subject.place));
+        ends = Some((subject, [fewest, most]));
+    }
+    let (subject, ends @ [fewest, most]) = ends?;
+    Some(format!(
+        "From {} to {}, the throughput can grow at most {}, if each node has its own core. The busiest node is the limit: its share{} is {}.",
+        fewest.variant.label,
+        most.variant.label,
+        join(&factors),
+        subject.place,
+        listing(run, &ends, |share| subject.format(share))
+    ))
 }
 
 /// Returns the number of nodes over which the requests of a phase could spread.
@@ -87,7 +135,7 @@ fn of_single(run: &Run<'_>, subjects: &[Subject<'_>]) -> Option<String> {
 }
 
 /// Gives the share of the busiest node if it is far above an even one, in a workload that compares nothing.
-pub(super) fn imbalance(run: &Run<'_>) -> Option<String> {
+pub(super) fn add_imbalance(run: &Run<'_>, draft: &mut Draft) {
     let subjects = subjects(run);
     let is_uneven = |subject: &Subject<'_>| {
         let nodes = nodes(run, subject).unwrap_or(0) as f64;
@@ -95,5 +143,8 @@ pub(super) fn imbalance(run: &Run<'_>) -> Option<String> {
             .iter()
             .any(|one| one.value * nodes > UNEVEN)
     };
-    of_single(run, &subjects).filter(|_| subjects.iter().any(is_uneven))
+    if subjects.iter().any(is_uneven) {
+        subjects.iter().for_each(|one| draft.cite(run, one));
+        draft.add(of_single(run, &subjects));
+    }
 }

@@ -1,6 +1,8 @@
 //! Collects the sentences and figures of an answer, and keeps it short.
 
-use super::model::{Deciding, Headline, Rating, Topic};
+use super::model::{Deciding, Headline, Rating, Series, Topic};
+use super::ranking::{Entry, values};
+use super::run::Run;
 use super::subject::Subject;
 
 /// Details are added up to this number of sentences and characters, which is five lines of a terminal.
@@ -16,6 +18,7 @@ pub(super) struct Draft {
     sentences: Vec<(String, bool)>,
     phases: Vec<String>,
     figures: Vec<Deciding>,
+    pub(super) series: Vec<Series>,
     /// The labels of variants that a ranking has left out because of their errors.
     pub(super) unranked: Vec<String>,
     /// The largest share of a phase for which cachebench waited for a CPU, if the answer has a speed that suffered from it.
@@ -70,7 +73,49 @@ impl Draft {
         });
     }
 
-    pub(super) fn value(&mut self, subject: &Subject<'_>, value: f64) {
+    pub(super) fn cite(&mut self, run: &Run<'_>, subject: &Subject<'_>) {
+        self.cite_as(subject.series(), &values(run, subject), |one| {
+            subject.format(one.value)
+        });
+    }
+
+    /// Cites a figure of the whole run that is no metric.
+    pub(super) fn cite_derived(
+        &mut self,
+        name: &str,
+        entries: &[Entry<'_>],
+        say: impl Fn(f64) -> String,
+    ) {
+        let head = Series {
+            name: name.to_owned(),
+            ..Series::default()
+        };
+        self.cite_as(head, entries, |one| say(one.value));
+    }
+
+    pub(super) fn cite_as(
+        &mut self,
+        head: Series,
+        entries: &[Entry<'_>],
+        say: impl Fn(&Entry<'_>) -> String,
+    ) {
+        let values = entries.iter().map(|one| (one.variant.index, say(one)));
+        self.keep(Series {
+            values: values.collect(),
+            ..head
+        });
+    }
+
+    fn keep(&mut self, new: Series) {
+        let is_same =
+            |one: &Series| (&one.name, &one.phase, &one.part) == (&new.name, &new.phase, &new.part);
+        if !new.values.is_empty() && !self.series.iter().any(is_same) {
+            self.series.push(new);
+        }
+    }
+
+    pub(super) fn value(&mut self, run: &Run<'_>, subject: &Subject<'_>, value: f64) {
+        self.cite(run, subject);
         self.about(subject.phase);
         let value = subject.format(value);
         self.figure(&subject.title(), value, None, Rating::Neutral);
@@ -78,6 +123,7 @@ impl Draft {
 
     pub(super) fn take_figures(&mut self, other: Self) {
         self.figures.extend(other.figures);
+        other.series.into_iter().for_each(|one| self.keep(one));
     }
 
     pub(super) fn finish(mut self) -> Headline {
@@ -104,6 +150,7 @@ impl Draft {
             topic: self.topic,
             phases: self.phases,
             figures: self.figures,
+            series: self.series,
         }
     }
 }

@@ -4,10 +4,11 @@ use super::draft::Draft;
 use super::model::{Rating, Topic};
 use super::ranking::{self, Entry, labels};
 use super::run::{Run, Variant};
+use super::subject::Subject;
 use super::words::{capitalized, counted, join, list, quoted};
 use super::{hit_ratio, lost_writes, outage, phases, speed};
 use crate::model::plan::Unit;
-use crate::model::plan::metric::PhaseMeasure;
+use crate::model::plan::metric::{PhaseMeasure, RunMeasure};
 use crate::model::recording::metric::Scope;
 use crate::model::recording::warning;
 use crate::model::stats::format;
@@ -70,12 +71,28 @@ fn counts(run: &Run<'_>, label: &str, entries: &[Entry<'_>], draft: &mut Draft) 
     let most = entries.first()?;
     let variant = run.is_compared.then_some(most.variant.label);
     draft.figure(label, Unit::Count.format(most.value), variant, Rating::Bad);
+    let all = run.variants.iter().map(|variant| {
+        let own = entries
+            .iter()
+            .find(|one| one.variant.index == variant.index);
+        Entry {
+            variant: *variant,
+            value: own.map_or(0.0, |one| one.value),
+        }
+    });
+    draft.cite_derived(label, &all.collect::<Vec<_>>(), |count| {
+        Unit::Count.format(count)
+    });
     Some(ranking::counts(run, entries))
 }
 
 /// Returns the number of values that were checked against their checksums, in all variants and repetitions.
 pub(super) fn verified(run: &Run<'_>) -> f64 {
-    let phases = run.variants.iter().flat_map(|one| &one.figures.phases);
+    run.variants.iter().copied().map(verified_in).sum()
+}
+
+fn verified_in(variant: Variant<'_>) -> f64 {
+    let phases = variant.figures.phases.iter();
     phases
         .filter_map(|phase| Some(phase.verified?.values as f64))
         .sum()
@@ -90,6 +107,11 @@ pub(super) fn tell_absence(run: &Run<'_>, draft: &mut Draft) {
     if verified(run) > 0.0 {
         if concerned(run, wrong_values).is_empty() {
             draft.figure("corrupt values", "0".to_owned(), None, Rating::Good);
+            let checked = concerned(run, verified_in);
+            draft.cite_derived("checked values", &checked, |count| {
+                Unit::Count.format(count)
+            });
+            draft.cite_derived("corrupt values", &checked, |_| "0".to_owned());
             let values = counted(verified(run), "value");
             draft.say(format!(
                 "All {values} that were read were intact and belonged to their key."
@@ -99,6 +121,7 @@ pub(super) fn tell_absence(run: &Run<'_>, draft: &mut Draft) {
         let hits = hits.and_then(|one| ranking::list(run, &one, draft));
         return draft.add(hits);
     }
+    draft.cite(run, &Subject::of_run(run.plan, RunMeasure::EvictedKeys));
     let accepting = concerned(run, |one| f64::from(one.total(PhaseMeasure::Errors) == 0.0));
     let evicted = accepting
         .iter()
@@ -149,6 +172,10 @@ fn deliveries(run: &Run<'_>, draft: &mut Draft) {
         .flat_map(|one| Scope::ALL.phases(&one.record.repetitions));
     let records: Vec<_> = phases.filter_map(|phase| phase.fan_out.as_ref()).collect();
     if draft.topic == Topic::Delivery && !records.is_empty() {
+        let each = concerned(run, |one| {
+            (one.total(PhaseMeasure::Delivered) * one.record.repetitions.len() as f64).round()
+        });
+        draft.cite_derived("deliveries", &each, |count| Unit::Count.format(count));
         let delivered = records.iter().map(|one| one.delivered as f64).sum();
         draft.say(
             match records

@@ -3,6 +3,7 @@
 use super::draft::Draft;
 use super::model::Rating;
 use super::run::Run;
+use super::subject::Subject;
 use super::words::capitalized;
 use super::{ranking, speed};
 use crate::model::plan::metric::PhaseMeasure;
@@ -38,6 +39,12 @@ pub(super) fn tell(run: &Run<'_>, draft: &mut Draft) -> bool {
     }
     let ranked = ranking::rank(run, &subject, draft);
     draft.say(ranked);
+    for percentile in [50.0, 99.0] {
+        draft.cite(
+            run,
+            &run.subject(phase, PhaseMeasure::LatencyPercentile(percentile)),
+        );
+    }
     tell_limits(run, draft);
     true
 }
@@ -49,6 +56,10 @@ fn tell_single(run: &Run<'_>, found: &Found, draft: &mut Draft) {
     let (place, rate) = (run.in_phase(phase), short(found.highest_rate));
     let label = format!("highest rate with {objective}{place}");
     draft.about(Some(phase));
+    draft.cite(
+        run,
+        &Subject::of_phase(run.plan, phase, PhaseMeasure::HighestRate),
+    );
     if found.highest_rate == 0.0 {
         let lowest = short(found.high.unwrap_or_default());
         draft.figure(&label, "none".to_owned(), None, Rating::Bad);
@@ -84,7 +95,7 @@ fn tell_single(run: &Run<'_>, found: &Found, draft: &mut Draft) {
         for percentile in [50.0, 99.0] {
             let subject = run.subject(phase, PhaseMeasure::LatencyPercentile(percentile));
             for entry in ranking::values(run, &subject) {
-                draft.value(&subject, entry.value);
+                draft.value(run, &subject, entry.value);
             }
         }
     }

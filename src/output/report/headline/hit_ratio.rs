@@ -5,7 +5,7 @@ use super::ranking::{self, contenders, leaders, listing};
 use super::run::{Run, Variant};
 use super::subject::Subject;
 use super::words::{join, quoted};
-use super::{balance, phases, speed, survival};
+use super::{balance, objective, phases, speed, survival};
 use crate::model::plan::Phase;
 use crate::model::plan::metric::PhaseMeasure;
 
@@ -21,35 +21,49 @@ pub(super) fn subjects<'a>(run: &Run<'a>) -> Vec<Subject<'a>> {
 
 pub(super) fn tell(run: &Run<'_>, draft: &mut Draft) {
     let subjects = subjects(run);
-    let Some((last, earlier)) = subjects.split_last() else {
+    let has_objective = |subject: &&Subject<'_>| {
+        objective::all(run.plan)
+            .any(|(_, one)| one.phase == subject.phase && one.topic() == subject.topic())
+    };
+    let Some(deciding) = subjects.iter().rfind(has_objective).or(subjects.last()) else {
         return;
     };
     if run.is_compared {
-        let ranked = ranking::rank(run, last, draft);
+        let ranked = ranking::rank(run, deciding, draft);
         draft.say(ranked);
-        draft.say(other_leader(run, last, earlier));
-        draft.say(never_full(run));
-        draft.add(by_space(run, last));
+        let other = other_leader(run, deciding, &subjects, draft);
+        draft.say(other);
+
+        let spaces = by_space(run, deciding, draft);
+        draft.add(spaces);
         return;
     }
     let shown = &subjects[subjects.len().saturating_sub(PARTS_MAX)..];
     let listed = ranking::side_by_side(run, shown, draft);
     draft.say(listed);
-    draft.add(by_space(run, last));
-    draft.add(survival::of_single(run));
-    speed::add_to(run, last.phase, draft);
-    draft.add(balance::imbalance(run));
+    let spaces = by_space(run, deciding, draft);
+    draft.add(spaces);
+    let present = survival::of_single(run, draft);
+    draft.add(present);
+    speed::add_to(run, deciding.phase, draft);
+    balance::add_imbalance(run, draft);
 }
 
-/// Names an earlier measured phase in which the winner of the last one was clearly behind.
-fn other_leader(run: &Run<'_>, last: &Subject<'_>, earlier: &[Subject<'_>]) -> Option<String> {
+/// Names another measured phase in which the winner of the deciding one was clearly behind.
+fn other_leader(
+    run: &Run<'_>,
+    deciding: &Subject<'_>,
+    all: &[Subject<'_>],
+    draft: &mut Draft,
+) -> Option<String> {
     let real = |subject| {
         let mut entries = contenders(run, subject);
         entries.retain(|one| !ranking::is_optimal(one.variant));
         entries
     };
-    let winner = real(last).first()?.variant;
-    let told = earlier.iter().rev().find_map(|subject| {
+    let winner = real(deciding).first()?.variant;
+    let own = all.iter().position(|one| one.phase == deciding.phase)?;
+    let told = all.iter().enumerate().rev().find_map(|(index, subject)| {
         let entries = real(subject);
         let is_behind = leaders(subject, &entries)
             .iter()
@@ -63,8 +77,10 @@ fn other_leader(run: &Run<'_>, last: &Subject<'_>, earlier: &[Subject<'_>]) -> O
             })
         };
         (is_behind && limit(leader.variant) == limit(winner)).then(|| {
+            draft.cite(run, subject);
+            let when = if index < own { "earlier" } else { "later" };
             format!(
-                "In the earlier phase {}, {} was ahead of {}: {} against {}.",
+                "In the {when} phase {}, {} was ahead of {}: {} against {}.",
                 quoted(subject.phase.unwrap_or_default()),
                 leader.variant.label,
                 winner.label,
@@ -76,18 +92,8 @@ fn other_leader(run: &Run<'_>, last: &Subject<'_>, earlier: &[Subject<'_>]) -> O
     told.filter(|_| run.is_fair())
 }
 
-/// Explains why eviction settings made no difference.
-pub(super) fn never_full(run: &Run<'_>) -> Option<String> {
-    let had_room = run.variants.iter().all(|one| {
-        one.refused() == 0.0 && one.figures.evicted_keys.is_some_and(|keys| keys.max == 0.0)
-    });
-    let is_wanted = run.varies(|name| name.starts_with("maxmemory")) && run.is_complete();
-    (had_room && is_wanted)
-        .then(|| "No variant evicted a key, so this run does not test eviction.".to_owned())
-}
-
 /// Gives the hit ratios of the key spaces in the phase of `whole`, beginning with the space that loses.
-pub(super) fn by_space(run: &Run<'_>, whole: &Subject<'_>) -> Option<String> {
+pub(super) fn by_space(run: &Run<'_>, whole: &Subject<'_>, draft: &mut Draft) -> Option<String> {
     let phase = whole.phase?;
     let spaces = run.plan.keys.spaces.iter().filter_map(|space| {
         let subject = Subject::of_space(run.plan, phase, &space.name);
@@ -104,6 +110,7 @@ pub(super) fn by_space(run: &Run<'_>, whole: &Subject<'_>) -> Option<String> {
         "By"
     };
     let told = spaces.iter().take(most).map(|(best, subject, entries)| {
+        draft.cite(run, subject);
         let say = |value| subject.format(value);
         match run.is_compared {
             true => format!(

@@ -26,12 +26,13 @@ pub(super) fn tell(run: &Run<'_>, draft: &mut Draft) {
         let unread = by_variant(run, |one| {
             one.figures.read_back.as_ref().map_or(0, |one| one.unread)
         });
+        draft.cite_derived("unread keys", &unread, |count| format::count(count as u64));
         told.push(format!(
             "keys with acknowledged writes that could not be read at the end: {}",
             counts(run, &unread)
         ));
     }
-    told.extend(duplicates(run));
+    told.extend(duplicates(run, draft));
     if !told.is_empty() {
         let is_repeated = !run.each().is_empty();
         let all = if is_repeated {
@@ -139,6 +140,9 @@ fn lost(run: &Run<'_>, draft: &mut Draft) -> Option<String> {
                 .is_some_and(|found| found.is_exact() && found.undetermined == 0)
         });
     let least = if is_exact { "" } else { "at least " };
+    draft.cite_derived("lost writes", &entries, |count| {
+        format!("{least}{}", format::count(count as u64))
+    });
     let variant = run.is_compared.then_some(most.variant.label);
     draft.figure(
         "lost writes",
@@ -181,10 +185,11 @@ fn vanished(plan: &Plan, repetition: &Repetition) -> u64 {
     survival.map_or(0, |keys| keys.written.saturating_sub(keys.present))
 }
 
-fn duplicates(run: &Run<'_>) -> Option<String> {
+fn duplicates(run: &Run<'_>, draft: &mut Draft) -> Option<String> {
     let entries = by_variant(run, |one| {
         (one.total(PhaseMeasure::Duplicates) * one.record.repetitions.len() as f64).round() as u64
     });
+    draft.cite_derived("duplicates", &entries, |count| format::count(count as u64));
     (!entries.is_empty()).then(|| {
         format!(
             "increments applied without an acknowledgement: {}",

@@ -1,6 +1,6 @@
 //! The answer to a workload's question, in two or three sentences.
 //!
-//! What it is about follows from the metrics that the workload names, from what its variants vary and from what happened
+//! What it is about follows from the metrics and objectives of the workload, from what its variants vary and from what happened
 //! ([`topic`]). What went wrong, such as failed requests and lost writes, is always part of it ([`faults`]).
 
 mod application;
@@ -12,12 +12,14 @@ mod hit_ratio;
 mod loads;
 mod lost_writes;
 mod model;
+mod objective;
 mod outage;
 pub(super) mod phases;
 mod ranking;
 mod replica_lag;
-pub(super) mod resize;
+mod resize;
 mod run;
+mod set_up;
 mod sizes;
 mod speed;
 pub(super) mod subject;
@@ -26,7 +28,7 @@ mod topic;
 mod words;
 
 pub(crate) use self::faults::EVICTED_OTHERS;
-pub(crate) use self::model::{Headline, Rating, Topic};
+pub(crate) use self::model::{Headline, Rating, Series, Topic};
 
 use self::draft::Draft;
 use self::run::Run;
@@ -50,7 +52,15 @@ pub(super) fn with_figures(recording: &Recording, figures: &[VariantFigures]) ->
     }
     let mut draft = Draft::default();
     let named = Subject::named_by(run.plan);
+    let sized = objective::tell_smallest(&run, &mut draft);
     match named.first() {
+        _ if sized.is_some() => {
+            let told = sized.and_then(|one| one.metric);
+            for subject in named.iter().filter(|one| one.metric != told) {
+                let listed = ranking::list(&run, subject, &mut draft);
+                draft.add(listed);
+            }
+        }
         Some(first) => {
             draft.topic = first.topic();
             tell_named(&run, &named, &mut draft);
@@ -62,7 +72,9 @@ pub(super) fn with_figures(recording: &Recording, figures: &[VariantFigures]) ->
             tell(&run, &mut draft);
         }
     }
-    draft.add(replica_lag::longest(&run));
+    set_up::tell(&run, &mut draft);
+    let lag = replica_lag::longest(&run, &mut draft);
+    draft.add(lag);
     faults::tell(&run, &mut draft);
     draft.finish()
 }
@@ -85,9 +97,11 @@ fn tell(run: &Run<'_>, draft: &mut Draft) {
 
 /// Gives the metrics that the workload names. The first one decides which variant is the best.
 fn tell_named(run: &Run<'_>, named: &[Subject<'_>], draft: &mut Draft) {
-    if run.is_compared {
+    let before = outage::tell_change(run, named, draft);
+    if run.is_compared || before.is_some() {
         for (index, subject) in named.iter().enumerate() {
             let sentence = match index {
+                _ if before.is_some_and(|place| index == 0 || index == place) => None,
                 0 => ranking::rank(run, subject, draft),
                 _ => ranking::list(run, subject, draft),
             };
@@ -105,6 +119,9 @@ fn tell_named(run: &Run<'_>, named: &[Subject<'_>], draft: &mut Draft) {
         draft.say(format!("Not measured: {}.", words::list(&missing)));
     }
     if draft.topic != Topic::Outage {
+        if outage::interruption(run).is_some() {
+            outage::cite_recovery(run, draft);
+        }
         draft.add(outage::empty_master(run).or_else(|| outage::interruption(run)));
     }
 }

@@ -1,5 +1,7 @@
 //! An answer, its topic and its deciding figures.
 
+use crate::model::plan::metric::AnyMetric;
+
 /// The answer to a workload's question, and what it rests on.
 #[derive(Debug, Clone, Default, PartialEq)]
 pub(crate) struct Headline {
@@ -9,6 +11,23 @@ pub(crate) struct Headline {
     pub(crate) phases: Vec<String>,
     /// At most four, the most important first.
     pub(crate) figures: Vec<Deciding>,
+    /// What the sentences cite, the deciding one first. The first table and the first plot show these.
+    pub(crate) series: Vec<Series>,
+}
+
+/// One figure in all variants.
+#[derive(Debug, Clone, Default, PartialEq)]
+pub(crate) struct Series {
+    /// Short enough for the head of a column.
+    pub(crate) name: String,
+    /// Empty for a figure of the whole run.
+    pub(crate) phase: String,
+    /// A key space or an operation; empty for all requests.
+    pub(crate) part: String,
+    /// `None` if the figure is derived from metrics.
+    pub(crate) metric: Option<AnyMetric>,
+    /// The place of each variant in the recording, and its value as the sentences have it.
+    pub(crate) values: Vec<(usize, String)>,
 }
 
 /// What an answer is about.

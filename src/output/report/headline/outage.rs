@@ -1,13 +1,13 @@
 //! What clients noticed of events in a cluster: how long keys were not served, and what the cache held afterwards.
 
 use super::draft::Draft;
-use super::model::Rating;
+use super::model::{Rating, Series};
 use super::ranking::{self, Entry, labels, listing, values};
 use super::run::{Run, Variant};
 use super::subject::Subject;
 use super::words::{counted, join, quoted};
 use super::{hit_ratio, phases, survival};
-use crate::model::plan::metric::PhaseMeasure;
+use crate::model::plan::metric::{AnyMetric, Part, PhaseMeasure};
 use crate::model::plan::{ClusterAction, ClusterNode, Phase};
 use crate::model::recording::metric::Scope;
 use crate::model::recording::records::{EventRecord, RecoveryRecord};
@@ -130,6 +130,7 @@ pub(super) fn tell(run: &Run<'_>, draft: &mut Draft) {
         place: String::new(),
         ..Subject::of_phase(run.plan, "", PhaseMeasure::Recovery)
     };
+    cite_recovery(run, draft);
     ranking::show(run, &subject, &recoveries, false, draft);
     let sentence = match (interruption(run), run.variants.as_slice()) {
         (Some(sentence), [only]) if !run.is_compared && only.total(PhaseMeasure::Errors) > 0.0 => {
@@ -149,6 +150,87 @@ pub(super) fn tell(run: &Run<'_>, draft: &mut Draft) {
     let told = losses.or_else(|| hits_afterwards(run, draft));
     draft.say(told);
     draft.add(empty_master(run));
+}
+
+pub(super) fn cite_recovery(run: &Run<'_>, draft: &mut Draft) {
+    let head = match eventful(run).as_slice() {
+        [only] => run.subject(only, PhaseMeasure::Recovery).series(),
+        _ => Series {
+            name: "recovery".to_owned(),
+            ..Series::default()
+        },
+    };
+    draft.cite_as(head, &longest(run, PhaseMeasure::Recovery), |one| {
+        format::seconds(one.value)
+    });
+}
+
+/// Says what the events did to the first of the `wanted` metrics, if another one is the same measure before them. Returns the place
+/// of that one.
+pub(super) fn tell_change(
+    run: &Run<'_>,
+    wanted: &[Subject<'_>],
+    draft: &mut Draft,
+) -> Option<usize> {
+    let after = wanted.first()?;
+    let AnyMetric::Phase(phase, part, measure) = after.metric? else {
+        return None;
+    };
+    let [event] = run.plan.events.as_slice() else {
+        return None;
+    };
+    (event.phase <= phase
+        && has_happened(run)
+        && events(run).iter().all(|one| one.failure.is_none()))
+    .then_some(())?;
+    let (place, earlier) =
+        wanted
+            .iter()
+            .enumerate()
+            .find_map(|(place, one)| match one.metric? {
+                AnyMetric::Phase(index, _, same) if same == measure && index < event.phase => {
+                    Some((place, index))
+                }
+                _ => None,
+            })?;
+    // Operations are numbered within their phase.
+    (!matches!(part, Part::Operation(_))).then_some(())?;
+    let before = Subject::of(run.plan, AnyMetric::Phase(earlier, part, measure))?;
+    let (old, new) = (
+        ranking::contenders(run, &before),
+        ranking::contenders(run, after),
+    );
+    old.first().and(new.first())?;
+    ranking::note(run, after, &new, draft);
+    ranking::note(run, &before, &old, draft);
+    ranking::show(run, after, &new, false, draft);
+    draft.cite(run, wanted.get(place)?);
+    let has_fallen = measure == PhaseMeasure::HitRatio
+        && new.iter().all(|one| {
+            one.variant
+                .value(before.selector)
+                .is_some_and(|old| one.value < old - FALL_MIN)
+        });
+    let [from, to] = [&old, &new].map(|entries| listing(run, entries, |value| after.format(value)));
+    let verb = if has_fallen { "fell" } else { "went" };
+    draft.say(format!(
+        "After {}, the {}{} {verb} from {} to {}.",
+        quoted(&event.deed.to_string()),
+        after.noun,
+        after.part,
+        from.trim_start_matches("from "),
+        to.trim_start_matches("from ")
+    ));
+    let has_evicted = new.iter().all(|one| {
+        one.variant
+            .figures
+            .evicted_keys
+            .is_some_and(|keys| keys.min > 0.0)
+    });
+    if has_fallen && has_evicted && matches!(event.deed, ClusterAction::Failover { .. }) {
+        draft.add("A replica does not see its master's reads, so it protects only keys that were read from itself.".to_owned());
+    }
+    Some(place)
 }
 
 /// Says for how long events interrupted the requests; `None` if they did not.
@@ -247,6 +329,7 @@ fn undisturbed(run: &Run<'_>, recoveries: &[Entry<'_>], draft: &mut Draft) -> St
     let Some(Entry { variant, value }) = slowest.first().copied() else {
         return format!("{what} during {names}.");
     };
+    draft.cite_derived("slowest request", &slowest, format::seconds);
     let label = run.is_compared.then_some(variant.label);
     draft.figure(
         "slowest request",

@@ -1,14 +1,10 @@
 //! Tells the phases that a workload measures from those that prepare the cache for them.
 
+use super::objective;
 use crate::model::plan::{KeyDistribution, Load, Phase, PhaseEnd, Plan, Rate};
 
-/// Beginnings of words with which people name a phase that prepares the cache.
-const PREPARING: [&str; 8] = [
-    "warm", "prewarm", "preload", "prefill", "prime", "priming", "populate", "setup",
-];
-
 /// Returns the phases that send requests and are no warm-up. If the workload marks none, these count as one, unless they are
-/// the last: a phase with a name such as `warm`, one that writes each key once, and one whose requests the next phase repeats.
+/// the last or have an objective: a phase that writes each key once, and one whose requests the next phase repeats.
 pub(in crate::output::report) fn measured(plan: &Plan) -> Vec<&Phase> {
     let has_marks = plan.phases.iter().any(|phase| plan.is_warm_up(&phase.name));
     let is_measured = |(index, phase): &(usize, &Phase)| {
@@ -22,9 +18,11 @@ pub(in crate::output::report) fn measured(plan: &Plan) -> Vec<&Phase> {
                 .loads()
                 .next()
                 .is_some_and(|first| std::ptr::eq(first, load));
-            saves(load) || !has_marks && (is_named_so(phase) || repeats(load, next, is_first))
+            saves(load) || !has_marks && repeats(load, next, is_first)
         });
-        !plan.is_warm_up(&phase.name) && (!is_guessed || has_events(plan, *index))
+        let has_objective =
+            objective::all(plan).any(|(_, one)| one.phase == Some(phase.name.as_str()));
+        !plan.is_warm_up(&phase.name) && (!is_guessed || has_objective || has_events(plan, *index))
     };
     let phases = plan.phases.iter().enumerate();
     phases.filter(is_measured).map(|(_, one)| one).collect()
@@ -40,14 +38,6 @@ pub(super) fn has_events(plan: &Plan, phase: usize) -> bool {
     let mut of_application = plan.application.iter().flat_map(|one| &one.events);
     plan.events.iter().any(|event| event.phase == phase)
         || of_application.any(|event| event.phase == phase)
-}
-
-fn is_named_so(phase: &Phase) -> bool {
-    let name = phase.name.to_lowercase();
-    let mut words = name.split(|letter: char| !letter.is_alphabetic());
-    // In `after_warm_up` and `warmed`, the warm-up is over.
-    let first = words.next().filter(|word| !word.ends_with("ed"));
-    first.is_some_and(|word| PREPARING.iter().any(|one| word.starts_with(one)))
 }
 
 /// Whether the load writes each of its keys once, as fast as it can.

@@ -108,6 +108,7 @@ pub(super) fn note(
     draft: &mut Draft,
 ) -> bool {
     draft.about(subject.phase);
+    draft.cite(run, subject);
     let shown = labels(entries);
     let left_out = labels(&values(run, subject)).into_iter();
     let left_out = left_out.filter(|label| !shown.contains(label));
@@ -259,7 +260,7 @@ pub(super) fn side_by_side(
             continue;
         };
         note(run, subject, &entries, draft);
-        draft.value(subject, entry.value);
+        draft.value(run, subject, entry.value);
         let place = if has_one_place { "" } else { &subject.place };
         told.push(format!(
             "{}{}{place}",

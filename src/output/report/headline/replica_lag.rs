@@ -1,12 +1,13 @@
 //! How far the replicas were behind their master.
 
+use super::draft::Draft;
 use super::ranking::{listing, values};
 use super::run::Run;
 use crate::model::plan::metric::PhaseMeasure;
 use crate::model::plan::{Phase, ReadFrom};
 
 /// Gives the longest lag in the last phase that read from replicas, if it was measured.
-pub(super) fn longest(run: &Run<'_>) -> Option<String> {
+pub(super) fn longest(run: &Run<'_>, draft: &mut Draft) -> Option<String> {
     let reads = |phase: &&Phase| {
         phase
             .load()
@@ -18,6 +19,7 @@ pub(super) fn longest(run: &Run<'_>) -> Option<String> {
     );
     let lags = values(run, &subject);
     lags.first()?;
+    draft.cite(run, &subject);
     let say = |lag: f64| {
         if lag > 0.0 {
             subject.format(lag)

@@ -8,7 +8,7 @@ use crate::model::plan::Phase;
 use crate::model::plan::metric::PhaseMeasure;
 
 /// The metrics of the answer. The first is that of the phase with the events, the others those of the first phase that shows their result.
-pub(in crate::output::report) const MEASURES: [PhaseMeasure; 3] = [
+const MEASURES: [PhaseMeasure; 3] = [
     PhaseMeasure::MovedKeys,
     PhaseMeasure::HitRatio,
     PhaseMeasure::BusiestNodeShare,

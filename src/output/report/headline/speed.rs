@@ -1,11 +1,12 @@
 //! Throughput and latency, the delivery of messages, and memory.
 
 use super::draft::Draft;
+use super::model::Topic;
 use super::ranking::{self, note, values};
 use super::run::Run;
 use super::subject::Subject;
 use super::words::join;
-use super::{balance, hit_ratio, loads, phases};
+use super::{balance, hit_ratio, loads, objective, phases};
 use crate::model::plan::metric::{PhaseMeasure, RunMeasure};
 use crate::model::plan::{Load, Phase};
 use crate::model::stats::format;
@@ -17,6 +18,13 @@ pub(super) const PHASES_MAX: usize = 3;
 const KEEPS_UP: f64 = 0.95;
 
 const P99: PhaseMeasure = PhaseMeasure::LatencyPercentile(99.0);
+
+/// What a table about speed always has.
+const USUAL: [PhaseMeasure; 3] = [
+    PhaseMeasure::Throughput,
+    PhaseMeasure::LatencyPercentile(50.0),
+    P99,
+];
 
 /// Returns the last measured phases that have a value of `measure`.
 fn last_phases<'a>(run: &Run<'a>, measure: PhaseMeasure) -> Vec<&'a Phase> {
@@ -40,27 +48,48 @@ pub(super) fn tell(run: &Run<'_>, draft: &mut Draft) {
         return;
     };
     if run.is_compared {
-        let [deciding, other] = of_phase(run, last);
+        let [usual, other] = of_phase(run, last);
+        let (deciding, other) = match objective::first(run, &[Topic::Speed]) {
+            Some(wanted) if wanted.metric != usual.metric => (wanted, usual),
+            _ => (usual, other),
+        };
         let ranked = ranking::rank(run, &deciding, draft);
         draft.say(ranked);
         draft.say(loads::overloaded(run, last, KEEPS_UP));
         let before = earlier.last().map(|phase| of_phase(run, phase));
-        let second = match before {
+        let second = match before.filter(|[one, _]| one.metric != deciding.metric) {
             Some([deciding, _]) => ranking::rank(run, &deciding, draft),
             None => ranking::list(run, &other, draft),
         };
+        for measure in USUAL {
+            draft.cite(run, &run.subject(last, measure));
+        }
         return draft.add(second);
+    }
+    for phase in phases::measured(run.plan) {
+        for measure in USUAL {
+            draft.cite(run, &run.subject(phase, measure));
+        }
     }
     let told = phases
         .iter()
         .filter_map(|phase| of_single(run, phase, draft));
     let told: Vec<String> = told.collect();
     draft.say(format!("The server answered {}.", told.join("; ")));
+    let is_told = |one: &Subject<'_>| {
+        phases
+            .iter()
+            .flat_map(|phase| of_phase(run, phase))
+            .any(|told| told.metric == one.metric)
+    };
+    let wanted = objective::first(run, &[Topic::Speed]).filter(|one| !is_told(one));
+    let wanted = wanted.and_then(|one| ranking::list(run, &one, draft));
+    draft.say(wanted);
     let hits = hit_ratio::subjects(run).pop();
     let hits = hits.filter(|one| values(run, one).iter().any(|entry| entry.value < 1.0));
     let hits = hits.and_then(|one| ranking::list(run, &one, draft));
     draft.add(hits);
-    draft.add(balance::imbalance(run));
+    balance::add_imbalance(run, draft);
 }
 
 /// Adds the speed of a phase to an answer about something else, unless the machine spoilt it.
@@ -88,7 +117,7 @@ fn of_single(run: &Run<'_>, phase: &Phase, draft: &mut Draft) -> Option<String> 
         note(run, &subject, &entries, draft);
         entries
             .iter()
-            .for_each(|one| draft.value(&subject, one.value));
+            .for_each(|one| draft.value(run, &subject, one.value));
     }
     let rate = match load.offered_rate {
         Some(offered)
@@ -128,7 +157,7 @@ pub(super) fn tell_deliveries(run: &Run<'_>, draft: &mut Draft) {
             let entries = values(run, &subject);
             note(run, &subject, &entries, draft);
             for entry in entries {
-                draft.value(&subject, entry.value);
+                draft.value(run, &subject, entry.value);
                 times.push(format!("{} (p{percentile})", subject.format(entry.value)));
             }
         }
@@ -156,6 +185,7 @@ pub(super) fn tell_memory(run: &Run<'_>, draft: &mut Draft) {
     }
     let per_key = Subject::of_run(run.plan, RunMeasure::BytesPerKey);
     let entries = ranking::contenders(run, &per_key);
+    draft.cite(run, &per_key);
     let sizes = ranking::listing(run, &entries, format::bytes);
     let per_key = (!entries.is_empty()).then(|| format!("Memory per key at the end: {sizes}."));
     if is_full {

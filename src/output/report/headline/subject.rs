@@ -1,6 +1,6 @@
 //! A metric as the subject of a sentence, and when two of its values differ by more than chance.
 
-use super::model::Topic;
+use super::model::{Series, Topic};
 use super::run::{in_phase, is_flattered};
 use super::words::quoted;
 use crate::model::plan::metric::{self, AnyMetric, Part, PhaseMeasure, RunMeasure};
@@ -23,6 +23,8 @@ const AMOUNT_FACTOR: f64 = 1.05;
 pub(in crate::output::report) struct Subject<'a> {
     pub(in crate::output::report) selector: Selector<'a>,
     pub(in crate::output::report) phase: Option<&'a str>,
+    /// `None` if the plan has no such phase or key space.
+    pub(super) metric: Option<AnyMetric>,
     /// Such as `hit ratio`.
     pub(super) noun: String,
     /// Such as ` of “sessions”`; empty if the metric is about all requests.
@@ -50,6 +52,7 @@ impl<'a> Subject<'a> {
         };
         Some(Self {
             selector: Selector::of(plan, metric)?,
+            metric: Some(metric),
             part: name.map_or_else(String::new, |name| format!(" of {}", quoted(name))),
             ..Self::of_phase(plan, &phase.name, measure)
         })
@@ -63,6 +66,7 @@ impl<'a> Subject<'a> {
         Self {
             selector: Scope::phase(phase).metric(measure),
             phase: Some(phase),
+            metric: metric_of(plan, phase, Part::Whole, measure),
             noun: noun(measure),
             part: String::new(),
             place: in_phase(plan, phase),
@@ -70,10 +74,14 @@ impl<'a> Subject<'a> {
     }
 
     pub(in crate::output::report) fn of_space(plan: &Plan, phase: &'a str, space: &'a str) -> Self {
+        let index = plan.keys.spaces.iter().position(|one| one.name == space);
         Self {
             selector: Scope::phase(phase)
                 .space(space)
                 .metric(PhaseMeasure::HitRatio),
+            metric: index.and_then(|index| {
+                metric_of(plan, phase, Part::Space(index), PhaseMeasure::HitRatio)
+            }),
             part: format!(" of {}", quoted(space)),
             ..Self::of_phase(plan, phase, PhaseMeasure::HitRatio)
         }
@@ -93,6 +101,7 @@ impl<'a> Subject<'a> {
         Self {
             selector: Selector::Run(measure),
             phase: None,
+            metric: Some(AnyMetric::Run(measure)),
             noun,
             part: String::new(),
             place: String::new(),
@@ -101,6 +110,27 @@ impl<'a> Subject<'a> {
 
     pub(in crate::output::report) fn title(&self) -> String {
         format!("{}{}{}", self.noun, self.part, self.place)
+    }
+
+    /// Returns the head of this metric in a table.
+    pub(super) fn series(&self) -> Series {
+        let bare = |text: &str| text.replace(['\u{201c}', '\u{201d}'], "");
+        let name = match self.selector {
+            Selector::Requests(_, PhaseMeasure::LatencyPercentile(at)) => format!("p{at}"),
+            Selector::Requests(_, measure) => measure.title().replace('_', " "),
+            Selector::Run(RunMeasure::GroupSurvival(_)) => {
+                bare(self.noun.trim_start_matches("share of "))
+                    .replace("keys still present", "kept")
+            }
+            Selector::Run(_) => self.noun.trim_start_matches("number of ").to_owned(),
+        };
+        Series {
+            name,
+            phase: self.phase.unwrap_or_default().to_owned(),
+            part: bare(self.part.trim_start_matches(" of ")),
+            metric: self.metric,
+            values: Vec::new(),
+        }
     }
 
     pub(super) fn unit(&self) -> Unit {
@@ -236,6 +266,11 @@ impl<'a> Subject<'a> {
             _ => value(Selector::Run(RunMeasure::Survivors)),
         }
     }
+}
+
+fn metric_of(plan: &Plan, phase: &str, part: Part, measure: PhaseMeasure) -> Option<AnyMetric> {
+    let index = plan.phases.iter().position(|one| one.name == phase)?;
+    Some(AnyMetric::Phase(index, part, measure))
 }
 
 fn noun(measure: PhaseMeasure) -> String {

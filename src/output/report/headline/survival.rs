@@ -1,14 +1,16 @@
 //! Which keys are left at the end.
 
 use super::draft::Draft;
-use super::hit_ratio;
+
 use super::ranking::{self, contenders, tells_apart};
 use super::run::{Run, Variant};
 use super::subject::Subject;
 use super::words::{list, quoted};
 use crate::model::plan::compared::Dimension;
 use crate::model::plan::metric::RunMeasure;
+use crate::model::recording::metric::Selector;
 use crate::model::stats::format;
+use crate::output::report::sampled_lru::{SAMPLES, differs_from_lru, directive};
 
 /// Returns the survival rates that were measured, in the order of the workload.
 pub(super) fn groups<'a>(run: &Run<'a>) -> Vec<Subject<'a>> {
@@ -22,10 +24,11 @@ pub(super) fn tell(run: &Run<'_>, draft: &mut Draft) {
     if !run.is_compared {
         for group in &groups {
             if let Some(entry) = ranking::values(run, group).first() {
-                draft.value(group, entry.value);
+                draft.value(run, group, entry.value);
             }
         }
-        draft.say(of_single(run));
+        let present = of_single(run, draft);
+        draft.say(present);
         return draft.say(evicted_nothing(run));
     }
     let differing = groups.iter().find(|group| tells_apart(run, group));
@@ -34,16 +37,45 @@ pub(super) fn tell(run: &Run<'_>, draft: &mut Draft) {
     };
     let ranked = ranking::rank(run, group, draft);
     draft.say(ranked);
-    draft.say(hit_ratio::never_full(run));
+    groups.iter().for_each(|one| draft.cite(run, one));
     draft.say(
         run.variants
             .iter()
             .find_map(|one| of_memcached(run, *one))
             .filter(|_| run.matrix.varies(Dimension::TARGET)),
     );
+    if let Some(reason) = like_chance(run, group) {
+        return draft.say(reason);
+    }
     let most = contenders(run, group).first().map(|one| one.variant);
     let most = most.filter(|_| groups.len() > 1);
     draft.add(most.and_then(|one| Some(format!("With {}, {} remained.", one.label, shares(one)?))));
+}
+
+/// Explains why sampled LRU keeps a group about as well as random eviction, if its deviations from exact LRU can account for that.
+fn like_chance(run: &Run<'_>, group: &Subject<'_>) -> Option<String> {
+    let Selector::Run(RunMeasure::GroupSurvival(index)) = group.selector else {
+        return None;
+    };
+    let entries = contenders(run, group);
+    let setting = |variant: Variant<'_>, name| directive(run.recording, variant.record, name);
+    let random = entries.iter().find(|one| {
+        setting(one.variant, "maxmemory-policy").is_some_and(|name| name.ends_with("-random"))
+    })?;
+    let lru = entries
+        .iter()
+        .find(|one| differs_from_lru(run.recording, one.variant.record))?;
+    let keys = lru.variant.record.repetitions.first()?.survival.as_ref()?;
+    let own = keys.groups.get(index)?;
+    let wrongly_evicted = (1.0 - keys.fidelity) * keys.present as f64;
+    let is_explained = own.written.saturating_sub(own.present) as f64 <= wrongly_evicted.ceil();
+    // It saves less than a quarter of what chance loses.
+    let is_close = lru.value - random.value < (1.0 - random.value) / 4.0 && lru.value < 1.0;
+    let samples = setting(lru.variant, "maxmemory-samples");
+    (is_explained && is_close).then(|| format!(
+"{} keeps {} more than chance because it evicts the oldest of only {} random keys, and so overlooks older ones once they \
+             are rare; a higher `maxmemory-samples` changes that.",
+lru.variant.label, if lru.value > random.value { "hardly" } else { "no" }, samples.as_deref().unwrap_or(SAMPLES)))
 }
 
 /// Explains the survival rates of a variant on memcached with its default queues, which surprise those who know the LRU of Redis.
@@ -77,7 +109,8 @@ fn evicted_nothing(run: &Run<'_>) -> Option<String> {
 }
 
 /// Gives the survival rates of a workload that compares nothing.
-pub(super) fn of_single(run: &Run<'_>) -> Option<String> {
+pub(super) fn of_single(run: &Run<'_>, draft: &mut Draft) -> Option<String> {
+    groups(run).iter().for_each(|one| draft.cite(run, one));
     let shares = shares(*run.variants.first()?)?;
     Some(format!("Still present at the end: {shares}."))
 }
@@ -92,7 +125,7 @@ pub(super) fn losses(run: &Run<'_>, draft: &mut Draft) -> Option<String> {
     let group = groups(run).into_iter().find(has_lost)?;
     match run.is_compared {
         true => ranking::list(run, &group, draft),
-        false => of_single(run),
+        false => of_single(run, draft),
     }
 }
 

@@ -2,49 +2,9 @@
 
 use super::model::Topic;
 use super::run::Run;
-use super::{balance, faults, outage, phases, ranking, resize, survival};
+use super::{balance, faults, objective, outage, phases, ranking, resize, survival};
 use crate::model::plan::metric::PhaseMeasure;
-use crate::model::plan::{Load, Phase, compared::Dimension};
-
-/// Words by which a question asks for a topic.
-const ASKING: [(Topic, &[&str]); 5] = [
-    (
-        Topic::HitRatio,
-        &[
-            "hit ratio",
-            "hit rate",
-            "miss ratio",
-            "miss rate",
-            "hits",
-            "misses",
-        ],
-    ),
-    (Topic::Survival, &["surviv", "which keys"]),
-    (Topic::Balance, &["evenly", "balanc", "busiest", "hot slot"]),
-    (
-        Topic::Memory,
-        &[
-            "much memory",
-            "less memory",
-            "least memory",
-            "more memory does",
-            "memory use",
-            "memory per",
-        ],
-    ),
-    (
-        Topic::Speed,
-        &[
-            "fast",
-            "slow",
-            "speed",
-            "latenc",
-            "throughput",
-            "p99",
-            "per second",
-        ],
-    ),
-];
+use crate::model::plan::{Load, Phase, Unit, compared::Dimension};
 
 pub(super) fn choose(run: &Run<'_>) -> Topic {
     let measured = phases::measured(run.plan);
@@ -58,8 +18,6 @@ pub(super) fn choose(run: &Run<'_>) -> Topic {
         Topic::Balance
     } else if measured.last().is_some_and(|phase| phase.publishes()) {
         Topic::Delivery
-    } else if let Some(topic) = asked(run) {
-        topic
     } else if run.is_compared {
         of_variants(run)
     } else {
@@ -67,20 +25,24 @@ pub(super) fn choose(run: &Run<'_>) -> Topic {
     }
 }
 
-/// Returns the topic that the question mentions first, of those that the run has measured.
-fn asked(run: &Run<'_>) -> Option<Topic> {
-    let question = run.plan.question.to_lowercase();
-    let is_measured = |topic: Topic| match topic {
+/// Returns the topic of the first objective in `expect`.
+fn expected(run: &Run<'_>) -> Option<Topic> {
+    let topics = [
+        Topic::HitRatio,
+        Topic::Survival,
+        Topic::Balance,
+        Topic::Speed,
+        Topic::Memory,
+    ];
+    let subject = objective::first(run, &topics)?;
+    let can_tell = match subject.topic() {
         Topic::HitRatio => !phases::reading(run.plan).is_empty(),
         Topic::Survival => !survival::groups(run).is_empty(),
         Topic::Balance => !balance::subjects(run).is_empty(),
+        Topic::Memory => subject.unit() == Unit::Bytes && !run.is_simulated(),
         _ => !run.is_simulated(),
     };
-    let mentioned = ASKING.iter().filter_map(|(topic, words)| {
-        let at = words.iter().filter_map(|word| question.find(word)).min()?;
-        is_measured(*topic).then_some((at, *topic))
-    });
-    mentioned.min_by_key(|(at, _)| *at).map(|(_, topic)| topic)
+    can_tell.then(|| subject.topic())
 }
 
 /// Returns what shows best which keys the cache kept: the survivors if keys were written after the last read.
@@ -117,6 +79,9 @@ fn of_variants(run: &Run<'_>) -> Topic {
         .any(|one| one.figures.evicted_keys.is_some_and(|keys| keys.mean > 0.0));
     let varies_eviction =
         run.is_simulated() || run.varies(is_of_eviction) || run.matrix.varies(Dimension::CAPACITY);
+    if let Some(topic) = expected(run).filter(|_| !varies_eviction) {
+        return topic;
+    }
     match of_keys(run) {
         Some(Topic::HitRatio) if groups_differ && !hits_differ => Topic::Survival,
         Some(topic) if varies_eviction || run.matrix.varies(Dimension::TTL) => topic,
@@ -133,8 +98,13 @@ fn of_single(run: &Run<'_>) -> Topic {
         let misses = ranking::values(run, &run.subject(phase, PhaseMeasure::Misses));
         misses.iter().any(|one| one.value > 0.0)
     });
+    if faults::verified(run) > 0.0 && !run.plan.read_back {
+        return Topic::Errors;
+    }
+    if let Some(topic) = expected(run) {
+        return topic;
+    }
     match of_keys(run) {
-        _ if faults::verified(run) > 0.0 && !run.plan.read_back => Topic::Errors,
         Some(Topic::HitRatio) if !has_misses && !run.is_simulated() => Topic::Speed,
         Some(topic) => topic,
         None if run.is_simulated() => Topic::Errors,

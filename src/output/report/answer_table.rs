@@ -1,0 +1,148 @@
+//! The first table of a run, with the figures that its answer cites.
+
+use super::document::{Cell, Column, Section, TableOf};
+use super::headline::{Headline, Series};
+use crate::model::recording::records::Recording;
+
+/// A terminal leaves out columns of a wider table.
+const WIDTH_MAX: usize = 80;
+
+struct Figure<'a> {
+    row: String,
+    column: String,
+    text: &'a str,
+}
+
+pub(super) fn section(recording: &Recording, headline: &Headline) -> Section {
+    let (corner, upright) = match recording.variants.len() {
+        1 => ("phase".to_owned(), by_phase(recording, &headline.series)),
+        _ => by_variant(recording, &headline.series),
+    };
+    let turned = upright.iter().map(|one| Figure {
+        row: one.column.clone(),
+        column: one.row.clone(),
+        text: one.text,
+    });
+    let turned: Vec<Figure<'_>> = turned.collect();
+    let is_turned = width(&corner, &upright) > WIDTH_MAX && width(&corner, &turned) <= WIDTH_MAX;
+    let figures = if is_turned { &turned } else { &upright };
+    let mut table = TableOf::new(distinct(figures.iter().map(|one| &one.row)))
+        .column(Column::words(corner), |row| *row);
+    for column in distinct(figures.iter().map(|one| &one.column)) {
+        table = table.column(column, |row| {
+            let found = figures
+                .iter()
+                .find(|one| one.row == *row && one.column == column);
+            Cell::or_missing(found.map(|one| one.text.to_owned()))
+        });
+    }
+    Section::default().with(table)
+}
+
+fn by_phase<'a>(recording: &Recording, series: &'a [Series]) -> Vec<Figure<'a>> {
+    let mut series: Vec<&Series> = series.iter().collect();
+    let phases = &recording.plan.phases;
+    series.sort_by_key(|one| {
+        phases
+            .iter()
+            .position(|phase| phase.name == one.phase)
+            .unwrap_or(usize::MAX)
+    });
+    let figures = series.into_iter().filter_map(|one| {
+        Some(Figure {
+            row: if one.phase.is_empty() {
+                "whole run".to_owned()
+            } else {
+                words([&one.phase, &one.part])
+            },
+            column: one.name.clone(),
+            text: &one.values.first()?.1,
+        })
+    });
+    figures.collect()
+}
+
+/// What all columns have in common stands once, in the corner.
+fn by_variant<'a>(recording: &Recording, series: &'a [Series]) -> (String, Vec<Figure<'a>>) {
+    let common = |names: Vec<&'a str>| match names[..] {
+        [only] => only,
+        _ => "",
+    };
+    let phase = common(distinct(series.iter().map(|one| &one.phase)));
+    let name = if series.len() > 1 {
+        common(distinct(series.iter().map(|one| &one.name)))
+    } else {
+        ""
+    };
+    let has_phases = distinct(
+        series
+            .iter()
+            .map(|one| &one.phase)
+            .filter(|one| !one.is_empty()),
+    )
+    .len()
+        > 1;
+    let title = |one: &Series| {
+        let own = words([
+            if has_phases { &one.phase } else { "" },
+            &one.part,
+            if name.is_empty() { &one.name } else { "" },
+        ]);
+        if own.is_empty() {
+            "all keys".to_owned()
+        } else {
+            own
+        }
+    };
+    let mut figures = Vec::new();
+    for (index, variant) in recording.variants.iter().enumerate() {
+        figures.extend(series.iter().map(|one| {
+            Figure {
+                row: variant.label.clone(),
+                column: title(one),
+                text: one
+                    .values
+                    .iter()
+                    .find(|(at, _)| *at == index)
+                    .map_or("–", |(_, text)| text),
+            }
+        }));
+    }
+    let corner = match (name, phase) {
+        ("", "") => "variant".to_owned(),
+        (name, "") => name.to_owned(),
+        ("", phase) => format!("phase {phase}"),
+        (name, phase) => format!("{name} in {phase}"),
+    };
+    (corner, figures)
+}
+
+fn words<const N: usize>(all: [&str; N]) -> String {
+    let words: Vec<&str> = all.into_iter().filter(|one| !one.is_empty()).collect();
+    words.join(" ")
+}
+
+fn distinct<'a>(names: impl Iterator<Item = &'a String>) -> Vec<&'a str> {
+    let mut seen = std::collections::BTreeSet::new();
+    names
+        .map(String::as_str)
+        .filter(|name| seen.insert(*name))
+        .collect()
+}
+
+fn width(corner: &str, figures: &[Figure<'_>]) -> usize {
+    let length = |text: &str| text.chars().count();
+    let names = figures
+        .iter()
+        .map(|one| length(&one.row))
+        .fold(length(corner), usize::max);
+    let columns = distinct(figures.iter().map(|one| &one.column))
+        .into_iter()
+        .map(|column| {
+            let cells = figures.iter().filter(|one| one.column == column);
+            2 + cells
+                .map(|one| length(one.text))
+                .fold(length(column), usize::max)
+        });
+    names + columns.sum::<usize>()
+}

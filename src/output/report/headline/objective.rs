@@ -1,0 +1,115 @@
+//! The expectations that say what a workload is after, and the smallest of the compared sizes that meets them.
+
+use super::draft::Draft;
+use super::model::Topic;
+use super::ranking::{self, Entry};
+use super::run::{Run, Variant};
+use super::subject::Subject;
+use super::words::list;
+use crate::model::plan::compared::Dimension;
+use crate::model::plan::{Better, Capacity, Comparison, Expectation, Plan, Side};
+use crate::verdicts::gate::expectations::verdict;
+
+/// Returns the expectations that ask for a good enough result. Others, such as `errors == 0`, only guard a run.
+pub(super) fn all(plan: &Plan) -> impl Iterator<Item = (&Expectation, Subject<'_>)> {
+    plan.expect.iter().filter_map(|one| {
+        let is_left_higher = match one.comparison {
+            Comparison::AtLeast | Comparison::Greater => true,
+            Comparison::AtMost | Comparison::Less => false,
+            Comparison::Equal | Comparison::NotEqual => return None,
+        };
+        let (metric, wants_more) = match one.sides {
+            [Side::Metric(metric), Side::Number(_)] => (metric, is_left_higher),
+            [Side::Number(_), Side::Metric(metric)] => (metric, !is_left_higher),
+            _ => return None,
+        };
+        let subject = Subject::of(plan, metric)?;
+        let is_goal = wants_more != (subject.better() == Better::Lower)
+            && !subject.is_of_faults()
+            && !subject.phase.is_some_and(|name| plan.is_warm_up(name));
+        is_goal.then_some((one, subject))
+    })
+}
+
+/// Returns the metric of the first measured objective about one of the `topics`.
+pub(super) fn first<'a>(run: &Run<'a>, topics: &[Topic]) -> Option<Subject<'a>> {
+    let mut subjects = all(run.plan).map(|(_, subject)| subject);
+    subjects.find(|one| topics.contains(&one.topic()) && run.has_measured(one))
+}
+
+/// The size that the workload asks for. A number of keys is one size, whatever limits were calibrated for it.
+fn size(run: &Run<'_>, variant: Variant<'_>) -> u64 {
+    let keys = |one: &Variant<'_>| match run.plan.of_variant(one.index).capacity {
+        Capacity::Keys(keys) => Some(keys),
+        Capacity::Bytes(_) | Capacity::AsConfigured => None,
+    };
+    let is_in_keys = run.matrix.varies(Dimension::CAPACITY)
+        && run.variants.iter().all(|one| keys(one).is_some());
+    let bytes = variant
+        .record
+        .repetitions
+        .first()
+        .map(|one| one.maxmemory_bytes);
+    keys(&variant)
+        .filter(|_| is_in_keys)
+        .or(bytes.filter(|bytes| *bytes > 0))
+        .unwrap_or(u64::MAX)
+}
+
+/// Names the smallest size that meets all objectives. Returns its metric, or `None` unless the run has both sizes and objectives.
+pub(super) fn tell_smallest<'a>(run: &Run<'a>, draft: &mut Draft) -> Option<Subject<'a>> {
+    let has_sizes =
+        run.matrix.varies(Dimension::CAPACITY) || run.varies(|name| name == "maxmemory");
+    (has_sizes && run.is_fair() && !run.is_simulated()).then_some(())?;
+    let largest = run.variants.iter().map(|one| size(run, *one)).max()?;
+    // An objective for the largest size alone lets a run pass although smaller ones miss it.
+    let is_general = |one: &Expectation| {
+        run.variants.iter().all(|variant| {
+            one.variants.contains(&variant.index)
+                || run.plan.answer.is_empty() && size(run, *variant) < largest
+        })
+    };
+    let objectives: Vec<_> = all(run.plan).filter(|(one, _)| is_general(one)).collect();
+    let mut subjects = objectives.iter().map(|(_, subject)| subject);
+    let subject = subjects
+        .find(|one| !one.is_speed() && one.topic() != Topic::Memory && run.has_measured(one))?;
+    let mut entries = ranking::contenders(run, subject);
+    ranking::note(run, subject, &entries, draft);
+    for (_, other) in &objectives {
+        ranking::note(run, other, &ranking::values(run, other), draft);
+    }
+    let best = *entries.first()?;
+    let room = |one: &Entry<'_>| size(run, one.variant);
+    entries.sort_by_key(room);
+    let meets = |entry: &Entry<'_>| {
+        objectives
+            .iter()
+            .all(|(one, _)| verdict(run.plan, one, entry.variant.record).held)
+    };
+    let texts: Vec<&str> = objectives
+        .iter()
+        .map(|(one, _)| one.text.as_str())
+        .collect();
+    let (goal, noun) = (list(&texts), format!("{}{}", subject.noun, subject.part));
+    let at = |one: &Entry<'_>| format!("{} with {}", subject.format(one.value), one.variant.label);
+    draft.topic = subject.topic();
+    let Some(chosen) = entries.iter().copied().find(meets) else {
+        ranking::show(run, subject, &[best], false, draft);
+        draft.say(format!(
+            "No compared size meets {goal}: the best {noun} is {}.",
+            at(&best)
+        ));
+        return Some(subject.clone());
+    };
+    let below = entries.iter().map(room).rfind(|one| *one < room(&chosen));
+    let smaller = entries.iter().copied().find(|one| Some(room(one)) == below);
+    let shown: Vec<Entry<'_>> = std::iter::once(chosen).chain(smaller).collect();
+    ranking::show(run, subject, &shown, true, draft);
+    let rest = smaller.map_or("a smaller size may do too".to_owned(), |one| at(&one));
+    draft.say(format!(
+        "The smallest compared size that meets {goal} is {}: the {noun} is {} there, and {rest}.",
+        chosen.variant.label,
+        subject.format(chosen.value)
+    ));
+    Some(subject.clone())
+}

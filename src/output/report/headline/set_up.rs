@@ -1,0 +1,110 @@
+//! Says when a result comes from how the workload is set up, and not from the cache.
+
+use super::draft::Draft;
+use super::model::Topic;
+use super::run::{Run, Variant};
+use crate::model::plan::metric::{AnyMetric, PhaseMeasure};
+use crate::model::plan::{KeyDistribution, Load, Operation, Phase, PhaseEnd, compared::Dimension};
+use crate::model::recording::metric::Scope;
+
+/// A cause that explains the misses of a smaller share of the reads is not worth a sentence.
+const SHARE_MIN: f64 = 0.01;
+
+pub(super) fn tell(run: &Run<'_>, draft: &mut Draft) {
+    if !matches!(draft.topic, Topic::HitRatio | Topic::Survival) || !run.is_complete() {
+        return;
+    }
+    let had_room = run.variants.iter().all(|one| {
+        one.refused() == 0.0 && one.figures.evicted_keys.is_some_and(|keys| keys.max == 0.0)
+    });
+    let tests_eviction =
+        run.varies(|name| name.starts_with("maxmemory")) || run.matrix.varies(Dimension::CAPACITY);
+    let cause = draft.series.iter().find_map(|one| match one.metric? {
+        AnyMetric::Phase(
+            index,
+            _,
+            PhaseMeasure::HitRatio | PhaseMeasure::Hits | PhaseMeasure::Misses,
+        ) => cause_of_misses(run, index, had_room && !tests_eviction),
+        _ => None,
+    });
+    draft.say(cause.filter(|_| !run.is_simulated()));
+    if had_room && tests_eviction {
+        draft.say("No variant evicted a key, so this run does not test eviction.".to_owned());
+    }
+}
+
+fn cause_of_misses(run: &Run<'_>, index: usize, had_room: bool) -> Option<String> {
+    let phase = run.plan.phases.get(index)?;
+    let load = phase.load()?;
+    let matters = |most: fn(&Variant<'_>) -> f64| {
+        run.variants.iter().any(|one| {
+            let count = |measure| {
+                one.value(Scope::phase(&phase.name).metric(measure))
+                    .unwrap_or(0.0)
+            };
+            let misses = count(PhaseMeasure::Misses);
+            misses.min(most(one)) > SHARE_MIN * (misses + count(PhaseMeasure::Hits))
+        })
+    };
+    (matters(|_| f64::INFINITY)
+        && run.plan.application.is_none()
+        && run.plan.existing_keys.is_none())
+    .then_some(())?;
+    let may_write = |load: &Load| {
+        load.recorded.is_some() || load.operations.iter().any(Operation::may_change_data)
+    };
+    let start = run
+        .plan
+        .phases
+        .iter()
+        .take(index + 1)
+        .rposition(|one| !one.beside)?;
+    let is_cold = !run
+        .plan
+        .phases
+        .iter()
+        .take(start)
+        .filter_map(Phase::load)
+        .any(may_write);
+    let refills = load.recorded.is_some() || load.operations.iter().any(|one| one.follow.is_some());
+    let place = run.in_phase(&phase.name);
+    let room = if had_room { " and never filled" } else { "" };
+    if !refills && (is_cold || !reads_once(load)) {
+        let cold = if is_cold {
+            "The cache started empty, and nothing"
+        } else {
+            "Nothing"
+        };
+        Some(format!(
+            "{cold} refills a key after a miss{place}, as `on_miss: set` would."
+        ))
+    } else if is_cold && matters(most_keys) {
+        Some(format!(
+            "The cache started empty{room}, so first requests count as misses{place}; put a phase with `warm_up: true` before."
+        ))
+    } else {
+        (had_room && run.plan.events.is_empty()).then(|| {
+            "The cache never filled, so more memory would not prevent these misses.".to_owned()
+        })
+    }
+}
+
+/// A warm cache would have saved at most one miss for each key that it holds.
+fn most_keys(variant: &Variant<'_>) -> f64 {
+    let samples = variant
+        .record
+        .repetitions
+        .iter()
+        .flat_map(|one| &one.samples);
+    samples
+        .map(|one| one.keys)
+        .max()
+        .map_or(f64::INFINITY, |keys| keys as f64)
+}
+
+/// Such a phase only looks which keys are there, and a refill would gain it no hit.
+fn reads_once(load: &Load) -> bool {
+    let keys = load.keys.end.saturating_sub(load.keys.start);
+    load.order == KeyDistribution::Sequential
+        && matches!(load.until, PhaseEnd::Count(count) if count <= keys)
+}

@@ -1,0 +1,232 @@
+//! The sentence, the tiles and the first table of a run have the same figures, and these follow from the structure of its workload.
+
+use std::collections::BTreeSet;
+
+use cachebench::recording::model::Recording;
+use cachebench::report::{self, Figures};
+
+use crate::answer_kinds::{output, run};
+use crate::tool::{Ending, cachebench};
+
+/// A number after these words is a setting, a name or a remark on the machine.
+const NO_RESULT: [&str; 12] = [
+    "objective of",
+    "above",
+    "within",
+    "oldest of only",
+    "busiest of",
+    "master",
+    "with",
+    "with all",
+    "scheduled",
+    "pause of",
+    ">=",
+    "each of the",
+];
+
+fn numbers(text: &str) -> BTreeSet<String> {
+    let mut before = String::new();
+    let mut found = BTreeSet::new();
+    for word in text.split(|one: char| one.is_whitespace() || "|()/\\".contains(one)) {
+        if word.starts_with(|one: char| one.is_ascii_digit())
+            && !NO_RESULT.iter().any(|one| before.ends_with(one))
+        {
+            found.insert(word.trim_end_matches(['.', ',', ';', ':']).to_owned());
+        }
+        before = before + " " + word;
+    }
+    found
+}
+
+fn between<'a>(text: &'a str, start: &str, end: &str) -> &'a str {
+    let rest = text.split_once(start).map_or("", |(_, rest)| rest);
+    rest.split(end).next().unwrap()
+}
+
+fn answer(recording: &Recording) -> String {
+    Figures::of(recording).answer
+}
+
+/// Finds each figure of the answer and of the tiles in the first table of each format.
+pub(crate) fn must_agree(recording: &Recording) {
+    let figures = Figures::of(recording);
+    let mut asked = recording.clone();
+    for question in [
+        "",
+        "How slow?",
+        "Which keys survive?",
+        "How much memory?",
+        "How many hits?",
+        "How evenly?",
+    ] {
+        question.clone_into(&mut asked.plan.question);
+        assert_eq!(answer(&asked), figures.answer);
+    }
+    let folder = tempfile::tempdir().unwrap();
+    let file = cachebench::recording::write::write_recording(recording, folder.path()).unwrap();
+    let markdown = Ending::of(
+        cachebench()
+            .arg("report")
+            .arg(file)
+            .arg("--out")
+            .arg(folder.path())
+            .args(["--output-format", "markdown"]),
+    );
+    let page = std::fs::read_to_string(folder.path().join(report::PAGE_FILE)).unwrap();
+    let text = report::text::summary(recording, &figures, 80);
+    let is_table = |block: &&str| block.lines().next().is_some_and(|head| head.contains("  "));
+    let tables = [
+        text.split("\n\n").find(is_table).unwrap().to_owned(),
+        between(&page, "<table", "</table>").replace(['<', '>'], "|"),
+        between(&markdown.stdout, "\n|", "\n\n").to_owned(),
+    ];
+    let unquoted = figures.answer.split(['\u{201c}', '\u{201d}']).step_by(2);
+    let told = recording
+        .variants
+        .iter()
+        .fold(unquoted.collect::<String>(), |told, one| {
+            told.replace(&one.label, "it")
+        });
+    let tiles = between(&page, "<dl class=\"tiles\"", "</dl>")
+        .split("<b>")
+        .skip(1);
+    let mut wanted = numbers(&told);
+    wanted.extend(tiles.flat_map(|rest| numbers(between(rest, "", "</b>"))));
+    println!("{}\n{}\n", figures.answer, tables[0]);
+    for table in tables {
+        let shown = numbers(&table);
+        let missing: Vec<_> = wanted.difference(&shown).collect();
+        assert!(
+            missing.is_empty(),
+            "{missing:?} of: {}\n{table}",
+            figures.answer
+        );
+    }
+}
+
+const CACHE: &str =
+    "target: { embedded: { maxmemory-policy: allkeys-lru } }\nvalues: { fixed: 1kb }\n";
+const KEYS: &str = "keys: { count: 100 }\n";
+const READS: &str = "keys: uniform, count: 300, pipeline: 10";
+
+#[test]
+fn generated_workloads_have_one_answer() {
+    let compared = [
+        "capacity: { bytes: 60kb }",
+        "capacity: { bytes: 60kb }\ncompare: { maxmemory-policy: [allkeys-lru, allkeys-lfu, noeviction] }",
+        "compare: { maxmemory: [50kb, 80kb, 1mb] }",
+        "compare: { clients: [1, 2] }",
+    ];
+    let goals = [
+        "",
+        "answer: [read.misses, read.p99]",
+        "expect: [ read.hit_ratio >= 60% ]",
+        "expect: [ read.p95 < 1h ]",
+    ];
+    let keys = [KEYS, "keys: { a: { count: 30 }, b: { count: 70 } }\n"];
+    let starts = [
+        "",
+        "save, ",
+        "read: { name: early, warm_up: true, keys: 0..50, on_miss: set }, ",
+    ];
+    for (row, compared) in compared.iter().enumerate() {
+        for (column, goal) in goals.iter().enumerate() {
+            let (keys, start) = (keys[(row + column) % 2], starts[(row + column) % 3]);
+            must_agree(&run(&format!(
+                "{CACHE}{keys}{compared}\n{goal}\nphases: [ {start}read: {{ {READS}, on_miss: set }} ]"
+            )));
+        }
+    }
+}
+
+#[test]
+fn the_smallest_size_that_meets_the_objective_is_named() {
+    for (sizes, start) in [
+        (
+            "maxmemory: [4mb, 50kb, 1mb]",
+            "The smallest compared size that meets read.hit_ratio >= 90% is maxmemory 1mb: the hit ratio is 100% there",
+        ),
+        (
+            "capacity: [{ bytes: 1mb }, { bytes: 50kb }]",
+            "The smallest compared size that meets read.hit_ratio >= 90% is capacity 1",
+        ),
+        (
+            "maxmemory: [50kb, 60kb]",
+            "No compared size meets read.hit_ratio >= 90%",
+        ),
+    ] {
+        let told = answer(&run(&format!(
+            "{CACHE}{KEYS}phases: [ save, read ]\ncompare: {{ {sizes} }}\nexpect: [ read.hit_ratio >= 90% ]"
+        )));
+        assert!(told.starts_with(start), "{told}");
+    }
+}
+
+#[test]
+fn a_result_of_the_set_up_says_so() {
+    let causes = ["started empty", "never filled", "refills a key"];
+    for (size, start, refill, expected) in [
+        ("1mb", "", ", on_miss: set", [true, true, false]),
+        ("60kb", "", ", on_miss: set", [true, false, false]),
+        (
+            "1mb",
+            "save: { keys: 0..50 }, ",
+            ", on_miss: set",
+            [false, true, false],
+        ),
+        ("60kb", "save, ", "", [false, false, true]),
+        ("60kb", "save, ", ", on_miss: set", [false; 3]),
+    ] {
+        let told = answer(&run(&format!(
+            "{CACHE}{KEYS}capacity: {{ bytes: {size} }}\nphases: [ {start}read: {{ {READS}{refill} }} ]"
+        )));
+        assert_eq!(causes.map(|one| told.contains(one)), expected, "{told}");
+    }
+}
+
+#[test]
+fn the_flood_says_why_lru_is_close_to_chance() {
+    let folder = std::path::Path::new(env!("CARGO_MANIFEST_DIR")).join("reports/example");
+    let told = answer(&cachebench::recording::read::read(&folder).unwrap());
+    assert!(
+        told.contains("hardly more than chance because it evicts the oldest of only 5"),
+        "{told}"
+    );
+}
+
+#[test]
+fn no_side_is_worse_within_the_tolerance_of_the_calibration() {
+    let mut first = run(&format!(
+        "{CACHE}{KEYS}capacity: {{ keys: 80 }}\nphases: [ save, read ]"
+    ));
+    first.plan.capacity_tolerance = 0.02;
+    let with = |hits, bytes| {
+        let mut recording = first.clone();
+        let only = &mut recording.variants[0].repetitions[0];
+        (
+            only.maxmemory_bytes,
+            only.phases[1].hits,
+            only.phases[1].misses,
+        ) = (bytes, hits, 100_000 - hits);
+        recording
+    };
+    for (other, start) in [
+        (
+            with(79_000, 2),
+            "B (1) agrees with A (0) within the tolerance",
+        ),
+        (with(79_000, 1), "B (1) is worse than A (0)"),
+        (with(70_000, 2), "B (1) is worse than A (0)"),
+    ] {
+        let compared = output("compare", &[&with(80_000, 1), &other], &[]);
+        assert!(
+            compared["answer"].as_str().unwrap().starts_with(start),
+            "{}",
+            compared["answer"]
+        );
+        assert_eq!(
+            compared["rows"].to_string().contains("worse"),
+            start.contains("worse")
+        );
+    }
+}
