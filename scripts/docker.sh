@@ -140,7 +140,7 @@ else
     docker swarm init --advertise-addr "$address" >/dev/null
     docker run --detach --name cache --publish 7001:6379 "$IMAGE" >/dev/null
     wait_for ask cache ping
-    deploy/swarm.sh 4 ycsb/workloadc --target "redis://$address:7001" --set keys.count=2k --set phases.run.count=5k >"$work/swarm.log" 2>&1 ||
+    deploy/swarm.sh 4 ycsb/workloadc --target "redis://$address:7001" --set keys.count=2k --set phases.run.count=5k --verbose >"$work/swarm.log" 2>&1 ||
         fail "$(cat "$work/swarm.log")"
     grep -q '^run  *5,000 ' "$work/swarm.log" || fail "the parts have not sent 5,000 requests together: $(cat "$work/swarm.log")"
 fi

@@ -92,7 +92,7 @@ until "$program" redis-cli -p $((port + 300)) ping >/dev/null 2>&1; do
 done
 
 PATH=$work/bin:$PATH sbatch --wait --chdir "$work" --output "$work/job.log" deploy/slurm.sbatch "$PWD/workloads/ycsb/workloadc.yaml" \
-    --target "redis://127.0.0.1:$((port + 300))" --set keys.count=10k --set phases.run.count=20k || fail "the job"
+    --target "redis://127.0.0.1:$((port + 300))" --set keys.count=10k --set phases.run.count=20k --verbose || fail "the job"
 [ "$(find "$work/reports" -name recording.json | wc -l)" = 1 ] || fail "there is not exactly one recording"
 grep -q '^run  *20,000 ' "$work/job.log" || fail "the parts have not sent 20,000 requests together"
 grep -A 6 '^phase' "$work/job.log"

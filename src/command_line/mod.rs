@@ -14,6 +14,7 @@ mod fit;
 mod form_cluster;
 mod gate;
 mod health;
+mod help;
 mod init;
 mod key_patterns;
 mod live_lines;
@@ -64,9 +65,10 @@ use clap::{Parser, Subcommand};
 
 pub use exit_code::Exit;
 
-/// Benchmark Redis, Valkey and other caches that speak the Redis protocol: hit ratio, eviction, latency and memory
+/// Benchmark Redis, Valkey and memcached: hit ratio, eviction, latency and memory
 #[derive(Debug, Parser)]
 #[command(name = "cachebench", version, arg_required_else_help = true, before_help = FIRST_STEPS, after_help = EXIT_CODES)]
+#[command(help_template = help::template())]
 struct Arguments {
     #[command(subcommand)]
     command: Command,
@@ -74,17 +76,17 @@ struct Arguments {
 
 #[derive(Debug, Subcommand)]
 enum Command {
-    /// Run a workload and write a recording of the measurements, plots and a report
+    /// Run a workload, answer its question, and write a report
     Run(run::Arguments),
-    /// Benchmark a server with one line: a URL, or the options of redis-benchmark and valkey-benchmark
+    /// Benchmark a server by its URL, or with options of redis-benchmark
     Bench(Box<one_line::bench::Arguments>),
     /// Benchmark a server with the options of memtier_benchmark
     Memtier(Box<one_line::memtier::Arguments>),
     /// List the example workloads and the questions that they answer
     Examples(examples::Arguments),
-    /// Write a copy of an example into the current folder, to edit it; overwrites nothing
+    /// Copy an example into this folder to edit it; overwrites nothing
     Init(init::Arguments),
-    /// Find errors in workload files and print what a run would do, without starting anything
+    /// Find errors in workloads, and print what a run would do
     Check(check::Arguments),
     /// Write the report and the plots of an existing recording again
     Report(report::Arguments),
@@ -92,7 +94,7 @@ enum Command {
     Compare(compare::Arguments),
     /// Fail if a server became worse: check objectives, compare with a baseline, or A/B-test two servers
     Gate(Box<gate::Arguments>),
-    /// Add the recordings of several load generators that ran a workload at the same time
+    /// Add the recordings of load generators that ran at the same time
     Merge(merge::Arguments),
     /// Plot one metric over many recordings and find significant changes
     Trend(trend::Arguments),
@@ -137,11 +139,11 @@ Try, in any folder:
 const EXIT_CODES: &str = "\
 Exit codes:
   0    the command succeeded and all expectations were met
-  1    the command failed, for example because a connection was refused or the disk is full
+  1    the command failed, as with a refused connection or a full disk
   2    the arguments or the workload are invalid; nothing was started
   3    an `expect` line of the workload was not met, or a gate failed
   4    a gate with --strict was inconclusive
-  130  the run was interrupted; the results so far are kept, except after a second Ctrl-C";
+  130  interrupted; the results so far are kept, except after a second Ctrl-C";
 
 /// Runs the command line `args` (program name first) and returns the exit code.
 pub fn main(args: impl IntoIterator<Item = OsString>) -> Exit {

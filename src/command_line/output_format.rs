@@ -1,8 +1,11 @@
 //! `--output-format`: prints a result as text or as one JSON document, and a report also as Markdown.
 
+use std::path::Path;
+
 use serde::Serialize;
 
 use super::terminal;
+use crate::output::report::document::one_screen::{self, Screen};
 use crate::output::report::document::{self, Document};
 
 /// The `--output-format` option, shared by the subcommands that print a result.
@@ -86,6 +89,62 @@ impl ReportFormat {
             }
         };
         Ok(terminal::result(text.trim_end())?)
+    }
+}
+
+/// The options of the subcommands whose text has one screen by default.
+#[derive(Debug, Clone, Copy, clap::Args)]
+pub(super) struct ScreenFormat {
+    #[command(flatten)]
+    format: ReportFormat,
+    /// Print all steps, tables, expectations and warnings instead of one screen; CACHEBENCH_VERBOSE=1 does the same
+    #[arg(long)]
+    verbose: bool,
+}
+
+/// A terminal has 24 lines, and the next prompt takes one.
+const SCREEN_LINES: usize = 23;
+
+impl ScreenFormat {
+    pub(super) fn is_text(self) -> bool {
+        self.format.is_text()
+    }
+
+    pub(super) fn is_verbose(self) -> bool {
+        self.verbose
+            || std::env::var_os("CACHEBENCH_VERBOSE")
+                .is_some_and(|value| !value.is_empty() && value != "0")
+    }
+
+    /// Like [`ReportFormat::print`]. Of the files, one screen names only the `page`.
+    pub(super) fn print(
+        self,
+        figures: &impl Serialize,
+        report: &Document,
+        written: String,
+        page: &Path,
+    ) -> anyhow::Result<()> {
+        if self.is_verbose() || !self.is_text() {
+            return self.format.print(figures, report, Some(written));
+        }
+        let scrolls = !terminal::is_result_piped();
+        let above = if scrolls && terminal::is_interactive() {
+            terminal::noted_lines()
+        } else {
+            0
+        };
+        let screen = Screen {
+            columns: terminal::columns(),
+            lines: SCREEN_LINES.saturating_sub(above),
+            scrolls,
+        };
+        let page = match page.is_file() {
+            true => page.display().to_string(),
+            false => "not written".to_owned(),
+        };
+        Ok(terminal::result(&one_screen::render(
+            report, &page, screen,
+        ))?)
     }
 }
 

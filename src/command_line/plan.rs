@@ -4,7 +4,7 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use super::long_step::LongStep;
-use super::output_format::ReportFormat;
+use super::output_format::ScreenFormat;
 use super::plan_sources::{SourceArgs, policy, rate};
 use super::{Exit, plan_sale, run, terminal};
 use crate::model::server_memory::ServerMemory;
@@ -75,7 +75,7 @@ pub(super) struct Arguments {
     #[arg(long, value_name = "DIR")]
     out: Option<PathBuf>,
     #[command(flatten)]
-    format: ReportFormat,
+    format: ScreenFormat,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, clap::ValueEnum)]
@@ -128,7 +128,9 @@ pub(super) fn run(arguments: &Arguments) -> anyhow::Result<Exit> {
     );
     let report = report::sections::describe(&answer, &details, &[]);
     let output = DetailedAnswer { answer, details };
-    arguments.format.print(&output, &report, Some(written))?;
+    arguments
+        .format
+        .print(&output, &report, written, &folder.join(report::PAGE_FILE))?;
     Ok(Exit::Done)
 }
 

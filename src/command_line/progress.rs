@@ -10,6 +10,11 @@ use crate::load::runner::{Event, Observer, PhaseLength};
 use crate::model::plan::{Plan, Variant};
 use crate::model::recording::records::PhaseRecord;
 use crate::model::stats::format;
+use crate::output::report::text::wrap;
+use crate::requests::workload::outline;
+
+/// The most lines of notes above the live view, which can be redrawn only while it fits the terminal.
+const PASSING_LINES: usize = 10;
 
 /// Minimum time between two updates of the live view.
 pub(super) const REDRAW_INTERVAL: Duration = Duration::from_millis(200);
@@ -38,6 +43,8 @@ pub(super) struct Progress {
     variant: usize,
     /// The events of the running phase that are still to come, the next one last.
     coming: Vec<Planned>,
+    /// The notes so far, if they vanish with the live view.
+    passing: Option<Vec<String>>,
 }
 
 /// An event of the workload.
@@ -108,7 +115,31 @@ impl Progress {
                 .collect(),
             variant: 0,
             coming: Vec::new(),
+            passing: None,
         }
+    }
+
+    /// Like [`Self::new`], but only early warnings remain on a terminal. A log also gets signs of life.
+    pub(super) fn passing(plan: &Plan, is_quiet: bool) -> Self {
+        let mut progress = Self::new(plan, is_quiet);
+        progress.passing = Some(vec![outline(plan)]);
+        progress
+    }
+
+    fn passing_lines(&self, columns: usize) -> Vec<String> {
+        let room = columns.saturating_sub(1);
+        let notes: Vec<String> = self
+            .passing
+            .iter()
+            .flatten()
+            .map(|note| wrap(note, "  ", room))
+            .collect();
+        let lines = notes.iter().flat_map(|note| note.lines());
+        let older = lines.clone().count().saturating_sub(PASSING_LINES);
+        lines
+            .skip(older)
+            .map(|line| line.chars().take(room).collect())
+            .collect()
     }
 
     fn began(&mut self, variant: usize, label: &str) {
@@ -155,7 +186,8 @@ impl Progress {
             *last = Some(Instant::now());
             let title = self.title(&self.phase);
             let columns = terminal::stderr_columns();
-            let mut lines = progress_view::lines(&title, self.extent, progress, columns);
+            let mut lines = self.passing_lines(columns);
+            lines.extend(progress_view::lines(&title, self.extent, progress, columns));
             let next = self
                 .coming
                 .last()
@@ -215,15 +247,19 @@ impl Progress {
     /// Writes the log line with the results of a finished repetition.
     fn end_repetition(&mut self) {
         let ended = std::mem::take(&mut self.ended);
-        if let (Style::Log(last), false) = (&mut self.style, ended.is_empty()) {
+        if let (Style::Log(last), false) =
+            (&mut self.style, ended.is_empty() || self.passing.is_some())
+        {
             *last = Instant::now();
             terminal::note(&format!("{}: {}", self.repetition, ended.join("; ")));
         }
     }
 
     /// Prints a line above the live view.
-    fn print_line(&self, text: &str) {
-        if !matches!(self.style, Style::Silent) {
+    fn print_line(&mut self, text: &str) {
+        if let Some(notes) = &mut self.passing {
+            notes.push(text.to_owned());
+        } else if !matches!(self.style, Style::Silent) {
             terminal::note(text);
         }
     }

@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 use super::exit_code::Exit;
 use super::key_patterns::NameArgs;
 use super::long_step::LongStep;
-use super::output_format::ReportFormat;
+use super::output_format::ScreenFormat;
 use super::{key_patterns, terminal};
 use crate::model::recording::records::Recording;
 use crate::output::report;
@@ -33,7 +33,7 @@ pub(super) struct Arguments {
 #[derive(Debug, clap::Args)]
 pub(super) struct Output {
     #[command(flatten)]
-    format: ReportFormat,
+    format: ScreenFormat,
 }
 
 /// Creates the report again. The recording is read first: if it is invalid, nothing is written.
@@ -62,18 +62,19 @@ pub(super) fn run(arguments: &Arguments) -> anyhow::Result<Exit> {
 fn report_of_trace(
     file: &Path,
     out: Option<&Path>,
-    format: ReportFormat,
+    format: ScreenFormat,
     names: NameArgs,
 ) -> anyhow::Result<Exit> {
     let mut table = key_patterns::table(file)?;
     names.apply(&mut table);
     let folder = super::run::folder(out, &key_patterns::name(file));
     let page = report::key_patterns::write(&table, &folder)?;
-    let written = describe_files(&folder, &[page]);
+    let written = describe_files(&folder, std::slice::from_ref(&page));
     format.print(
         &table,
         &report::key_patterns::describe(&table),
-        Some(written),
+        written,
+        &page,
     )?;
     Ok(Exit::Done)
 }
@@ -98,6 +99,10 @@ fn folder_of(recording: &Path) -> PathBuf {
 }
 
 impl Output {
+    pub(super) fn is_verbose(&self) -> bool {
+        self.format.is_verbose()
+    }
+
     pub(super) fn is_text(&self) -> bool {
         self.format.is_text()
     }
@@ -120,8 +125,12 @@ impl Output {
         let report = report::key_patterns::added_to(report, tables);
         let mut json = WithMetrics::of(recording, figures);
         json.key_patterns = tables.to_vec();
-        self.format
-            .print(&json, &report, Some(describe_files(folder, files)))
+        self.format.print(
+            &json,
+            &report,
+            describe_files(folder, files),
+            &folder.join(report::PAGE_FILE),
+        )
     }
 }
 

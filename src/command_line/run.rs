@@ -58,8 +58,11 @@ pub(super) fn run(arguments: &Arguments) -> anyhow::Result<Exit> {
     let mut plan = arguments.changes.load(&arguments.workload)?;
     password::fill(&mut plan)?;
     open_files_limit::raise_open_files_limit(&plan)?;
+    let is_verbose = arguments.output.is_verbose();
     if !arguments.quiet {
-        terminal::note(&wrap(&outline(&plan), "  ", terminal::columns()));
+        if is_verbose {
+            terminal::note(&wrap(&outline(&plan), "  ", terminal::columns()));
+        }
         example_note(&arguments.workload).inspect(|note| terminal::note(note));
         let folder = arguments
             .out
@@ -75,14 +78,19 @@ pub(super) fn run(arguments: &Arguments) -> anyhow::Result<Exit> {
         meeting => meeting?,
     };
     let provenance = super::provenance::here();
-    let mut watchers = Observers::new(&plan, arguments.metrics.as_ref(), arguments.quiet)?;
+    let mut watchers = Observers::new(
+        &plan,
+        arguments.metrics.as_ref(),
+        arguments.quiet,
+        is_verbose,
+    )?;
     let together = meeting.as_mut();
     let outcome = runner::run_part(&plan, own_command(), &mut watchers, &interrupt, together);
     drop(watchers);
     match outcome {
         Ok(_) if parts::has_handed_in(meeting.as_ref(), arguments.quiet) => Ok(Exit::Done),
         Ok(recording) => {
-            if !arguments.quiet {
+            if is_verbose && !arguments.quiet {
                 terminal::note("");
             }
             let folder = folder(arguments.out.as_deref(), &plan.name);
@@ -118,6 +126,7 @@ impl Observers {
         plan: &Plan,
         metrics: Option<&String>,
         is_quiet: bool,
+        is_verbose: bool,
     ) -> anyhow::Result<Self> {
         let serve = |address: &String| Metrics::serve(address, plan);
         let served = metrics.map(serve).transpose()?;
@@ -127,7 +136,10 @@ impl Observers {
             terminal::note(&format!("metrics: http://{at}/metrics"));
         }
         Ok(Self {
-            progress: Progress::new(plan, is_quiet),
+            progress: match is_verbose {
+                true => Progress::new(plan, is_quiet),
+                false => Progress::passing(plan, is_quiet),
+            },
             metrics: served.map(|(metrics, _)| metrics),
         })
     }

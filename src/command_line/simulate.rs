@@ -5,7 +5,7 @@ use std::process::Command;
 
 use super::key_patterns::NameArgs;
 use super::long_step::LongStep;
-use super::output_format::ReportFormat;
+use super::output_format::ScreenFormat;
 use super::server_name::server_named;
 use super::trace_args::TraceArgs;
 use super::workload_args::{read_plan, refuse_replaced};
@@ -77,7 +77,7 @@ pub(super) struct Arguments {
     #[arg(long, value_name = "DIR")]
     out: Option<PathBuf>,
     #[command(flatten)]
-    format: ReportFormat,
+    format: ScreenFormat,
     #[command(flatten)]
     names: NameArgs,
 }
@@ -147,7 +147,9 @@ fn save_and_print(recording: &Recording, arguments: &Arguments) -> anyhow::Resul
         simulation,
         key_patterns,
     };
-    arguments.format.print(&output, &report, Some(written))?;
+    arguments
+        .format
+        .print(&output, &report, written, &folder.join(report::PAGE_FILE))?;
     Ok(run::exit_of(recording))
 }
 

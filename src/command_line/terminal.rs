@@ -4,6 +4,7 @@
 //! All text passes through [`mask`] here, so that no caller has to think of passwords and control characters.
 
 use std::io::{self, IsTerminal, Write};
+use std::sync::atomic::{AtomicUsize, Ordering};
 
 use anstyle::{AnsiColor, Style};
 
@@ -51,7 +52,21 @@ fn unstyled(text: &str) -> String {
     mask::for_terminal(&lines.join("\n"))
 }
 
+static NOTED_LINES: AtomicUsize = AtomicUsize::new(0);
+
+/// Returns how many lines of the terminal the notes and warnings have taken so far.
+pub(super) fn noted_lines() -> usize {
+    NOTED_LINES.load(Ordering::Relaxed)
+}
+
 fn write_note(text: &str) {
+    let lines = |line: &str| {
+        line.chars()
+            .count()
+            .div_ceil(stderr_columns().max(1))
+            .max(1)
+    };
+    NOTED_LINES.fetch_add(text.split('\n').map(lines).sum(), Ordering::Relaxed);
     live_lines::print_above(stderr_columns(), || {
         let _ = writeln!(anstream::stderr().lock(), "{text}");
     });

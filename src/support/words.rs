@@ -143,6 +143,10 @@ pub(crate) fn percent(share: f64, decimals: i32) -> String {
     format!("{}%", (share * 100.0 * steps).round() / steps)
 }
 
+pub(crate) fn first_sentence(text: &str) -> &str {
+    text.split_inclusive(". ").next().unwrap_or(text).trim_end()
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

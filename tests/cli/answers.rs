@@ -48,6 +48,7 @@ fn run(name: &str, divisor: u64, set: &[&str]) -> Answered {
     let mut plan = plan.unwrap_or_else(|problems| panic!("{problems}"));
     (plan.repeat, plan.capacity_tolerance) = (1, 1.0);
     let mut recording = crate::common::run_plan(&plan, &mut NoObserver, &StopFlag::new()).unwrap();
+    crate::one_screen::must_fit(&recording);
     // Other tests keep the machine busy, and the answer would then leave the speed out.
     let repetitions = recording
         .variants

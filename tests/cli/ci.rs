@@ -165,6 +165,7 @@ impl Job {
                 .args(["--noprofile", "--norc", "-eo", "pipefail", "-c", &script])
                 .current_dir(self.folder.path())
                 .env_clear()
+                .envs(crate::common::VERBOSE)
                 .env("PATH", path)
                 .env("RUNNER_TEMP", self.temporary.path())
                 .env("WORKLOAD", WORKLOAD)

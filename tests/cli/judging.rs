@@ -2,7 +2,7 @@
 
 use std::fs;
 use std::path::Path;
-use std::process::{Command, Output, Stdio};
+use std::process::{Output, Stdio};
 
 use serde_json::Value;
 
@@ -38,7 +38,7 @@ impl Folder {
     }
 
     fn run_with(&self, arguments: &[&str], environment: &[(&str, &Path)]) -> Output {
-        Command::new(env!("CARGO_BIN_EXE_cachebench"))
+        crate::common::verbose_cachebench()
             .args(arguments)
             .current_dir(self.0.path())
             .env_remove("GITHUB_STEP_SUMMARY")
@@ -140,7 +140,7 @@ fn json_output_matches_the_schema() {
 #[test]
 fn cluster_prints_its_nodes_and_serve_prints_no_json() {
     let folder = Folder::new();
-    let mut cluster = Command::new(env!("CARGO_BIN_EXE_cachebench"))
+    let mut cluster = crate::common::verbose_cachebench()
         .args(["cluster", "--masters", "3", "--replicas", "0"])
         .args(["--port", "0", "--output-format", "json"])
         .stdout(Stdio::piped())
@@ -165,7 +165,7 @@ fn cluster_prints_its_nodes_and_serve_prints_no_json() {
 #[test]
 fn a_cluster_with_a_folder_creates_no_temporary_one() {
     let folder = Folder::new();
-    let mut cluster = Command::new(env!("CARGO_BIN_EXE_cachebench"))
+    let mut cluster = crate::common::verbose_cachebench()
         .args(["cluster", "--masters", "1", "--replicas", "0"])
         .args(["--port", "0", "--output-format", "json", "--folder"])
         .arg(folder.path("nodes"))
@@ -541,7 +541,7 @@ fn two_targets_are_measured_in_alternation() {
 fn a_closed_pipe_does_not_make_a_gate_pass() {
     let folder = Folder::new();
     folder.record("a", &[]);
-    let mut gate = Command::new(env!("CARGO_BIN_EXE_cachebench"))
+    let mut gate = crate::common::verbose_cachebench()
         .args(["gate", "a", "--objective", "read.throughput < 1/s"])
         .current_dir(folder.path(""))
         .stdout(std::process::Stdio::piped())

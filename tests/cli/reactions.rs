@@ -332,6 +332,7 @@ fn replays_agree_with_applications_on_a_real_server() {
             "stock_and_search",
             "rate_limiter",
         ])
+        .envs(crate::common::VERBOSE)
         .env("CB", env!("CARGO_BIN_EXE_cachebench"))
         .env(
             "PORTS",

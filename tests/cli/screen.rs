@@ -7,9 +7,9 @@ use std::path::Path;
 use std::process::Command;
 use std::ptr::null_mut;
 
-fn command(folder: &Path, line: &str) -> Command {
+pub(crate) fn command(folder: &Path, line: &str) -> Command {
     crate::common::wait::limit_blocking();
-    let mut command = Command::new(env!("CARGO_BIN_EXE_cachebench"));
+    let mut command = crate::common::verbose_cachebench();
     command.current_dir(folder).args(line.split(' '));
     command
         .env("TERM", "xterm")
@@ -20,6 +20,10 @@ fn command(folder: &Path, line: &str) -> Command {
 
 /// Returns all that a command writes to a terminal, without escape sequences.
 fn on_terminal(folder: &Path, line: &str) -> String {
+    anstream::adapter::strip_str(&sent_to_terminal(command(folder, line))).to_string()
+}
+
+pub(crate) fn sent_to_terminal(mut command: Command) -> String {
     let (mut ours, mut theirs) = (0, 0);
     let mut size = libc::winsize {
         ws_row: 24,
@@ -44,16 +48,18 @@ fn on_terminal(folder: &Path, line: &str) -> String {
         }
         (File::from_raw_fd(ours), File::from_raw_fd(theirs))
     };
-    let mut child = command(folder, line)
+    let mut child = command
         .stdout(theirs.try_clone().unwrap())
         .stderr(theirs)
         .spawn()
         .unwrap();
+    // It holds the other end of the terminal open.
+    drop(command);
     let mut written = Vec::new();
     // Linux reports the end of a terminal as an error.
     let _ = ours.read_to_end(&mut written);
     child.wait().unwrap();
-    anstream::adapter::strip_str(&String::from_utf8_lossy(&written)).to_string()
+    String::from_utf8_lossy(&written).into_owned()
 }
 
 /// Returns the words above the prompt that follows the output.

@@ -65,7 +65,8 @@ impl Place {
         command
             .current_dir(self.folder())
             .args(line.split_whitespace())
-            .env_clear();
+            .env_clear()
+            .envs(crate::common::VERBOSE);
         command.envs(
             ["PATH", "TMPDIR"]
                 .iter()
@@ -99,7 +100,7 @@ impl Place {
 /// folder.
 pub(crate) fn cachebench() -> Command {
     limit_blocking();
-    let mut command = Command::new(env!("CARGO_BIN_EXE_cachebench"));
+    let mut command = crate::common::verbose_cachebench();
     command
         .env("NO_COLOR", "1")
         .current_dir(std::env::temp_dir());
@@ -111,6 +112,7 @@ pub(crate) fn through(mut wrapper: Command, run: &Command) -> Command {
     wrapper
         .arg(run.get_program())
         .args(run.get_args())
+        .envs(crate::common::VERBOSE)
         .env("NO_COLOR", "1")
         .stdin(Stdio::null())
         .stdout(Stdio::piped())

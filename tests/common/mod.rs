@@ -323,3 +323,12 @@ pub(crate) fn free_port() -> u16 {
         .find(|port| reserve(port) && is_free(port))
         .expect("a free port")
 }
+
+/// Makes cachebench print its whole text, as `--verbose` does, whatever the subcommand is.
+pub(crate) const VERBOSE: [(&str, &str); 1] = [("CACHEBENCH_VERBOSE", "1")];
+
+pub(crate) fn verbose_cachebench() -> std::process::Command {
+    let mut command = std::process::Command::new(env!("CARGO_BIN_EXE_cachebench"));
+    command.envs(VERBOSE);
+    command
+}

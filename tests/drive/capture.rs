@@ -2,7 +2,7 @@
 
 use std::os::unix::fs::PermissionsExt as _;
 use std::path::Path;
-use std::process::{Command, Output};
+use std::process::Output;
 use std::sync::mpsc;
 use std::thread;
 use std::time::Duration;
@@ -31,7 +31,7 @@ const IDLE_S: u64 = 3000;
 
 /// Captures the server at `url` for 1.5 seconds and writes the result to `file`.
 fn capture_to(file: &Path, url: &str, arguments: &[&str]) -> Output {
-    let mut command = Command::new(env!("CARGO_BIN_EXE_cachebench"));
+    let mut command = crate::common::verbose_cachebench();
     command.args(["capture", url]);
     if !arguments.contains(&"--for") {
         command.args(["--for", "1500ms"]);

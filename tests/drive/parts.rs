@@ -79,7 +79,7 @@ impl Servers {
 
 /// Starts `cachebench run` on `target` in `folder`, with the results in `out`.
 fn run(target: &str, folder: &Path, arguments: &[&str]) -> Child {
-    Command::new(env!("CARGO_BIN_EXE_cachebench"))
+    crate::common::verbose_cachebench()
         .args(["run", "w.yaml", "--out", "out", "--target", target])
         .args(arguments)
         .current_dir(folder)
@@ -682,7 +682,7 @@ fn recordings_are_merged_by_hand() {
     }
     let [one, other] = [&folders[0], &folders[1]].map(|folder| folder.path().join("out"));
     let merge = |recordings: &[&Path]| {
-        Command::new(env!("CARGO_BIN_EXE_cachebench"))
+        crate::common::verbose_cachebench()
             .args(["merge", "--out", "sum"])
             .args(recordings)
             .current_dir(folders[0].path())

@@ -222,7 +222,9 @@ impl OwnArgs {
         password::fill(&mut plan)?;
         open_files_limit::raise_open_files_limit(&plan)?;
         if !is_quiet {
-            terminal::note(&wrap(&workload::outline(&plan), "  ", terminal::columns()));
+            if self.output.is_verbose() {
+                terminal::note(&wrap(&workload::outline(&plan), "  ", terminal::columns()));
+            }
             let folder = self
                 .out
                 .as_deref()
@@ -243,7 +245,12 @@ impl OwnArgs {
         table: Table<'_>,
     ) -> anyhow::Result<(Exit, Option<Recording>)> {
         let provenance = provenance::here();
-        let mut observers = Observers::new(plan, self.metrics.as_ref(), is_quiet)?;
+        let mut observers = Observers::new(
+            plan,
+            self.metrics.as_ref(),
+            is_quiet,
+            self.output.is_verbose(),
+        )?;
         let outcome = run::drive(plan, &mut observers, interrupt);
         drop(observers);
         let recording = match outcome {
@@ -336,7 +343,7 @@ fn warn_about(recording: &Recording) {
     recording
         .warnings
         .iter()
-        .for_each(|warning| warn(&warning.to_string()));
+        .for_each(|warning| warn(&warning.told()));
     let repetitions = recording.variants.iter().flat_map(|one| &one.repetitions);
     for phase in repetitions.flat_map(|repetition| &repetition.phases) {
         if let Some(objective) = totals::unmet_objective(phase) {

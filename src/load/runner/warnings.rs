@@ -327,7 +327,8 @@ fn not_as_written(record: &PhaseRecord) -> Option<String> {
     let verified = record.verified?;
     (verified.corrupt + verified.foreign > 0).then(|| {
         format!(
-            "of {} values read, {} were corrupt and {} belonged to another key. Check whether other clients write to the \
+            "values were wrong: of {} values read, {} were corrupt and {} belonged to another key. \
+             Check whether other clients write to the \
              keys of this workload; if not, the server returns wrong data",
             verified.values, verified.corrupt, verified.foreign
         )
@@ -411,8 +412,9 @@ impl LruClockCheck<'_> {
         };
         (self.evicted > 0 && ticks < TICKS_MIN).then(|| {
             format!(
-                "{policy} compares the times of the last accesses with a resolution of {}, but keys without accesses were \
-                 evicted after about {}. Most keys therefore had the same idle time, and eviction was almost random. {cure}",
+                "eviction was almost random. \
+                 {policy} compares the times of the last accesses with a resolution of {}, but keys without accesses were \
+                 evicted after about {}. Most keys therefore had the same idle time. {cure}",
                 format::seconds(resolution_ms / 1e3),
                 format::seconds(stay_s)
             )
@@ -426,8 +428,9 @@ impl LruClockCheck<'_> {
         let decays = decay_minutes > 0 && minutes >= decay_minutes;
         (decays && !self.is_virtual).then(|| {
             format!(
-                "{policy} lowers the access counters of keys with time (see `lfu-decay-time`). This happened during the run, \
-                 so another run may keep other keys. Write `repeat: 5` to see how much the results vary, or turn this off with the \
+                "another run may keep other keys. \
+                 {policy} lowers the access counters of keys with time (see `lfu-decay-time`). This happened during the run. \
+                 Write `repeat: 5` to see how much the results vary, or turn this off with the \
                  server directive `lfu-decay-time: 0`"
             )
         })
@@ -482,13 +485,15 @@ pub(super) fn missed_by_pages(wanted: u64, found: Calibration) -> String {
     let pages = (found.maxmemory_bytes / PAGE_BYTES).max(1);
     if pages == PAGES_MIN && found.fitting_keys > wanted {
         return format!(
-            "`capacity: {{ keys: {wanted} }}`: memcached takes at least two pages of 1 MiB, and one for each size class of the values, \
+            "the size of the cache is not \
+         `capacity: {{ keys: {wanted} }}`: memcached takes at least two pages of 1 MiB, and one for each size class of the values, \
              so even its lowest limit has room for {} keys or more. Use more keys and a larger `capacity`, or larger values of one size",
             format::count(found.fitting_keys),
         );
     }
     format!(
-        "`capacity: {{ keys: {wanted} }}`: memcached takes memory in pages of 1 MiB, and a page holds about {} of these \
+        "the size of the cache is not \
+         `capacity: {{ keys: {wanted} }}`: memcached takes memory in pages of 1 MiB, and a page holds about {} of these \
          keys. The closest limit, {pages} MiB, has room for {} keys. For an exact `capacity`, write `keys: {}`",
         format::count(found.fitting_keys / pages),
         format::count(found.fitting_keys),
@@ -505,7 +510,8 @@ pub(super) fn missed_capacity(wanted: u64, found: Calibration) -> String {
         format!("hash tables grow in steps, and `maxmemory` includes {besides}, which can vary")
     };
     format!(
-        "`capacity: {{ keys: {wanted} }}`: the closest `maxmemory`, {}, has room for {} keys, because {why}. For a smaller \
+        "the size of the cache is not \
+         `capacity: {{ keys: {wanted} }}`: the closest `maxmemory`, {}, has room for {} keys, because {why}. For a smaller \
          difference, choose another number of keys or larger values",
         format::bytes(found.maxmemory_bytes as f64),
         format::count(found.fitting_keys),

@@ -7,6 +7,10 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::records::{FigureKind, Recording};
+use crate::support::words::first_sentence;
+
+/// A longer list of places would bury a short warning.
+const BRIEF_LEAD_MAX: usize = 70;
 
 pub(crate) const EVERYTHING: [FigureKind; 3] =
     [FigureKind::Speed, FigureKind::Keys, FigureKind::Errors];
@@ -185,6 +189,35 @@ impl Warning {
         self
     }
 
+    /// The warning for people: what is wrong, and then where. Files have the places first, and older versions look for them there.
+    pub(crate) fn told(&self) -> String {
+        self.with_places(&self.text)
+    }
+
+    /// Like [`Self::told`], without the advice.
+    pub(crate) fn told_briefly(&self) -> String {
+        let wrong = first_sentence(&self.text);
+        match self.lead.len() > BRIEF_LEAD_MAX {
+            true => wrong.to_owned(),
+            false => self.with_places(wrong),
+        }
+    }
+
+    fn with_places(&self, text: &str) -> String {
+        // `run` is the only variant of a workload that compares nothing.
+        let places = self.lead.trim_end_matches(": ").replace(" of `run`", "");
+        match places
+            .replace(
+                "; in the first case",
+                "; the figures are those of the first case",
+            )
+            .as_str()
+        {
+            "" | "`run`" => text.to_owned(),
+            places => format!("{}. Seen in {places}.", text.trim_end_matches('.')),
+        }
+    }
+
     pub(crate) fn has_sentence_of(&self, other: &Self) -> bool {
         (&self.lead, &self.text) == (&other.lead, &other.text)
     }
@@ -235,6 +268,10 @@ impl Recording {
 
     pub(crate) fn warning_sentences(&self) -> Vec<String> {
         self.warnings.iter().map(Warning::to_string).collect()
+    }
+
+    pub(crate) fn told_warnings(&self) -> Vec<String> {
+        self.warnings.iter().map(Warning::told).collect()
     }
 
     /// The indices of the warnings that concern this kind of metric in a variant and, if given, in a phase.

@@ -45,6 +45,33 @@ pub fn fit_apart(names: &[&str], room: f64, advance: Advance) -> Vec<String> {
         })
 }
 
+/// Fits names such as `maxmemory 2mb, single_flight false` without touching the words that tell them apart. The words that all have
+/// lose their ends, and go if nothing of them would remain.
+pub(crate) fn by_whole_words(names: &[&str], room: f64, advance: Advance) -> Option<Vec<String>> {
+    let is_common = |word: &str| {
+        names.len() > 1
+            && names
+                .iter()
+                .all(|name| name.split(' ').any(|one| one == word))
+    };
+    let shortened = |name: &str, most: f64| {
+        let words = name.split(' ').filter_map(|word| match is_common(word) {
+            true => (most >= 3.0).then(|| fit(word, most, advance)),
+            false => Some(word.to_owned()),
+        });
+        words.collect::<Vec<_>>().join(" ")
+    };
+    let widths = (2..=room.ceil() as u32).rev().map(f64::from);
+    let mut ways = widths.map(|most| {
+        names
+            .iter()
+            .map(|name| shortened(name, most))
+            .collect::<Vec<_>>()
+    });
+    let fits = |name: &String| !name.is_empty() && width(name, advance) <= room + ROUNDING;
+    ways.find(|cut| cut.iter().all(fits) && is_apart(names, cut))
+}
+
 /// Whether names that differ in `names` still differ after shortening, in `cut`.
 fn is_apart(names: &[&str], cut: &[String]) -> bool {
     let pairs = || names.iter().zip(cut);
@@ -106,6 +133,21 @@ mod tests {
             "{cut:?}"
         );
         cut
+    }
+
+    #[test]
+    fn the_words_that_tell_names_apart_stay_whole() {
+        let cut = |names: [&str; 2], room| by_whole_words(&names, room, |_| 1.0).unwrap();
+        let flights = ["single_flight false", "single_flight true"];
+        assert_eq!(cut(flights, 19.0), flights);
+        assert_eq!(
+            cut(flights, 17.0),
+            ["single_fli… false", "single_fli… true"]
+        );
+        assert_eq!(
+            cut(["maxmemory 2mb, lru", "maxmemory 4mb, lfu"], 9.0),
+            ["2mb, lru", "4mb, lfu"]
+        );
     }
 
     #[test]

@@ -72,6 +72,8 @@ pub(super) struct Text {
     pub(super) bold: bool,
     /// Whether the text is rotated to read upwards, as for the name of a vertical axis.
     pub(super) upwards: bool,
+    /// Whether it labels a tick. Its neighbours tell its value, so it gives way to other texts.
+    pub(super) is_tick: bool,
 }
 
 impl Text {
@@ -84,6 +86,7 @@ impl Text {
             ink,
             bold: false,
             upwards: false,
+            is_tick: false,
         }
     }
 
@@ -100,6 +103,19 @@ impl Text {
     pub(super) fn upwards(mut self) -> Self {
         self.upwards = true;
         self
+    }
+
+    pub(super) fn of_tick(mut self) -> Self {
+        self.is_tick = true;
+        self
+    }
+
+    fn touches(&self, other: &Self) -> bool {
+        let (own, others) = (self.ends(), other.ends());
+        !other.upwards
+            && own.0 < others.1
+            && others.0 < own.1
+            && (self.at.1 - other.at.1).abs() < f64::midpoint(self.size, other.size)
     }
 
     /// Returns the estimated left and right end of a horizontal text.
@@ -160,6 +176,7 @@ pub(super) fn draw(title: &str, how_to_read: &str, lay_out: impl Fn(&mut Canvas)
     let [wide, narrow] = [false, true].map(|is_narrow| {
         let mut canvas = Canvas::new(is_narrow);
         canvas.height = lay_out(&mut canvas).ceil();
+        canvas.thin_out_ticks();
         canvas
     });
     svg::document(title, how_to_read, &wide, &narrow)
@@ -253,7 +270,7 @@ impl Canvas {
     }
 
     /// Moves a text into the picture if an edge would cut it.
-    pub(super) fn moved_inside(&self, mut text: Text) -> Text {
+    fn moved_inside(&self, mut text: Text) -> Text {
         if !text.upwards {
             let (left, right) = text.ends();
             text.at.0 += (self.width() - 1.0 - right).min(0.0).max(1.0 - left);
@@ -266,6 +283,28 @@ impl Canvas {
         if !text.text.is_empty() {
             self.shapes.push(Shape::Text(self.moved_inside(text)));
         }
+    }
+
+    /// Removes the labels of ticks that touch another text. Only the whole picture shows that, since labels stick out of their panel.
+    fn thin_out_ticks(&mut self) {
+        let shapes = self.shapes.iter().flat_map(|shape| match shape {
+            Shape::Switch(_, inner) => inner.as_slice(),
+            other => std::slice::from_ref(other),
+        });
+        let mut kept: Vec<Text> = shapes
+            .filter_map(|shape| match shape {
+                Shape::Text(text) if !text.is_tick => Some(text.clone()),
+                _ => None,
+            })
+            .collect();
+        self.shapes.retain(|shape| match shape {
+            Shape::Text(text) if text.is_tick => {
+                let is_free = !kept.iter().any(|other| text.touches(other));
+                kept.extend(is_free.then(|| text.clone()));
+                is_free
+            }
+            _ => true,
+        });
     }
 
     /// Adds a grey sentence from the height `top` on, in at most `lines` lines. Returns the height at which it ends.

@@ -54,7 +54,6 @@ impl Panel {
 
     /// Writes the tick labels below the panel.
     pub(super) fn draw_x_ticks(&self, canvas: &mut Canvas) {
-        let mut free = 0.0;
         for (at, label) in &self.x.ticks {
             let text = Text::new(
                 self.x(*at),
@@ -63,12 +62,7 @@ impl Panel {
                 theme::SMALL,
                 Ink::Muted,
             );
-            // At the edge of the picture, a label may have moved onto its neighbour.
-            let text = canvas.moved_inside(text.align(Align::Middle));
-            if text.ends().0 >= free {
-                free = text.ends().1;
-                canvas.text(text);
-            }
+            canvas.text(text.align(Align::Middle).of_tick());
         }
     }
 
@@ -82,7 +76,7 @@ impl Panel {
                 theme::SMALL,
                 Ink::Muted,
             );
-            canvas.text(text.align(Align::End));
+            canvas.text(text.align(Align::End).of_tick());
         }
     }
 

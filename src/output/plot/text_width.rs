@@ -35,7 +35,8 @@ pub(super) fn truncate(text: &str, size: f64, room: f64) -> String {
 
 /// Truncates each name to `room` pixels, but keeps different names different.
 pub(super) fn truncate_distinct(names: &[&str], size: f64, room: f64) -> Vec<String> {
-    short_names::fit_apart(names, room / size, advance)
+    short_names::by_whole_words(names, room / size, advance)
+        .unwrap_or_else(|| short_names::fit_apart(names, room / size, advance))
 }
 
 /// Wraps `text` into at most `lines` lines of `room` pixels.

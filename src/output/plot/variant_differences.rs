@@ -229,3 +229,42 @@ fn axis(shown: &Shown<'_>, room: f64) -> Axis {
         shown.figure.say(value)
     })
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::output::plot::svg_checks::check_layouts;
+
+    #[test]
+    fn ticks_at_the_edges_of_neighbouring_panels_do_not_overlap() {
+        for end in [0.03, 0.3, 1.0, 300.0] {
+            let svg = canvas::draw("title", "text", |canvas| {
+                for left in [40.0, 160.0 + theme::GAP] {
+                    let area = Rect {
+                        left,
+                        top: 0.0,
+                        right: left + 120.0,
+                        bottom: 50.0,
+                    };
+                    let ticks = [-end, 0.0, end].map(|at| (at, format!("{:+} pt", 100.0 * at)));
+                    let x = Axis {
+                        from: -end,
+                        to: end,
+                        ticks: ticks.into(),
+                    };
+                    let panel = Panel {
+                        area,
+                        x,
+                        y: Axis::blank(),
+                    };
+                    panel.draw_frame(canvas);
+                    panel.draw_x_ticks(canvas);
+                    labels::name_variant(canvas, (left, 20.0), Ink::Text, "lru");
+                    canvas.read_spot(Ink::Text, area, "lru", &[]);
+                }
+                80.0
+            });
+            check_layouts("differences", &svg);
+        }
+    }
+}

@@ -7,11 +7,12 @@ use super::{labels, text_width};
 use crate::model::recording::records::{Recording, VariantRecord};
 
 const HEAD: f64 = 26.0;
+const LINE: f64 = 15.0;
 
 pub(super) struct VariantRows<'a> {
     recording: &'a Recording,
-    /// The names of the variants, shortened to fit.
-    names: Vec<String>,
+    /// The names of the variants, each in one or two lines.
+    names: Vec<Vec<String>>,
     panels: usize,
     across: usize,
     left: f64,
@@ -26,9 +27,15 @@ impl<'a> VariantRows<'a> {
             .map(|variant| variant.label.as_str())
             .collect();
         let room = if canvas.is_narrow() { 130.0 } else { 210.0 };
-        let names = text_width::truncate_distinct(&labels, theme::BODY, room);
+        let wrapped = |label: &&str| text_width::wrap(label, theme::BODY, room, 2);
+        let mut names: Vec<Vec<String>> = labels.iter().map(wrapped).collect();
+        if names.iter().flatten().any(|line| line.ends_with('…')) {
+            let short = text_width::truncate_distinct(&labels, theme::BODY, room);
+            names = short.into_iter().map(|name| vec![name]).collect();
+        }
         let widths = names
             .iter()
+            .flatten()
             .map(|name| text_width::width(name, theme::BODY));
         let left = canvas.left() + widths.fold(0.0, f64::max) + 26.0;
         let across = canvas.columns(panels);
@@ -44,7 +51,9 @@ impl<'a> VariantRows<'a> {
     }
 
     fn row_height(&self) -> f64 {
-        if self.names.len() <= theme::SERIES {
+        if self.names.iter().any(|lines| lines.len() > 1) {
+            2.0 * LINE + 6.0
+        } else if self.names.len() <= theme::SERIES {
             28.0
         } else {
             20.0
@@ -103,10 +112,13 @@ impl<'a> VariantRows<'a> {
                 };
                 canvas.switch(ink, target, |canvas| {
                     labels::marker(canvas, ink, (self.left - 14.0, y));
-                    canvas.text(
-                        Text::new(self.left - 25.0, y, name, theme::BODY, Ink::Text)
-                            .align(Align::End),
-                    );
+                    for (at, line) in name.iter().enumerate() {
+                        let y = y + LINE * (at as f64 - (name.len() - 1) as f64 / 2.0);
+                        canvas.text(
+                            Text::new(self.left - 25.0, y, line, theme::BODY, Ink::Text)
+                                .align(Align::End),
+                        );
+                    }
                 });
             }
         }

@@ -47,12 +47,13 @@ mod totals;
 pub(crate) mod trend;
 pub(crate) mod unit;
 mod verified_values;
+mod warnings;
 pub(crate) mod whose_bytes;
 
 use std::io::Write as _;
 use std::path::{Path, PathBuf};
 
-use self::document::{Document, Notice, Section, Text, Tone, detail};
+use self::document::{Document, Notice, Text, Tone, detail};
 use self::headline::Topic;
 use crate::model::recording::records::{Outcome, Recording};
 use crate::output::plot::{Plot, PlotError};
@@ -81,7 +82,11 @@ pub(crate) fn describe(
         layout::tiles(&headline),
         plots.deciding,
         deciding_bytes,
-        Section::notices(figures.warnings.iter().map(Notice::warning)),
+        warnings::section(
+            recording,
+            &figures.warnings,
+            is_about(&[Topic::Survival, Topic::HitRatio, Topic::Memory]),
+        ),
         expectations::section(figures),
         highest_rate::section(recording),
         application::section(variants),
@@ -144,6 +149,7 @@ fn caveat(outcome: &Outcome) -> Option<Notice> {
         Outcome::Failed(why) => Some(Notice {
             tone: Tone::Bad,
             label: "failed",
+            short: None,
             text: Text::from(why) + detail(". The results so far are below."),
         }),
     }

@@ -452,7 +452,7 @@ fn warnings(
     let variant = variant.map_or("", |variant| variant.label.as_str());
     let about = one.warnings_about(variant, phase, question.metric.definition().kind);
     let texts = about.iter().filter_map(|index| one.warnings.get(*index));
-    texts.map(ToString::to_string).collect()
+    texts.map(|warning| warning.told()).collect()
 }
 
 /// Formats the trend for the terminal in lines of at most `columns` characters.

@@ -44,7 +44,18 @@ fn has_limit_in_bytes(recording: &Recording) -> bool {
 
 /// Returns a section with `note`, which is empty if there is none.
 pub(super) fn section(note: Option<&str>) -> Section {
-    Section::default().with_all(note.map(|note| Block::Sentence(Tone::Quiet, prose(note))))
+    let gist = note.map(|note| match note {
+        OF_THE_EMBEDDED_SERVER => {
+            "Sizes are the embedded server's; `memory-like: redis-8.8` counts like Redis."
+        }
+        OF_A_SIMULATION => {
+            "Sizes are the embedded server's; `--memory-like redis-8.8` counts like Redis."
+        }
+        _ => "Sizes are only names and values; `--memory-like redis-8.8` counts like Redis.",
+    });
+    Section::default()
+        .gists(gist)
+        .with_all(note.map(|note| Block::Sentence(Tone::Quiet, prose(note))))
 }
 
 /// Returns two sections for the report of a run, of which at most one has the note: the first if the answer depends on it, and

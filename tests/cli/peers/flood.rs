@@ -1,7 +1,7 @@
 //! Runs the workload lru_flood on the embedded server and on real servers. The share of surviving keys must be similar.
 
 use std::path::{Path, PathBuf};
-use std::process::{Child, Command, Stdio};
+use std::process::{Child, Stdio};
 
 use cachebench::recording::model::Recording;
 use cachebench::recording::read;
@@ -85,7 +85,7 @@ impl Run {
             .join("workloads")
             .join(name);
         let out = tempfile::tempdir().expect("a temporary folder");
-        let mut command = Command::new(env!("CARGO_BIN_EXE_cachebench"));
+        let mut command = crate::common::verbose_cachebench();
         command
             .arg("run")
             .arg(workload.with_extension("yaml"))

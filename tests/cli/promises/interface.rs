@@ -60,10 +60,13 @@ fn must_be_listed(present: &BTreeSet<String>, listed: &BTreeSet<String>, list: &
 fn the_options_are_those_that_are_listed() {
     let mut present = BTreeSet::new();
     let all = help("");
-    let lines = all.lines().skip_while(|line| *line != "Commands:").skip(1);
+    let lines = all
+        .lines()
+        .skip_while(|line| !line.starts_with("Usage:"))
+        .skip(1);
     let lines = lines
-        .take_while(|line| !line.is_empty())
-        .filter(|line| !line.starts_with("   "));
+        .take_while(|line| *line != "Options:")
+        .filter(|line| line.starts_with("  ") && !line.starts_with("   "));
     for subcommand in lines.filter_map(|line| line.split_whitespace().next()) {
         present.insert(subcommand.to_owned());
         // The lines of a description are indented further.

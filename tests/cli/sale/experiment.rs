@@ -3,7 +3,7 @@
 
 use std::fs;
 use std::path::Path;
-use std::process::{Command, Output};
+use std::process::Output;
 use std::thread;
 
 use serde_json::Value;
@@ -45,7 +45,7 @@ pub(crate) struct Outcome {
 
 /// Runs cachebench in `folder`. It must succeed, except that `run` may miss an expectation, which the [`Outcome`] tells.
 fn cachebench(folder: &Path, line: &str) -> Output {
-    let mut command = Command::new(env!("CARGO_BIN_EXE_cachebench"));
+    let mut command = crate::common::verbose_cachebench();
     let output = command
         .current_dir(folder)
         .args(line.split_whitespace())

@@ -185,7 +185,7 @@ impl ComparisonFigures {
                 differences: first
                     .map(|first| differences(first, one))
                     .unwrap_or_default(),
-                warnings: one.warning_sentences(),
+                warnings: one.told_warnings(),
             });
         let rows = rows(recordings);
         let unmeasured = (0..recordings.len()).filter_map(|index| unmeasured(&rows, index));

@@ -2,12 +2,14 @@
 //! renderer for each format, and only the renderers escape text.
 //!
 //! The terminal gets a summary, and *pages* (HTML and Markdown) get everything. So words, columns and blocks can be marked as a
-//! *detail*, which only pages show, or as *brief*, which stands for details in the terminal.
+//! *detail*, which only pages show, or as *brief*, which stands for details in the terminal. Without `--verbose`, [`one_screen`]
+//! chooses from that summary.
 
 pub(crate) mod html;
 mod mark;
 pub(crate) mod markdown;
 mod model;
+pub(crate) mod one_screen;
 mod outline;
 mod table;
 pub(crate) mod terminal;

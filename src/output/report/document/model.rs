@@ -5,6 +5,7 @@ use super::table::{Table, TableOf};
 use super::text::{Shown, Text};
 use crate::output::plot::Plot;
 use crate::output::plot::Svg;
+use crate::support::words::first_sentence;
 
 #[derive(Debug, Clone, Default)]
 pub(crate) struct Document {
@@ -50,6 +51,8 @@ pub(crate) struct Section {
     /// Whether pages show only the title until the reader opens the section.
     pub(super) is_folded: bool,
     blocks: Vec<(Shown, Block)>,
+    /// What remains of the section on one screen.
+    pub(super) gists: Vec<Text>,
 }
 
 /// A page is read from its top, a terminal from its end. So the terminal has an order of its own, which is this one.
@@ -151,6 +154,14 @@ impl Section {
         self.push(Shown::InTerminal, block.into())
     }
 
+    /// Adds sentences that stand for the section on one screen.
+    pub(crate) fn gists(mut self, sentences: impl IntoIterator<Item: AsRef<str>>) -> Self {
+        let sentences = sentences.into_iter();
+        self.gists
+            .extend(sentences.map(|one| super::text::prose(one.as_ref())));
+        self
+    }
+
     /// Explains the other blocks on pages. A section with nothing but captions is left out.
     pub(crate) fn caption(self, text: impl Into<Text>) -> Self {
         self.detail(Block::Caption(text.into()))
@@ -169,6 +180,7 @@ impl Section {
     /// Leaves the whole section out of the terminal if `is_detail`.
     pub(crate) fn detail_if(mut self, is_detail: bool) -> Self {
         if is_detail {
+            self.gists.clear();
             self.blocks.retain(|(shown, _)| *shown != Shown::InTerminal);
             let blocks = self.blocks.iter_mut();
             blocks.for_each(|(shown, _)| *shown = Shown::OnPages);
@@ -273,6 +285,8 @@ pub(crate) struct Notice {
     pub(crate) tone: Tone,
     pub(crate) label: &'static str,
     pub(crate) text: Text,
+    /// Its form on a full screen. A notice without one does not change the answer, and one screen only counts it.
+    pub(crate) short: Option<Text>,
 }
 
 impl Notice {
@@ -281,6 +295,7 @@ impl Notice {
             tone: Tone::Caution,
             label,
             text: super::text::prose(sentence),
+            short: Some(super::text::prose(first_sentence(sentence))),
         }
     }
 

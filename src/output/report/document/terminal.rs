@@ -9,10 +9,9 @@ use super::mark::Mark;
 use super::model::{Block, Check, Document, Notice, Role, Section, Tone};
 use super::table::{Cell, Importance, Row, RowStyle, Table};
 use super::text::{Kind, Text};
-use crate::model::stats::short_names;
 
 const BOLD: Style = Style::new().bold();
-const DIM: Style = Style::new().dimmed();
+pub(super) const DIM: Style = Style::new().dimmed();
 const GOOD: Style = AnsiColor::Green.on_default();
 const BAD: Style = AnsiColor::Red.on_default().bold();
 const CAUTION: Style = AnsiColor::Yellow.on_default().bold();
@@ -20,14 +19,14 @@ const CAUTION: Style = AnsiColor::Yellow.on_default().bold();
 /// Number of spaces between two columns of a table.
 const COLUMN_GAP: u16 = 2;
 
-/// Minimum number of characters that are kept of each name in the first column of a table.
+/// The first column of a table, with the names, does not get narrower than this.
 const NAME_LENGTH_MIN: usize = 12;
 
 /// Maximum number of characters in a line of running text, because longer lines are hard to read.
 const LINE_LENGTH_MAX: usize = 100;
 
 /// A narrower terminal breaks the lines itself.
-const COLUMNS_MIN: usize = 40;
+pub(super) const COLUMNS_MIN: usize = 40;
 
 /// Formats the summary of `document` in lines of at most `columns` characters, for a file or a log: the answer comes first.
 pub(crate) fn render(document: &Document, columns: usize) -> String {
@@ -91,12 +90,12 @@ fn reminder(document: &Document) -> String {
     }
 }
 
-fn join(parts: impl IntoIterator<Item = String>, separator: &str) -> String {
+pub(super) fn join(parts: impl IntoIterator<Item = String>, separator: &str) -> String {
     let parts: Vec<String> = parts.into_iter().filter(|part| !part.is_empty()).collect();
     parts.join(separator)
 }
 
-fn styled(style: Style, text: &str) -> String {
+pub(super) fn styled(style: Style, text: &str) -> String {
     match text.is_empty() {
         true => String::new(),
         false => format!("{style}{text}{style:#}"),
@@ -120,7 +119,7 @@ fn style_of_mark(mark: Mark) -> Style {
     }
 }
 
-fn plain(text: &Text) -> String {
+pub(super) fn plain(text: &Text) -> String {
     let spans = text.in_terminal().map(|span| match span.kind {
         Kind::Quoted => format!("`{}`", span.text),
         _ => span.text.clone(),
@@ -128,7 +127,7 @@ fn plain(text: &Text) -> String {
     strip_control(&spans.collect::<String>())
 }
 
-fn head(document: &Document, columns: usize, is_on_screen: bool) -> String {
+pub(super) fn head(document: &Document, columns: usize, is_on_screen: bool) -> String {
     let (title, answer) = (plain(&document.title), plain(&document.answer));
     let main = match &document.verdict {
         Some((mark, _)) => {
@@ -152,7 +151,10 @@ fn head(document: &Document, columns: usize, is_on_screen: bool) -> String {
         ),
         None => join([styled(BOLD, &title), wrap(&answer, "", columns)], "\n"),
     };
-    let caveat = document.caveat.iter().map(|one| notice(one, columns));
+    let caveat = document
+        .caveat
+        .iter()
+        .map(|one| notice(one, &one.text, columns));
     let subject = styled(DIM, &wrap(&plain(&document.subject), "", columns));
     join(caveat.chain([main, subject]), "\n")
 }
@@ -181,7 +183,7 @@ fn block(one: &Block, columns: usize) -> String {
             let text = wrap(&plain(text), "", columns);
             vec![styled(style_of_tone(*tone), &text)]
         }
-        Block::Notice(one) => vec![notice(one, columns)],
+        Block::Notice(one) => vec![notice(one, &one.text, columns)],
         Block::List(items) => items
             .iter()
             .map(|(tone, text)| styled(style_of_tone(*tone), &item(&plain(text))))
@@ -193,7 +195,7 @@ fn block(one: &Block, columns: usize) -> String {
         Block::Checks(checks) => checks.iter().map(|one| check(one, columns)).collect(),
         Block::Table(one) => match &one.sentences {
             Some(sentences) => sentences.iter().map(|sentence| item(sentence)).collect(),
-            None => vec![table(one, columns)],
+            None => vec![table(one, columns, false)],
         },
         Block::Facts(facts) => facts
             .iter()
@@ -214,13 +216,13 @@ fn block(one: &Block, columns: usize) -> String {
     lines.join("\n")
 }
 
-fn notice(notice: &Notice, columns: usize) -> String {
+pub(super) fn notice(notice: &Notice, text: &Text, columns: usize) -> String {
     let label = format!("{}:", notice.label);
-    let text = wrap(&plain(&notice.text), &" ".repeat(label.len() + 1), columns);
+    let text = wrap(&plain(text), &" ".repeat(label.len() + 1), columns);
     format!("{} {text}", styled(style_of_tone(notice.tone), &label))
 }
 
-fn check(check: &Check, columns: usize) -> String {
+pub(super) fn check(check: &Check, columns: usize) -> String {
     let observed = check.observed.as_ref();
     let observed = observed.map_or_else(String::new, |observed| format!(" ({observed})"));
     let text = wrap(&(plain(&check.name) + &observed), "  ", columns);
@@ -228,12 +230,37 @@ fn check(check: &Check, columns: usize) -> String {
     format!("{sign} {text}")
 }
 
-fn table(table: &Table, columns: usize) -> String {
+/// If the table `is_alone`, its titles take two lines before it loses a column.
+pub(super) fn table(table: &Table, columns: usize, is_alone: bool) -> String {
     let mut rows = cells(table, Importance::IfRoom);
     if width(&rows) > columns {
         rows = cells(table, Importance::Essential);
     }
+    if is_alone {
+        break_titles(&mut rows, columns);
+    }
     lay_out(rows, columns)
+}
+
+/// Breaks the longest titles of a table in their middle until it fits.
+fn break_titles(rows: &mut [Vec<String>], columns: usize) {
+    let mut titles: Vec<_> = rows.iter().take(1).flatten().cloned().enumerate().collect();
+    titles.sort_by_key(|(_, title)| std::cmp::Reverse(length(title)));
+    for (column, title) in titles {
+        let spaces = title.match_indices(' ').map(|(at, _)| at);
+        if let Some(at) = spaces.min_by_key(|at| at.abs_diff(title.len() / 2))
+            && width(rows) > columns
+        {
+            rows[0][column].replace_range(at..=at, "\n");
+        }
+    }
+}
+
+fn length(cell: &str) -> usize {
+    cell.lines()
+        .map(|line| line.chars().count())
+        .max()
+        .unwrap_or(0)
 }
 
 /// Returns the header and the rows with the columns that are at least as important as `least`. Columns of notes stand before
@@ -275,12 +302,10 @@ fn cells(table: &Table, least: Importance) -> Vec<Vec<String>> {
 /// aligned right.
 ///
 /// A table that is wider than `columns` loses columns from the right, but keeps the last one, until it fits with names
-/// of [`NAME_LENGTH_MIN`] characters. Then the names are abbreviated as far as necessary.
+/// of [`NAME_LENGTH_MIN`] characters. A name that is still too long stands on a line of its own, above its figures.
 pub(in crate::output::report) fn lay_out(mut rows: Vec<Vec<String>>, columns: usize) -> String {
     let header = rows.first().and_then(|row| row.first());
-    let shortest = header
-        .map_or(0, |name| name.chars().count())
-        .max(NAME_LENGTH_MIN);
+    let shortest = header.map_or(0, |name| length(name)).max(NAME_LENGTH_MIN);
     let spare = longest_name(&rows).saturating_sub(shortest);
     while width(&rows).saturating_sub(spare) > columns
         && rows.first().is_some_and(|row| row.len() > 2)
@@ -288,7 +313,12 @@ pub(in crate::output::report) fn lay_out(mut rows: Vec<Vec<String>>, columns: us
         rows.iter_mut()
             .for_each(|row| drop(row.remove(row.len() - 2)));
     }
-    abbreviate_names(&mut rows, columns);
+    let excess = width(&rows).saturating_sub(columns);
+    let room = longest_name(&rows).saturating_sub(excess).max(shortest);
+    let names = rows.iter_mut().skip(1).filter_map(|row| row.first_mut());
+    let long_names: Vec<Option<String>> = names
+        .map(|name| (length(name) > room).then(|| std::mem::replace(name, " ".repeat(room))))
+        .collect();
     let mut table = comfy_table::Table::new();
     table
         .load_style(TableStyle::new())
@@ -306,36 +336,30 @@ pub(in crate::output::report) fn lay_out(mut rows: Vec<Vec<String>>, columns: us
         .lines()
         .map(|line| line.trim_end().to_owned())
         .collect();
-    if let Some(header) = lines.first_mut() {
-        *header = format!("{DIM}{header}{DIM:#}");
+    let body = lines.split_off(lines.len().saturating_sub(long_names.len()));
+    lines
+        .iter_mut()
+        .for_each(|header| *header = styled(DIM, header));
+    for (name, figures) in long_names.into_iter().zip(body) {
+        lines.extend(name.map(|name| broken(&name, columns)));
+        lines.push(figures);
     }
     lines.join("\n")
+}
+
+/// Breaks a name that is wider than the terminal. It may have no spaces.
+fn broken(name: &str, columns: usize) -> String {
+    let characters: Vec<char> = name.chars().collect();
+    join(
+        characters.chunks(columns.max(1)).map(String::from_iter),
+        "\n",
+    )
 }
 
 /// Returns the length of the longest name in the first column of a table.
 fn longest_name(rows: &[Vec<String>]) -> usize {
     let names = rows.iter().filter_map(|row| row.first());
-    names.map(|name| name.chars().count()).max().unwrap_or(0)
-}
-
-/// Abbreviates the names in the first column until the table fits into `columns` characters. Indented names, which belong to the row above
-/// them, are abbreviated separately, because they have no words in common with the others.
-fn abbreviate_names(rows: &mut [Vec<String>], columns: usize) {
-    let excess = width(rows).saturating_sub(columns);
-    let room = longest_name(rows)
-        .saturating_sub(excess)
-        .max(NAME_LENGTH_MIN);
-    let first_column = rows.iter_mut().filter_map(|row| row.first_mut());
-    // The header row is not abbreviated.
-    let (inner, outer): (Vec<&mut String>, Vec<&mut String>) =
-        first_column.skip(1).partition(|name| name.starts_with(' '));
-    for names in [inner, outer] {
-        let whole: Vec<&str> = names.iter().map(|name| name.as_str()).collect();
-        let cut = short_names::fit_apart(&whole, room as f64, |_| 1.0);
-        for (name, cut) in names.into_iter().zip(cut) {
-            *name = cut;
-        }
-    }
+    names.map(|name| length(name)).max().unwrap_or(0)
 }
 
 /// Returns the width of a table in characters.
@@ -344,7 +368,7 @@ fn width(rows: &[Vec<String>]) -> usize {
     let widest = |column: usize| {
         rows.iter()
             .filter_map(|row| row.get(column))
-            .map(|text| text.chars().count())
+            .map(|text| length(text))
             .max()
             .unwrap_or(0)
     };

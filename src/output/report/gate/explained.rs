@@ -331,14 +331,14 @@ fn other_notes(parts: &Parts<'_>, basis: &Basis<'_>) -> Vec<String> {
     }
     let warnings = parts
         .recording
-        .map(Recording::warning_sentences)
+        .map(Recording::told_warnings)
         .unwrap_or_default();
     notes.extend_from_slice(&warnings);
     let of_baseline = parts
         .baseline
         .or(basis.compared_runs().map(|[baseline, _]| baseline))
         .into_iter()
-        .flat_map(Recording::warning_sentences);
+        .flat_map(Recording::told_warnings);
     let of_baseline = of_baseline.filter(|warning| !warnings.contains(warning));
     notes.extend(of_baseline.map(|warning| format!("Warning in the baseline: {warning}")));
     notes

@@ -20,7 +20,7 @@ fn inconclusive(name: &str, detail: String) -> Check {
 pub(super) fn of_run(recording: &Recording) -> Vec<Check> {
     let warnings = recording.warnings.iter();
     let voided =
-        warnings.filter_map(|one| Some(inconclusive(&voided(one, recording)?, one.to_string())));
+        warnings.filter_map(|one| Some(inconclusive(&voided(one, recording)?, one.told())));
     voided
         .chain(failed_events(recording))
         .chain(lost_writes(recording))

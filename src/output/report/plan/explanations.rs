@@ -67,7 +67,16 @@ pub(super) fn questions(answer: &Answer, details: &Details) -> Section {
         let table = with_orders(table, answer, |(_, one)| {
             (&one.order, one.needed_cache_bytes)
         });
-        section = section.with(prose(&open.question)).with(table);
+        let options = open.answers.iter().map(|one| format!("`{}`", one.options));
+        let gist = format!(
+            "Open: {} Say {}.",
+            open.question,
+            options.collect::<Vec<_>>().join(" or ")
+        );
+        section = section
+            .with(prose(&open.question))
+            .with(table)
+            .gists([gist]);
     }
     section.caption("No source shows this. The order is for the first answer to each question, which is the worse one among those for which an order is enough.")
 }
@@ -177,7 +186,15 @@ pub(super) fn growth(details: &Details) -> Section {
     let table = TableOf::new(&details.patterns)
         .column(Column::words("pattern"), |one| literal(&one.pattern))
         .column(Column::words("growth"), |one| one.growth.name())
-        .column(Column::words("why"), |one| one.growth_reason);
+        .column(Column::words("why"), |one| one.growth_reason)
+        .sentences(|one| {
+            Some(format!(
+                "`{}` grows as `{}`: {}",
+                one.pattern,
+                one.growth.name(),
+                one.growth_reason
+            ))
+        });
     Section::new("How the keys grow").with(table).caption("With `same`, more visitors use the same keys more often. With `per_visitor`, the keys multiply with the traffic. Correct a row with --growth.")
 }
 

@@ -1,14 +1,14 @@
 //! Describes the answer of `cachebench plan`: the sentence, the possible orders, the assumptions, and what to do next.
 
 use super::sentence::{detailed_sentence, duration, recovery_s, second_answer};
-use super::steps::steps;
+use super::steps::{first_steps, steps};
 use super::{explanations, start};
 use crate::model::stats::format;
 use crate::output::plot::Plot;
 use crate::output::plot::plan::{selection, words};
 use crate::output::report::document::{
-    Block, Cell, Column, Document, Notice, RowStyle, Section, TableOf, Text, Tile, Tone, detail,
-    either, prose, strong,
+    Block, Cell, Column, Document, Notice, RowStyle, Section, TableOf, Text, Tile, Tone, brief,
+    detail, either, prose, strong,
 };
 use crate::prediction::sizing::answer::{
     Answer, Assumption, AssumptionCase, Goal, Order, SourceKind,
@@ -48,7 +48,9 @@ pub(crate) fn describe(answer: &Answer, details: &Details, plots: &[Plot]) -> Do
             explanations::changes(answer, details),
             explanations::warming(details),
             assumptions(answer).folded_if(true),
-            Section::headed("Next steps").with(Block::Steps(steps)),
+            Section::headed("Next steps")
+                .with(Block::Steps(steps))
+                .gists(first_steps(answer, details)),
             Section::new("More plots").with_plots(others),
             Section::background("Where the numbers come from")
                 .with(Block::Sentence(Tone::Quiet, basis(answer, details).into()))
@@ -186,7 +188,12 @@ fn verdict(answer: &Answer, order: &Order) -> &'static str {
 fn orders(answer: &Answer, details: &Details) -> Section {
     let mut candidates = answer.candidates.iter();
     let has_prices = candidates.any(|order| order.price_per_month.is_some());
-    let name = Column::figures(either("order", "possible orders"));
+    let layout_title = if answer.order.replicas > 0 {
+        "masters + replicas"
+    } else {
+        "masters"
+    };
+    let name = Column::figures(either("order", layout_title));
     let name = if has_prices {
         name.notes("node type")
     } else {
@@ -200,10 +207,10 @@ fn orders(answer: &Answer, details: &Details) -> Section {
         .column(name, |order| {
             Cell::from(either(words::order(order), layout(order))).note(Some(&order.node_type))
         })
-        .column(
-            Column::figures("hit ratio").notes("90% interval"),
-            |order| Cell::from(words::hit_ratio(order.hit_ratio.value)).note(Some(interval(order))),
-        )
+        .column("hit ratio", |order| {
+            let text = Text::from(words::hit_ratio(order.hit_ratio.value));
+            Cell::from(text + brief(format!(" ({})", interval(order)))).note(Some(interval(order)))
+        })
         .column("database", |order| rate(order.database_per_s.value))
         .column_if(has_prices, detail("price ") + "per month", |order| {
             words::price(answer, order)
@@ -211,10 +218,16 @@ fn orders(answer: &Answer, details: &Details) -> Section {
         .column(Column::words(detail("verdict")), |order| {
             verdict(answer, order)
         });
-    let second = second_answer(answer)
-        .filter(|_| details.open_questions.is_empty())
-        .map(Text::from);
-    Section::new("Possible orders").with(table).with_all(second)
+    let second = second_answer(answer).filter(|_| details.open_questions.is_empty());
+    let today = format::estimated_count(answer.basis.requests_per_s);
+    Section::new("Possible orders")
+        .with(table)
+        .with_all(second.as_ref().map(Text::from))
+        .gists([format!(
+            "Today: {today} requests/s at the busiest time. Goal: {}.",
+            goal(answer)
+        )])
+        .gists(second)
 }
 
 /// Returns the numbers of masters and replicas, and the size of the nodes: `3 + 3 of 26 GB`.

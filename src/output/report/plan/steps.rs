@@ -22,6 +22,12 @@ pub(super) fn steps(answer: &Answer, details: &Details) -> Vec<String> {
     steps.into_iter().flatten().collect()
 }
 
+/// Returns the steps without which nobody should order.
+pub(super) fn first_steps(answer: &Answer, details: &Details) -> [String; 2] {
+    let proof = "Check the nodes with `cachebench run sale.yaml --target redis://HOST`.";
+    [settings(answer, details), proof.to_owned()]
+}
+
 fn proof(details: &Details) -> String {
     match details.key_spaces.as_slice() {
         [] | [_] => PROOF.to_owned(),

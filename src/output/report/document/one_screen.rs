@@ -1,0 +1,156 @@
+//! Chooses what a terminal shows of a document by default: the answer, the first table, what went wrong, and the path of the page.
+
+use super::mark::Mark;
+use super::model::{Block, Document, Section};
+use super::terminal::{self, COLUMNS_MIN, DIM, join, plain, styled, wrap};
+use crate::support::words::counted;
+
+/// The lines for failed expectations and warnings if the rest leaves no room for the first of them.
+const LINES_BEYOND: usize = 8;
+
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct Screen {
+    pub(crate) columns: usize,
+    pub(crate) lines: usize,
+    /// Whether the first lines get out of sight if there are too many, unlike in a file.
+    pub(crate) scrolls: bool,
+}
+
+/// A failed expectation or a warning.
+struct Problem {
+    noun: &'static str,
+    whole: String,
+    /// Absent if it is only counted.
+    short: Option<String>,
+}
+
+/// Formats `document` for `screen`. To fit, it gives up the advice in warnings, then empty lines, and then it only counts the last
+/// problems. The answer and the table are never cut, and a problem is shown even if they fill the screen.
+pub(crate) fn render(document: &Document, page: &str, screen: Screen) -> String {
+    let columns = screen.columns.max(COLUMNS_MIN);
+    let blocks: Vec<&Block> = document.sections().flat_map(Section::in_terminal).collect();
+    let head = terminal::head(document, columns, true);
+    let table = blocks.iter().find_map(|block| match block {
+        Block::Table(table) if table.sentences.is_none() => {
+            Some(terminal::table(table, columns, true))
+        }
+        _ => None,
+    });
+    let table = table.unwrap_or_default();
+    let gists = document.sections.iter().flat_map(|section| &section.gists);
+    let gists = join(gists.map(|gist| wrap(&plain(gist), "  ", columns)), "\n");
+    let problems = problems(&blocks, columns);
+    let parts = |shown: usize, whole: usize| {
+        let texts = problems
+            .iter()
+            .take(shown)
+            .enumerate()
+            .map(|(at, one)| match &one.short {
+                Some(short) if at >= whole => short.clone(),
+                _ => one.whole.clone(),
+            });
+        let foot = foot(&blocks, &problems[shown..], page, columns);
+        [
+            head.clone(),
+            table.clone(),
+            gists.clone(),
+            join(texts, "\n"),
+            foot,
+        ]
+    };
+    let all = problems
+        .iter()
+        .filter(|one| one.short.is_some())
+        .count()
+        .min(screen.lines.max(LINES_BEYOND));
+    let fitting = |lines: usize| {
+        let spacious = (0..=all).rev().map(|whole| (parts(all, whole), "\n\n"));
+        let dense = (all.min(1)..=all)
+            .rev()
+            .map(|shown| (parts(shown, 0), "\n"));
+        spacious
+            .chain(dense)
+            .find(|(parts, gap)| join(parts.clone(), gap).lines().count() <= lines)
+    };
+    if let Some((parts, gap)) = fitting(screen.lines) {
+        return join(parts, gap);
+    }
+    let least = parts(all.min(1), 0);
+    if join(least.clone(), "\n").lines().count() <= screen.lines + 1 {
+        // The line of the next prompt is the last reserve.
+        return join(least, "\n");
+    }
+    let lines = join(least.clone(), "\n\n").lines().count() + LINES_BEYOND;
+    let mut parts = fitting(lines).map_or(least, |(parts, _)| parts);
+    if screen.scrolls {
+        parts[..4].rotate_left(1);
+    }
+    join(parts, "\n\n")
+}
+
+/// Returns the problems in the order in which they get room.
+fn problems(blocks: &[&Block], columns: usize) -> Vec<Problem> {
+    let (mut failed, mut notices) = (Vec::new(), Vec::new());
+    for block in blocks {
+        match block {
+            Block::Checks(checks) => {
+                failed.extend(checks.iter().filter(|one| one.mark != Mark::Passed))
+            }
+            Block::Notice(notice) => notices.push(notice),
+            _ => {}
+        }
+    }
+    failed.sort_by_key(|check| check.mark != Mark::Failed);
+    let mut failed = failed.into_iter().map(|check| {
+        let whole = terminal::check(check, columns);
+        Problem {
+            noun: "unmet expectation",
+            short: Some(whole.clone()),
+            whole,
+        }
+    });
+    let mut notices = notices.into_iter().map(|notice| Problem {
+        noun: notice.label,
+        whole: terminal::notice(notice, &notice.text, columns),
+        short: notice
+            .short
+            .as_ref()
+            .map(|short| terminal::notice(notice, short, columns)),
+    });
+    // Many failures must not hide the warning that explains them.
+    let mut all: Vec<Problem> = failed.by_ref().take(3).chain(notices.next()).collect();
+    all.extend(failed.chain(notices));
+    all.sort_by_key(|one| one.short.is_none());
+    all
+}
+
+/// Counts what is not shown, and says where it is.
+fn foot(blocks: &[&Block], hidden: &[Problem], page: &str, columns: usize) -> String {
+    let checks = blocks.iter().flat_map(|block| match block {
+        Block::Checks(checks) => checks.as_slice(),
+        _ => &[],
+    });
+    let met = checks
+        .clone()
+        .filter(|one| one.mark == Mark::Passed)
+        .count();
+    let met = match checks.count() {
+        0 => String::new(),
+        all => format!("{met} of {} met. ", counted(all as u64, "expectation")),
+    };
+    let mut nouns: Vec<&str> = hidden.iter().map(|one| one.noun).collect();
+    nouns.sort_unstable();
+    let counts = nouns
+        .chunk_by(|a, b| a == b)
+        .map(|same| counted(same.len() as u64, same[0]));
+    let rest = match join(counts, ", ") {
+        none if none.is_empty() => none,
+        counts => format!("{counts} and "),
+    };
+    let more = wrap(
+        &format!("{met}--verbose adds {rest}the details."),
+        "",
+        columns,
+    );
+    format!("{}\nReport: {}", styled(DIM, &more), plain(&page.into()))
+}

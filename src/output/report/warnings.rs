@@ -1,0 +1,47 @@
+//! The warnings of a run, with those first that matter most to its answer.
+
+use super::document::{Notice, Section, prose};
+use crate::model::recording::records::{FigureKind, Recording};
+use crate::model::recording::warning::{Kind, Warning};
+
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+enum Weight {
+    HarmsOthers,
+    ChangesAnswer,
+    Remark,
+    AboutOtherFigures,
+}
+
+fn weight(warning: &Warning, is_about_keys: bool) -> Weight {
+    let mut figures = warning.concerns.iter().flat_map(|one| &one.figures);
+    match figures.clone().next() {
+        _ if warning.kind == Kind::EvictedOthers => Weight::HarmsOthers,
+        None if !warning.concerns.is_empty() => Weight::Remark,
+        Some(_) if is_about_keys && figures.all(|kind| *kind == FigureKind::Speed) => {
+            Weight::AboutOtherFigures
+        }
+        _ => Weight::ChangesAnswer,
+    }
+}
+
+/// `sentences` are those of the figures, to which a program may have added its own. An answer that `is_about_keys` does not depend
+/// on speed.
+pub(super) fn section(recording: &Recording, sentences: &[String], is_about_keys: bool) -> Section {
+    let warnings = sentences.iter().map(|sentence| {
+        let known = recording
+            .warnings
+            .iter()
+            .find(|one| one.to_string() == *sentence);
+        known.cloned().unwrap_or_else(|| sentence.clone().into())
+    });
+    let mut warnings: Vec<Warning> = warnings.collect();
+    warnings.sort_by_key(|one| weight(one, is_about_keys));
+    Section::notices(warnings.iter().map(|one| Notice {
+        short: match weight(one, is_about_keys) {
+            Weight::HarmsOthers => Some(prose(&one.told())),
+            Weight::ChangesAnswer | Weight::Remark => Some(prose(&one.told_briefly())),
+            Weight::AboutOtherFigures => None,
+        },
+        ..Notice::warning(one.told())
+    }))
+}
