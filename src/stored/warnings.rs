@@ -132,8 +132,26 @@ fn of_sentence(sentence: &str, labels: &[&str]) -> Warning {
         } else if known.is_none() {
             warning.subject = words_of(text).join(" ");
         }
+    } else if let Some((lead, text)) = places_in(sentence, labels) {
+        (warning.lead, warning.text) = (format!("{lead}: "), text.to_owned());
     }
     warning
+}
+
+/// Takes apart a sentence that begins with several places, as in "phase `mix` of all 3 variants: ".
+fn places_in<'a>(sentence: &'a str, labels: &[&str]) -> Option<(&'a str, &'a str)> {
+    let variants = labels
+        .iter()
+        .flat_map(|label| [" and `", ", `", " (", "; "].map(|next| format!("`{label}`{next}")));
+    let mut starts = variants.chain([format!("all {} variants", labels.len())]);
+    let (lead, text) = sentence.split_once(": ")?;
+    let has_phases = ["phase `", "phases `"]
+        .iter()
+        .any(|start| lead.starts_with(start))
+        && lead.contains("` of ");
+    let is_whole = lead.matches('`').count().is_multiple_of(2);
+    (is_whole && (has_phases || starts.any(|start| lead.starts_with(&start))))
+        .then_some((lead, text))
 }
 
 /// Takes apart a sentence that begins with "`variant`: " or "phase `name` of `variant`: ".
@@ -182,6 +200,23 @@ fn words_of(body: &str) -> Vec<String> {
 mod tests {
     use super::*;
     use crate::model::recording::fixture;
+
+    #[test]
+    fn a_stored_sentence_is_told_with_its_places_last() {
+        for places in [
+            "`a`",
+            "phase `mix` of all 2 variants",
+            "`a` and `b` (repetition 2)",
+        ] {
+            let sentence = format!("{places}: it was late: 3 ms. Wait");
+            let warning = of_sentence(&sentence, &["a", "b"]);
+            assert_eq!(warning.to_string(), sentence);
+            assert_eq!(
+                warning.told_briefly(),
+                format!("it was late: 3 ms. Seen in {places}.")
+            );
+        }
+    }
 
     #[test]
     fn the_sentences_of_an_earlier_release_are_summed_up_by_their_first_words() {

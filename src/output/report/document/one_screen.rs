@@ -8,6 +8,8 @@ use crate::support::words::counted;
 /// The lines for failed expectations and warnings if the rest leaves no room for the first of them.
 const LINES_BEYOND: usize = 8;
 
+const UNMET: &str = "unmet expectation";
+
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct Screen {
     pub(crate) columns: usize,
@@ -38,17 +40,18 @@ pub(crate) fn render(document: &Document, page: &str, screen: Screen) -> String 
     });
     let table = table.unwrap_or_default();
     let gists = document.sections.iter().flat_map(|section| &section.gists);
-    let gists = join(gists.map(|gist| wrap(&plain(gist), "  ", columns)), "\n");
+    let gists = join(
+        gists.map(|gist| wrap_around_code(&plain(gist), columns)),
+        "\n",
+    );
     let problems = problems(&blocks, columns);
     let parts = |shown: usize, whole: usize| {
-        let texts = problems
-            .iter()
-            .take(shown)
-            .enumerate()
-            .map(|(at, one)| match &one.short {
-                Some(short) if at >= whole => short.clone(),
-                _ => one.whole.clone(),
-            });
+        let mut chosen: Vec<_> = problems.iter().take(shown).enumerate().collect();
+        chosen.sort_by_key(|(_, one)| one.noun != UNMET);
+        let texts = chosen.into_iter().map(|(at, one)| match &one.short {
+            Some(short) if at >= whole => short.clone(),
+            _ => one.whole.clone(),
+        });
         let foot = foot(&blocks, &problems[shown..], page, columns);
         [
             head.clone(),
@@ -88,6 +91,18 @@ pub(crate) fn render(document: &Document, page: &str, screen: Screen) -> String 
     join(parts, "\n\n")
 }
 
+/// Keeps what stands in backticks on one line if it fits there, so that it can be copied.
+fn wrap_around_code(text: &str, columns: usize) -> String {
+    const GLUE: &str = "\u{e000}";
+    let parts = text.split('`').enumerate().map(|(at, part)| {
+        match at % 2 == 1 && part.len() + "  ``.".len() <= columns {
+            true => part.replace(' ', GLUE),
+            false => part.to_owned(),
+        }
+    });
+    wrap(&parts.collect::<Vec<_>>().join("`"), "  ", columns).replace(GLUE, " ")
+}
+
 /// Returns the problems in the order in which they get room.
 fn problems(blocks: &[&Block], columns: usize) -> Vec<Problem> {
     let (mut failed, mut notices) = (Vec::new(), Vec::new());
@@ -104,7 +119,7 @@ fn problems(blocks: &[&Block], columns: usize) -> Vec<Problem> {
     let mut failed = failed.into_iter().map(|check| {
         let whole = terminal::check(check, columns);
         Problem {
-            noun: "unmet expectation",
+            noun: UNMET,
             short: Some(whole.clone()),
             whole,
         }

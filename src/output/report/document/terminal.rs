@@ -341,8 +341,14 @@ pub(in crate::output::report) fn lay_out(mut rows: Vec<Vec<String>>, columns: us
         .iter_mut()
         .for_each(|header| *header = styled(DIM, header));
     for (name, figures) in long_names.into_iter().zip(body) {
-        lines.extend(name.map(|name| broken(&name, columns)));
-        lines.push(figures);
+        let blank = figures.len() - figures.trim_start_matches(' ').len();
+        lines.push(match name {
+            Some(name) if length(&name) + usize::from(COLUMN_GAP) <= blank => {
+                format!("{name}{}", &figures[length(&name)..])
+            }
+            Some(name) => join([broken(&name, columns), figures], "\n"),
+            None => figures,
+        });
     }
     lines.join("\n")
 }

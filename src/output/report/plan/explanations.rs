@@ -2,7 +2,7 @@
 //! and the warming of empty nodes.
 
 use super::sections::{layout, rate};
-use super::sentence::duration;
+use super::sentence::{detailed_sentence, duration};
 use crate::model::stats::format;
 use crate::output::plot::plan::words;
 use crate::output::report::document::{
@@ -54,6 +54,7 @@ pub(super) fn questions(answer: &Answer, details: &Details) -> Section {
     if details.open_questions.is_empty() {
         return Section::default();
     }
+    let told = detailed_sentence(answer, details);
     let mut section = Section::headed("Open questions");
     for open in &details.open_questions {
         let table = TableOf::new(open.answers.iter().enumerate())
@@ -76,7 +77,7 @@ pub(super) fn questions(answer: &Answer, details: &Details) -> Section {
         section = section
             .with(prose(&open.question))
             .with(table)
-            .gists([gist]);
+            .gists((!told.contains(&open.question)).then_some(gist));
     }
     section.caption("No source shows this. The order is for the first answer to each question, which is the worse one among those for which an order is enough.")
 }
