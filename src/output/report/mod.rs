@@ -48,12 +48,13 @@ mod totals;
 pub(crate) mod trend;
 pub(crate) mod unit;
 mod verified_values;
+mod warnings;
 pub(crate) mod whose_bytes;
 
 use std::io::Write as _;
 use std::path::{Path, PathBuf};
 
-use self::document::{Document, Notice, Section, Text, Tone, detail};
+use self::document::{Document, Notice, Text, Tone, detail};
 use self::headline::Topic;
 use crate::model::recording::records::{Outcome, Recording};
 use crate::output::plot::{Plot, PlotError};
@@ -83,7 +84,11 @@ pub(crate) fn describe(
         plots.deciding,
         answer_table::section(recording, &headline),
         deciding_bytes,
-        Section::notices(figures.warnings.iter().map(Notice::warning)),
+        warnings::section(
+            recording,
+            &figures.warnings,
+            is_about(&[Topic::Survival, Topic::HitRatio, Topic::Memory]),
+        ),
         expectations::section(figures),
         highest_rate::section(recording),
         application::section(variants),
@@ -146,6 +151,7 @@ fn caveat(outcome: &Outcome) -> Option<Notice> {
         Outcome::Failed(why) => Some(Notice {
             tone: Tone::Bad,
             label: "failed",
+            short: None,
             text: Text::from(why) + detail(". The results so far are below."),
         }),
     }
