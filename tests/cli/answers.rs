@@ -48,6 +48,7 @@ fn run(name: &str, divisor: u64, set: &[&str]) -> Answered {
     let mut plan = plan.unwrap_or_else(|problems| panic!("{problems}"));
     (plan.repeat, plan.capacity_tolerance) = (1, 1.0);
     let mut recording = crate::common::run_plan(&plan, &mut NoObserver, &StopFlag::new()).unwrap();
+    crate::one_screen::must_fit(&recording);
     // Other tests keep the machine busy, and the answer would then leave the speed out.
     let repetitions = recording
         .variants
@@ -58,6 +59,7 @@ fn run(name: &str, divisor: u64, set: &[&str]) -> Answered {
         .for_each(|phase| phase.client_delayed_s = 0.0);
     let answer = Figures::of(&recording).answer;
     assert!(answer.chars().count() <= 7 * 80, "{answer}");
+    crate::one_answer::must_agree(&recording);
     Answered { recording, answer }
 }
 
@@ -319,7 +321,7 @@ fn the_key_space_that_loses_comes_first() {
         "sessions",
         &percent(best("sessions")),
     ]);
-    let shop = run("black_friday", 200, &[]);
+    let shop = run("black_friday", 200, &["compare.maxmemory=[64mb]"]);
     let of = |space| {
         format!(
             "{} of \u{201c}{space}",

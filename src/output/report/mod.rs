@@ -5,6 +5,7 @@
 //! recordings, [`trend`] shows one metric over many, [`gate`] shows the result of a gate, and [`plan`] the answer of
 //! `cachebench plan`. Since a report depends only on recordings, it can be created again at any time.
 
+mod answer_table;
 mod application;
 mod cells;
 mod clients;
@@ -47,12 +48,13 @@ mod totals;
 pub(crate) mod trend;
 pub(crate) mod unit;
 mod verified_values;
+mod warnings;
 pub(crate) mod whose_bytes;
 
 use std::io::Write as _;
 use std::path::{Path, PathBuf};
 
-use self::document::{Document, Notice, Section, Text, Tone, detail};
+use self::document::{Document, Notice, Text, Tone, detail};
 use self::headline::Topic;
 use crate::model::recording::records::{Outcome, Recording};
 use crate::output::plot::{Plot, PlotError};
@@ -72,7 +74,7 @@ pub(crate) fn describe(
     let headline = headline::with_figures(recording, variants);
     let is_about = |topics: &[Topic]| topics.contains(&headline.topic);
     let is_page = plots.is_some();
-    let plots = layout::Plots::of(plots.unwrap_or_default(), headline.topic);
+    let plots = layout::Plots::of(plots.unwrap_or_default(), &headline);
     let is_summed_up = clients::compares_libraries(recording);
     let is_outage = is_about(&[Topic::Outage]) && !is_summed_up;
     let is_load = is_about(&[Topic::Speed, Topic::HitRatio, Topic::Errors, Topic::Memory]);
@@ -80,8 +82,13 @@ pub(crate) fn describe(
     let sections = vec![
         layout::tiles(&headline),
         plots.deciding,
+        answer_table::section(recording, &headline),
         deciding_bytes,
-        Section::notices(figures.warnings.iter().map(Notice::warning)),
+        warnings::section(
+            recording,
+            &figures.warnings,
+            is_about(&[Topic::Survival, Topic::HitRatio, Topic::Memory]),
+        ),
         expectations::section(figures),
         highest_rate::section(recording),
         application::section(variants),
@@ -144,6 +151,7 @@ fn caveat(outcome: &Outcome) -> Option<Notice> {
         Outcome::Failed(why) => Some(Notice {
             tone: Tone::Bad,
             label: "failed",
+            short: None,
             text: Text::from(why) + detail(". The results so far are below."),
         }),
     }
