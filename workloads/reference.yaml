@@ -111,6 +111,7 @@ timeouts:
   request: 10s                  # (default) limit for a reply. After that, the request counts as a timeout, and the client reconnects
   unreachable: 10s              # (default) if no connection can be re-established for this time, the run ends
 
+# policy: allkeys-lru           # what a full server evicts; short for the directive maxmemory-policy
 capacity: as_configured         # (default) maxmemory is not changed. { keys: 6000 }: maxmemory is calibrated so that this many keys of
                                 # the workload (or of its trace) fit, with a deviation of at most 5 %; { keys: 6000, tolerance: 20% }
                                 # allows more. { bytes: 2mb }: sets maxmemory. In a cluster neither is possible, because each node

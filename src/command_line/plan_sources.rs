@@ -44,7 +44,7 @@ pub(super) struct SourceArgs {
     maxmemory_policy: Option<String>,
     /// Server that will run on the nodes, whose memory per key counts: embedded, redis-7.0 (of Debian), redis-7.4, redis-8.2, redis-8.8
     /// or valkey-9.1 [default: the sampled server, or redis-8.2]
-    #[arg(long, value_name = "SERVER")]
+    #[arg(long = "memory-like", alias = "server", value_name = "SERVER")]
     server: Option<String>,
     /// How keys whose names match a pattern grow with traffic: `same` (a catalogue), `per_visitor` (sessions, carts) or `flash`
     /// (offers that everybody requests), as in --growth 'session:*=per_visitor'; may be repeated [default: what the sources show]

@@ -1,4 +1,4 @@
-//! `--server`: the server whose memory per key counts.
+//! `--memory-like`: the server whose memory per key counts.
 
 use crate::model::server_memory::{ServerMemory, ServerVersion};
 use crate::support::input::BadInput;
@@ -12,7 +12,7 @@ pub(super) fn version_named(name: &str) -> Result<ServerVersion, BadInput> {
     let known = ServerMemory::names();
     ServerVersion::named(name).ok_or_else(|| {
         BadInput(format!(
-            "--server: {}",
+            "--memory-like: {}",
             words::unknown("server", name, &known)
         ))
     })

@@ -52,8 +52,8 @@ pub(super) struct Arguments {
     source: PathBuf,
     #[command(flatten)]
     trace: TraceArgs,
-    /// Eviction policies, separated by commas: published ones such as lru, clock, s3-fifo or arc, those of Redis such as
-    /// allkeys-lfu, or belady, the optimal choice [default: the policies of the workload, or lru]
+    /// Eviction policies, separated by commas: those of servers such as allkeys-lru, allkeys-lfu or allkeys-s3fifo, published ones such
+    /// as clock or arc, or belady, the optimal choice [default: the policies of the workload, or allkeys-lru-exact]
     #[arg(long, value_name = "POLICY,...", value_delimiter = ',')]
     policy: Vec<String>,
     /// Sizes of the caches, separated by commas: a number of keys such as 14000 or 10k, or bytes such as 512mb [default: the
@@ -62,7 +62,7 @@ pub(super) struct Arguments {
     capacity: Vec<String>,
     /// Server whose memory per key counts if sizes are in bytes: embedded, redis-7.0 (of Debian), redis-7.4, redis-8.2, redis-8.8 or
     /// valkey-9.1 [default: `memory-like` of a workload, or the most similar one to its target; for a trace, only names and values count]
-    #[arg(long, value_name = "SERVER")]
+    #[arg(long = "memory-like", alias = "server", value_name = "SERVER")]
     server: Option<String>,
     /// Share of the keys to simulate, such as 1%, for traces whose keys do not fit into memory
     #[arg(long, value_name = "SHARE", default_value = "100%", value_parser = workload::share)]
@@ -97,7 +97,7 @@ pub(super) fn run(arguments: &Arguments) -> anyhow::Result<Exit> {
         let settings = arguments.settings(&mut plan, is_workload)?;
         let has_bytes = |one: &CacheSetting| matches!(one.size, CacheSize::Bytes { .. });
         if arguments.server.is_some() && has_one_load && !settings.iter().any(has_bytes) {
-            let message = "--server has no effect, because no cache has a size in bytes; leave it out, or add one, as in --capacity 64mb";
+            let message = "--memory-like has no effect, because no cache has a size in bytes; leave it out, or add one, as in --capacity 64mb";
             return Err(BadInput(message.to_owned()).into());
         }
         let work = || simulate::simulate(&plan, &settings, arguments.sample, run::own_command());
@@ -172,9 +172,10 @@ impl Arguments {
             &self.set,
             &[
                 (policy, "--policy", workload::POLICY),
+                (policy, "--policy", "policy"),
                 (capacity, "--capacity", "capacity"),
                 (capacity, "--capacity", "maxmemory"),
-                (self.server.is_some(), "--server", MEMORY_LIKE),
+                (self.server.is_some(), "--memory-like", MEMORY_LIKE),
             ],
         )
     }
@@ -222,11 +223,11 @@ impl From<SimulateError> for BadInput {
     }
 }
 
-/// Makes `--server NAME` count in place of the directive `memory-like` of a workload.
+/// Makes `--memory-like NAME` count in place of the directive `memory-like` of a workload.
 fn replace_memory_like(plan: &mut Plan, name: &str, server: ServerMemory) -> Result<(), BadInput> {
     let mut compared = plan.variants.iter().flat_map(|variant| &variant.directives);
     if compared.any(|directive| directive.name == MEMORY_LIKE) {
-        let text = "--server: the workload compares servers with `memory-like`; leave --server out";
+        let text = "--memory-like: the workload compares servers with `memory-like`; leave --memory-like out";
         return Err(BadInput(text.to_owned()));
     }
     plan.directives.retain(|one| one.name != MEMORY_LIKE);

@@ -4,7 +4,7 @@ use std::path::Path;
 
 use super::trace_args::ReadingArgs;
 use crate::load::targets;
-use crate::model::plan::{Capacity, Plan, Target, TraceFormat};
+use crate::model::plan::{Capacity, MEMORY_LIKE, Plan, Target, TraceFormat};
 use crate::requests::workload::{self, Overrides, load_with_support};
 use crate::support::input::BadInput;
 use crate::support::yaml_text::Map;
@@ -14,14 +14,15 @@ const CLIENTS: u64 = 16;
 
 #[derive(Debug, clap::Args)]
 pub(super) struct ReplayArgs {
-    /// For a trace, the size of the cache: a number of keys such as 10k, or bytes such as 64mb; several sizes, separated by commas, are
-    /// compared [default: no limit]
+    /// Size of the cache: a number of keys such as 10k, or bytes such as 64mb; several sizes, separated by commas, are
+    /// compared [default: as in the workload, or no limit]
     #[arg(long, value_name = "SIZE,...", value_delimiter = ',')]
     capacity: Vec<String>,
-    /// For a trace, the eviction policy, such as allkeys-lfu; several, separated by commas, are compared [default: allkeys-lru]
+    /// Eviction policy, such as allkeys-lfu; several, separated by commas, are compared [default: as in the workload; with
+    /// --capacity, allkeys-lru]
     #[arg(long, value_name = "POLICY,...", value_delimiter = ',')]
     policy: Vec<String>,
-    /// For a trace, the server like which the embedded server counts memory, such as redis-8.8 or valkey-9.1
+    /// Server like which the embedded server counts memory, such as redis-8.8 or valkey-9.1
     #[arg(long, value_name = "SERVER")]
     memory_like: Option<String>,
     /// For a trace, the size of values that it does not show, such as 2kb [default: 100 bytes]
@@ -114,7 +115,9 @@ impl ReplayArgs {
             || name == "noeviction"
         {
             true => name.clone(),
-            false => format!("allkeys-{name}"),
+            false => {
+                workload::full_policy(name).map_or_else(|| format!("allkeys-{name}"), str::to_owned)
+            }
         };
         let policies: Vec<String> = self.policy.iter().map(in_full).collect();
         let policy = directive(workload::POLICY, &policies);
@@ -124,6 +127,57 @@ impl ReplayArgs {
             .into_iter()
             .flatten()
             .collect())
+    }
+
+    /// For each option that describes the cache: whether it is given, its name, and a key that it replaces.
+    pub(super) fn of_cache(&self) -> [(bool, &'static str, &'static str); 5] {
+        let (policy, capacity) = (!self.policy.is_empty(), !self.capacity.is_empty());
+        [
+            (policy, "--policy", workload::POLICY),
+            (policy, "--policy", "policy"),
+            (capacity, "--capacity", "capacity"),
+            (capacity, "--capacity", "maxmemory"),
+            (self.memory_like.is_some(), "--memory-like", MEMORY_LIKE),
+        ]
+    }
+
+    /// What these options change in the workload of `plan`: each with a path and a value as for `--set`.
+    pub(super) fn changes(&self, plan: &Plan) -> Vec<(&'static str, String, String)> {
+        let is_compared = |name: &str| plan.matrix().dimensions.iter().any(|one| one.name == name);
+        let has =
+            |name: &str| is_compared(name) || plan.directives.iter().any(|one| one.name == name);
+        // A setting that the workload compares stays in the labels, which its expectations may name.
+        let change = |option, name: &str, key: Option<&str>, values: &[String]| match (values, key)
+        {
+            ([], _) => None,
+            ([value], Some(key)) if !is_compared(name) => {
+                Some((option, key.to_owned(), value.clone()))
+            }
+            _ => Some((
+                option,
+                format!("compare.{name}"),
+                format!("[{}]", values.join(", ")),
+            )),
+        };
+        let is_bytes = |text: &String| matches!(workload::capacity(text), Ok(Capacity::Bytes(_)));
+        let capacity = match has("maxmemory") && self.capacity.iter().all(is_bytes) {
+            true => change("--capacity", "maxmemory", None, &self.capacity),
+            false => change("--capacity", "capacity", Some("capacity"), &self.capacity),
+        };
+        let has_policy = has(workload::POLICY)
+            || is_compared("target")
+            || plan.target.is_external()
+            || plan.is_on_memcached();
+        let default = (capacity.is_some() && !has_policy)
+            .then(|| ("--capacity", "policy".to_owned(), "allkeys-lru".to_owned()));
+        let policy = change("--policy", workload::POLICY, Some("policy"), &self.policy).or(default);
+        let memory = change(
+            "--memory-like",
+            MEMORY_LIKE,
+            None,
+            self.memory_like.as_slice(),
+        );
+        [capacity, policy, memory].into_iter().flatten().collect()
     }
 
     /// Returns an error for arguments that would have no effect, because `source` is a workload.
@@ -138,15 +192,14 @@ impl ReplayArgs {
     }
 
     pub(super) fn is_any(&self) -> bool {
-        self.given().is_some() || self.reading.is_any()
+        self.given().is_some()
+            || self.of_cache().iter().any(|(is_given, ..)| *is_given)
+            || self.reading.is_any()
     }
 
     /// The first argument that is given, and the setting of a workload that it stands for.
     fn given(&self) -> Option<(&'static str, &'static str)> {
         let all = [
-            (!self.capacity.is_empty(), ("--capacity", "capacity")),
-            (!self.policy.is_empty(), ("--policy", workload::POLICY)),
-            (self.memory_like.is_some(), ("--memory-like", "memory-like")),
             (self.values.is_some(), ("--values", "values")),
             (self.speed.is_some(), ("--speed", "speed")),
         ];

@@ -22,11 +22,11 @@ pub(super) struct Arguments {
     /// A folder with recordings, or with subfolders that contain one recording each
     #[arg(value_name = "DIR")]
     folder: PathBuf,
-    /// The metric, named as under `expect` in a workload, for example mix.p99, survival.read or server.evicted_keys
+    /// The metric, named as under `expect` in a workload, for example hit_ratio, mix.p99, survival.read or server.evicted_keys
     #[arg(long, value_name = "METRIC")]
     metric: String,
     /// The variant of the workload's `compare` matrix, for example allkeys-lru [default: the first]
-    #[arg(long = "cell", value_name = "LABEL")]
+    #[arg(long, alias = "cell", value_name = "LABEL")]
     variant: Option<String>,
     /// Use only the recordings of this branch
     #[arg(long, value_name = "NAME")]
@@ -93,7 +93,7 @@ fn variant(asked: Option<&str>, newest: &Recording) -> anyhow::Result<usize> {
     let place = labels.iter().position(|label| *label == asked);
     Ok(place.ok_or_else(|| {
         BadInput(format!(
-            "--cell: {}",
+            "--variant: {}",
             words::unknown("variant", asked, &labels)
         ))
     })?)

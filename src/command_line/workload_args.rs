@@ -103,6 +103,7 @@ impl WorkloadArgs {
         match read_plan(file, overrides) {
             Ok(plan) => {
                 self.replay.refuse_for(file)?;
+                let plan = self.with_cache(plan, file, overrides)?;
                 Ok((self.with_password(plan, overrides)?, false))
             }
             Err(_) if self.replay.reading.is_trace(file) => Ok((
@@ -111,6 +112,30 @@ impl WorkloadArgs {
             )),
             Err(error) => Err(error),
         }
+    }
+
+    /// Reads the workload of `plan` again if options such as --policy change it.
+    fn with_cache(&self, plan: Plan, file: &Path, overrides: &Overrides) -> anyhow::Result<Plan> {
+        let changes = self.replay.changes(&plan);
+        if changes.is_empty() {
+            return Ok(plan);
+        }
+        refuse_replaced(&overrides.set, &self.replay.of_cache())?;
+        let mut overrides = overrides.clone();
+        overrides.set.splice(
+            ..0,
+            changes
+                .iter()
+                .map(|(_, path, value)| format!("{path}={value}")),
+        );
+        read_plan(file, &overrides).map_err(|mut error| {
+            if let Some(problems) = error.downcast_mut::<workload::Problems>() {
+                for (option, path, _) in &changes {
+                    problems.rename_setting(path, option);
+                }
+            }
+            error
+        })
     }
 
     fn with_password(&self, mut plan: Plan, overrides: &Overrides) -> Result<Plan, BadInput> {

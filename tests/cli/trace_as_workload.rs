@@ -68,7 +68,7 @@ fn a_log_without_reads_has_no_hit_ratio_and_says_what_is_left_out() {
 fn options_for_a_trace_are_refused_where_they_cannot_apply() {
     let place = place();
     for (line, advice) in [
-        ("run workload.yaml --capacity 1mb", "write `capacity`"),
+        ("run workload.yaml --speed 2x", "write `speed`"),
         ("run workload.yaml --on-miss set", "write `on_miss`"),
         ("run web.csv --policy lur", "allkeys-lru"),
     ] {

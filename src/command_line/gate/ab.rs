@@ -28,7 +28,7 @@ pub(super) struct AbArguments {
     phase: Option<String>,
     /// The variant of the workload's `compare` matrix to use, for example allkeys-lru [default: all run, and the speed of
     /// the first is compared]
-    #[arg(long = "cell", value_name = "LABEL", requires = "candidate")]
+    #[arg(long, alias = "cell", value_name = "LABEL", requires = "candidate")]
     variant: Option<String>,
     /// Change a setting of the workload file for the baseline only, written as for --set; may be repeated
     #[arg(long, value_name = "PATH=VALUE", requires = "candidate")]
@@ -147,7 +147,7 @@ impl AbArguments {
             return Err(BadInput(message.to_owned()).into());
         }
         let (mut variant, phase) = (self.variant_of(&baseline)?, self.phase_of(&baseline)?);
-        // With `expect`, all variants must run in spite of --cell, or their expectations would go unchecked.
+        // With `expect`, all variants must run in spite of --variant, or their expectations would go unchecked.
         if self.variant.is_some() && candidate.expect.is_empty() {
             (baseline, candidate, variant) = (
                 baseline.only_variant(variant),
@@ -181,7 +181,7 @@ impl AbArguments {
             .iter()
             .map(|variant| variant.label.as_str())
             .collect();
-        index_of("--cell", "variant", self.variant.as_deref(), &labels)
+        index_of("--variant", "variant", self.variant.as_deref(), &labels)
             .map(|found| found.unwrap_or(0))
     }
 

@@ -386,6 +386,7 @@ impl Trial<'_> {
         let count = if all { every } else { some };
         load.until = PhaseEnd::Count(count);
         load.ttl = lasting(load.ttl);
+        load.options = lasting_options(&load.options);
         load.pipeline = pipeline(load.pipeline, count);
         if let Some(recorded) = &mut load.recorded {
             recorded.speed = Speed::Unpaced;
@@ -453,6 +454,15 @@ fn pipeline(own: u32, requests: u64) -> u32 {
     } else {
         own
     }
+}
+
+fn lasting_options(options: &crate::model::plan::PhaseOptions) -> crate::model::plan::PhaseOptions {
+    let mut options = options.clone();
+    options
+        .space_ttls
+        .iter_mut()
+        .for_each(|ttl| *ttl = lasting(*ttl));
+    options
 }
 
 /// Returns a TTL that is longer than a trial, so that no key expires during the trial. Keys without a TTL stay without

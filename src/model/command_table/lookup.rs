@@ -146,6 +146,15 @@ impl Command {
 }
 
 impl Operation {
+    /// The operation `set` as it is for keys that do not expire. Others stay as they are.
+    pub(crate) fn without_ttl(&self) -> Self {
+        let mut plain = self.clone();
+        if self.words == Self::set(true).words {
+            plain.words = Self::set(false).words;
+        }
+        plain
+    }
+
     /// The lookups of a request, and how many keys it looks up. The result is none if the table knows of none, or if the workload has
     /// given a read another effect.
     pub(crate) fn lookups(&self) -> Option<(Lookup, u64)> {

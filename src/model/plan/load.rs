@@ -97,6 +97,7 @@ impl Phase {
     /// A pause has the defaults.
     pub(crate) fn options(&self) -> &PhaseOptions {
         static NONE: PhaseOptions = PhaseOptions {
+            space_ttls: Vec::new(),
             reconnect_every: None,
             commands: Vec::new(),
         };

@@ -5,15 +5,18 @@
 
 use serde::{Deserialize, Serialize};
 
-use super::{Load, Operation};
+use super::{Load, Operation, Space, Ttl};
 
-#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
 #[serde(default)]
 pub(crate) struct PhaseOptions {
     /// The number of requests after which a client replaces its connection.
     pub(crate) reconnect_every: Option<u64>,
     /// One entry for each operation of the phase, or none if all have the default.
     pub(crate) commands: Vec<CommandOptions>,
+    /// The TTL of each key space, if they differ. That of the phase is then the shortest.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub(crate) space_ttls: Vec<Ttl>,
 }
 
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -59,6 +62,13 @@ impl TransactionCommand {
 }
 
 impl PhaseOptions {
+    /// The TTL of `key`, if it depends on its key space.
+    pub(crate) fn ttl_of(&self, key: u64, spaces: &[Space]) -> Option<Ttl> {
+        let mut all = self.space_ttls.iter().zip(spaces);
+        all.find(|(_, space)| space.keys.contains(&key))
+            .map(|(ttl, _)| *ttl)
+    }
+
     pub(crate) fn command(&self, operation: usize) -> CommandOptions {
         self.commands.get(operation).copied().unwrap_or_default()
     }

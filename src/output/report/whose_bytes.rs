@@ -10,10 +10,10 @@ const OF_THE_EMBEDDED_SERVER: &str = "Sizes in bytes are the embedded server's o
     or Valkey. To count as a real server does, give it the directive `memory-like: redis-8.8` (or redis-7.0, redis-7.4, valkey-9.1).";
 
 const OF_A_SIMULATION: &str = "Sizes in bytes are the embedded server's own, and the same keys need more or less memory in Redis or \
-    Valkey. To count as a real server does, add `--server redis-8.8` (or redis-7.0, redis-7.4, valkey-9.1).";
+    Valkey. To count as a real server does, add `--memory-like redis-8.8` (or redis-7.0, redis-7.4, valkey-9.1).";
 
 const OF_NAMES_AND_VALUES: &str = "Sizes in bytes count only names and values, and the same keys need more memory in Redis or Valkey. \
-    To count as a real server does, add `--server redis-8.8` (or redis-7.0, redis-7.4, valkey-9.1).";
+    To count as a real server does, add `--memory-like redis-8.8` (or redis-7.0, redis-7.4, valkey-9.1).";
 
 /// Returns the note for a recording, or `None` if all its bytes are a real server's, or it has none.
 pub(crate) fn note(recording: &Recording) -> Option<&'static str> {

@@ -77,7 +77,6 @@ struct GeneratedSource<'a> {
     /// For each operation, whether its reads and those of its followers count in the byte miss ratio.
     weighs: Vec<bool>,
     load: &'a Load,
-    ttl: TtlDistribution,
     stream: Stream,
     clock: GeneratedClock,
 }
@@ -193,7 +192,7 @@ impl<'a> PlanRequests<'a> {
                 .map(|first| reads_whole_values(load, first))
                 .collect(),
             load,
-            ttl: TtlDistribution::new(load.ttl),
+
             stream: Stream::of_numbers(self.plan.seed, 0, index as u64, 0),
             clock,
         }))
@@ -297,14 +296,20 @@ impl<'a> PlanRequests<'a> {
                 if !is_sampled {
                     continue;
                 }
-                let ttl_ms = match (step.ttl, source.load.ttl) {
+                let of_space = source
+                    .load
+                    .options
+                    .ttl_of(requested, &self.plan.keys.spaces);
+                let ttl_ms = match (step.ttl, of_space.unwrap_or(source.load.ttl)) {
                     (NewTtl::Kept, _) => None,
                     (NewTtl::Fixed(ttl_ms), _) => Some(ttl_ms),
                     (NewTtl::Between(min, max), _) => Some(
                         TtlDistribution::new(Ttl::Uniform { min, max }).draw_ms(&mut source.stream),
                     ),
                     (NewTtl::OfPhase, Ttl::None) => Some(0),
-                    (NewTtl::OfPhase, _) => Some(source.ttl.draw_ms(&mut source.stream)),
+                    (NewTtl::OfPhase, ttl) => {
+                        Some(TtlDistribution::new(ttl).draw_ms(&mut source.stream))
+                    }
                 };
                 let has_ttl = ttl_ms.is_some_and(|ttl_ms| ttl_ms > 0);
                 self.has_ttl |= has_ttl;

@@ -40,7 +40,9 @@ impl Policy {
     ///
     /// A message for the user with the known names.
     pub fn named(name: &str) -> Result<Self, String> {
-        let name = match name {
+        let is_known = Self::all().any(|policy| policy.name() == name);
+        let in_full = crate::requests::workload::full_policy(name).filter(|_| !is_known);
+        let name = match in_full.unwrap_or(name) {
             "allkeys-lru-exact" => "lru",
             "allkeys-sieve" => "sieve",
             "allkeys-s3fifo" => "s3-fifo",

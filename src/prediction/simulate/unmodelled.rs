@@ -23,7 +23,7 @@ pub(super) fn warnings(
 ) -> Vec<String> {
     let mut all = Vec::from_iter(of_memcached(plan, caches));
     if plan.is_on_memcached() && !settings.iter().all(|one| is_memcached(plan, *one)) {
-        let text = "only the policies `lru` and `noeviction` without --server have the slab classes and queues of memcached, so the other \
+        let text = "only the policies `lru` and `noeviction` without --memory-like have the slab classes and queues of memcached, so the other \
                     results are not its own";
         all.push(text.to_owned());
     }

@@ -20,7 +20,7 @@ pub(crate) struct DetailedAnswer {
 pub(crate) struct Details {
     /// Today's server next to the model of it.
     pub(crate) today_check: TodayCheck,
-    /// The server that will be used, as `--server` names it. In `question`, Redis 8.2 and 8.8 are both `redis-8.2`.
+    /// The server that will be used, as `--memory-like` names it. In `question`, Redis 8.2 and 8.8 are both `redis-8.2`.
     pub(crate) server_name: Option<&'static str>,
     /// The key spaces of sale.yaml with the patterns for which they stand.
     pub(crate) key_spaces: Vec<KeySpaceName>,

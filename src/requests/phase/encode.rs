@@ -29,6 +29,8 @@ pub struct Encoder {
     /// The template for the requests of each operation, in the order of the load's operations.
     requests: Vec<Request>,
     data: Arc<OwnData>,
+    /// If key spaces differ in their TTL, the end of the keys of each, its operations and its encoder.
+    of_spaces: Vec<(u64, Vec<Operation>, Self)>,
 }
 
 /// The keys of one request, and the version of the values that it writes.
@@ -88,6 +90,8 @@ enum Piece {
     Pairs,
     /// Like `Value`, if values come from a file or change with each write.
     OwnValue,
+    /// The whole request of this operation, as the encoder of the key's key space writes it.
+    OfSpace(u16),
     /// The cursor of a command such as SCAN. It is given in the place of a second key, which such commands do not have.
     Cursor,
 }
@@ -118,6 +122,7 @@ impl Encoder {
             lifetimes,
             requests,
             data: Arc::default(),
+            of_spaces: Vec::new(),
         }
     }
 
@@ -136,6 +141,52 @@ impl Encoder {
         };
         self.requests = operations.iter().enumerate().map(request).collect();
         self.data = Arc::clone(data);
+        for (_, operations, encoder) in &mut self.of_spaces {
+            encoder.use_options(operations, options, data);
+        }
+        self.delegate(operations);
+    }
+
+    /// Lets each key space have its own TTL, if `load` says so.
+    pub(crate) fn with_space_ttls(
+        mut self,
+        load: &crate::model::plan::Load,
+        keys: &KeySpace,
+    ) -> Self {
+        for (ttl, space) in load.options.space_ttls.iter().zip(&keys.spaces) {
+            let operations = match ttl {
+                Ttl::None => load.operations.iter().map(Operation::without_ttl).collect(),
+                _ => load.operations.clone(),
+            };
+            let encoder = Self::new(self.keys.clone(), self.values.clone(), *ttl, &operations);
+            self.of_spaces.push((space.keys.end, operations, encoder));
+        }
+        self.delegate(&load.operations);
+        self
+    }
+
+    fn delegate(&mut self, operations: &[Operation]) {
+        for ((request, operation), index) in
+            self.requests.iter_mut().zip(operations).zip(0..=u16::MAX)
+        {
+            if !self.of_spaces.is_empty() && operation.expires() {
+                (request.front, request.pieces) = (None, vec![Piece::OfSpace(index)]);
+            }
+        }
+    }
+
+    #[inline(never)]
+    fn append_of_space(
+        &self,
+        operation: u16,
+        keys: RequestKeys<'_>,
+        stream: &mut Stream,
+        out: &mut Vec<u8>,
+    ) {
+        let own = self.of_spaces.iter().find(|(end, ..)| keys.first < *end);
+        if let Some((.., encoder)) = own.or(self.of_spaces.last()) {
+            encoder.append(operation, keys, stream, out);
+        }
     }
 
     /// Returns the size of the value that is written to `key`, unless the sizes change with each write.
@@ -193,6 +244,7 @@ impl Encoder {
                 Piece::OwnValue => {
                     self.append_own_value(keys.first, keys.version, stream, out, append_length)
                 }
+                Piece::OfSpace(operation) => self.append_of_space(*operation, keys, stream, out),
                 Piece::Cursor => append_cursor(keys.others.first().copied().unwrap_or(0), out),
             }
         }

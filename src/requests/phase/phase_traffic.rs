@@ -159,7 +159,8 @@ impl<'a> PhaseTraffic<'a> {
             ValueGenerator::of(self.keys, self.values, self.seed),
         );
         Source {
-            encoder: Encoder::new(names, values, self.load.ttl, &self.load.operations),
+            encoder: Encoder::new(names, values, self.load.ttl, &self.load.operations)
+                .with_space_ttls(self.load, self.keys),
             inserts: Inserts::new(
                 &self.keys.behind(&self.load.keys),
                 worker,

@@ -40,12 +40,17 @@ impl Compared {
             return compared;
         };
         written.retain_mut(|(key, values)| {
+            *key = Node::scalar(key.span, super::directives::full_name(key.text().unwrap_or_default()));
             let text = key.text().unwrap_or_default();
             // `--set compare.NAME=` removes the entry.
             if values.content == Content::Nothing && values.span.source > 0 {
                 return false;
             }
             let Some(name) = entry::setting_named(text) else {
+                if compared.has_in_variants(text) {
+                    problems.report(key.span, format!("`compare` has `{text}` twice; remove one of the two"));
+                    return false;
+                }
                 compared.dimensions.push(of_directive(text, values));
                 return true;
             };

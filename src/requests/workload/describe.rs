@@ -464,7 +464,10 @@ fn load(load: &Load, spaces: &[Space], options: &PhaseOptions) -> String {
         ),
     };
     text.push_str(&extent(load));
-    text.push_str(&ttl(load.ttl));
+    match load.options.space_ttls.is_empty() {
+        true => text.push_str(&ttl(load.ttl)),
+        false => text.push_str(", with the TTL of each key space"),
+    }
     let lasting = writes_without(load).into_iter().map(|one| &one.name);
     let lasting: Vec<&String> = lasting.collect();
     if !lasting.is_empty() {

@@ -86,6 +86,23 @@ const LOGFILE: &str = "logfile";
 /// The name of the eviction policy that evicts no keys.
 pub(super) const NO_EVICTION: &str = "noeviction";
 
+/// The name under which servers know a directive.
+pub(super) fn full_name(name: &str) -> &str {
+    if name.eq_ignore_ascii_case("policy") {
+        POLICY
+    } else {
+        name
+    }
+}
+
+/// The policy that a name without `allkeys-` stands for, such as `lfu` or `s3-fifo`.
+pub(crate) fn full_policy(short: &str) -> Option<&'static str> {
+    let letters = format!("allkeys{}", short.replace('-', ""));
+    POLICIES
+        .into_iter()
+        .find(|name| name.replace('-', "") == letters)
+}
+
 /// Checks the name of a directive for the server `target`, and the eviction policy in `maxmemory-policy`. The result is none for a
 /// directive with a problem, and for one that the run ignores.
 pub(super) fn directive(
@@ -95,7 +112,7 @@ pub(super) fn directive(
     cx: &Context<'_>,
 ) -> Option<Directive> {
     let (key, span) = name.get()?;
-    let key = key.to_ascii_lowercase();
+    let key = full_name(key).to_ascii_lowercase();
     let is_program = target.is_spawned();
     // A workload that stands for a real server is also run with one as its `--target`, which needs no model of its memory.
     if key == MEMORY_LIKE && !target.is_embedded() && cx.target.is_some() {
@@ -182,6 +199,14 @@ pub(super) fn value_of(
              spawn:redis-server)",
         );
     }
+    if eviction::SimulatedPolicy::ALL
+        .iter()
+        .any(|one| one.name() == text)
+    {
+        message = format!(
+            "no server has the eviction policy `{text}`; to simulate it, write cachebench simulate FILE --policy {text}"
+        );
+    }
     problems.report(span, message);
     None
 }
@@ -194,7 +219,8 @@ pub(super) fn as_servers_read(name: &str, text: &str) -> String {
     let unit = lower.trim_start_matches(|letter: char| letter.is_ascii_digit());
     let is_size = OF_SIZES.iter().any(|end| name.ends_with(end));
     match (Size::from_text(text), bool::from_text(text)) {
-        _ if name == POLICY || name == MEMORY_LIKE => lower,
+        _ if name == POLICY => full_policy(&lower).map_or(lower, str::to_owned),
+        _ if name == MEMORY_LIKE => lower,
         (Ok(Size(size)), _) if is_size && !UNITS.contains(&unit) => {
             // Directives that count something accept no unit, and no directive accepts terabytes.
             Some(words::bytes(size))

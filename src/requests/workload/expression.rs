@@ -121,11 +121,45 @@ pub(super) fn parse(
 ///
 /// The error marks the wrong part of `text` and says what is allowed there.
 pub(super) fn single_metric(text: &str, plan: &Plan) -> Result<AnyMetric, TextProblem> {
-    let names = Names {
-        plan,
-        default_phase: None,
-    };
-    metric(trimmed(text, 0..text.len()), &names).map(|(metric, _)| metric)
+    in_only_phase(text, plan, |default_phase| {
+        metric(
+            trimmed(text, 0..text.len()),
+            &Names {
+                plan,
+                default_phase,
+            },
+        )
+        .map(|(metric, _)| metric)
+    })
+}
+
+/// Reads `text`, which needs to name no phase if only one has its metric, apart from those that warm up.
+pub(super) fn in_only_phase<T>(
+    text: &str,
+    plan: &Plan,
+    read: impl Fn(Option<usize>) -> Result<T, TextProblem>,
+) -> Result<T, TextProblem> {
+    read(None).or_else(|problem| {
+        let measured = plan
+            .phases
+            .iter()
+            .enumerate()
+            .filter(|(_, phase)| phase.load().is_some() && !phase.is_warm_up);
+        let (names, mut found): (Vec<&str>, Vec<T>) = measured
+            .filter_map(|(index, phase)| Some((phase.name.as_str(), read(Some(index)).ok()?)))
+            .unzip();
+        match names[..] {
+            [_, .., last] => {
+                let message = format!(
+                    "several phases have this metric; name {}, as in {last}.{}",
+                    words::or_list(&names),
+                    text.trim()
+                );
+                Err(TextProblem { message, ..problem })
+            }
+            _ => found.pop().ok_or(problem),
+        }
+    })
 }
 
 /// The plan whose phases, operations and key spaces an expression can name, and the phase to which a metric without the

@@ -38,7 +38,8 @@ pub(super) trait FromYaml: Sized {
 impl Definitions {
     /// The JSON schema of type `T`, or a reference to its definition if the type has a name.
     pub(super) fn of<T: FromYaml>(&mut self) -> Value {
-        self.named(T::NAME, T::schema)
+        let full = self.named(T::NAME, T::schema);
+        super::short_forms::schema(T::NAME, full, self)
     }
 
     fn named(&mut self, name: &'static str, schema: fn(&mut Self) -> Value) -> Value {
@@ -293,6 +294,12 @@ impl<'a> Fields<'a> {
             .filter_map(|(key, _)| Some((key, key.text()?)))
         {
             if !known.contains(&found) {
+                if let Some((meant, advice)) = super::guesses::meant(found, known) {
+                    self.problems
+                        .report(key.span, format!("unknown key `{found}`; {advice}"));
+                    self.misspelt.push((meant, key.span));
+                    continue;
+                }
                 let is_digits =
                     !found.is_empty() && found.bytes().all(|byte| byte.is_ascii_digit());
                 let message = match is_digits {
@@ -557,6 +564,8 @@ macro_rules! settings {
                 }
 
                 fn from_yaml_in(node: &Node, parent: Span, problems: &ProblemList) -> Option<Self> {
+                    let in_full = $crate::requests::workload::short_forms::of_type($name, node);
+                    let node = in_full.as_ref().unwrap_or(node);
                     let fields = Fields::of(node, parent, $expected, problems)?;
                     settings!(@unknown fields $($others)?);
                     Some(Self::of(&fields))
@@ -611,6 +620,9 @@ macro_rules! text_or_map {
                 fn from_yaml(node: &Node, problems: &ProblemList) -> Option<Self> {
                     match &node.content {
                         Content::Map(_) => <$of_map>::from_yaml(node, problems).map(Self::$map),
+                        Content::Scalar(_) if $crate::requests::workload::short_forms::of_type(<$of_map>::NAME, node).is_some() => {
+                            <$of_map>::from_yaml(node, problems).map(Self::$map)
+                        }
                         Content::Scalar(_) => <$of_text>::from_yaml(node, problems).map(Self::$text),
                         _ => unexpected(node, $expected, problems),
                     }

@@ -37,7 +37,10 @@ fn collect(node: &Node, path: &mut Vec<String>, all: &mut Vec<Given>) {
         Content::List(items) => items.iter().for_each(|item| collect(item, path, all)),
         Content::Map(entries) => {
             for (key, value) in entries {
-                path.push(key.text().unwrap_or_default().to_ascii_lowercase());
+                path.push(
+                    super::directives::full_name(key.text().unwrap_or_default())
+                        .to_ascii_lowercase(),
+                );
                 if path[..] != ["compare"] {
                     collect(value, path, all);
                 }

@@ -21,6 +21,7 @@ pub(crate) mod examples;
 pub(crate) mod expression;
 mod from_yaml;
 mod given;
+mod guesses;
 mod json_schema;
 pub(crate) mod nominal_rate;
 pub(crate) mod objectives;
@@ -32,6 +33,7 @@ mod quantity;
 mod rate;
 mod replaced;
 pub(crate) mod schema;
+mod short_forms;
 mod syntax;
 pub(crate) mod target_url;
 #[cfg(test)]
@@ -54,7 +56,7 @@ pub use quantity::{bytes, capacity, duration, rate, share};
 pub(crate) use warnings::{default_sizes, warnings};
 pub(crate) use warnings::{directive, has_times};
 
-pub(crate) use directives::{POLICIES, POLICY};
+pub(crate) use directives::{POLICIES, POLICY, full_policy};
 pub(crate) use quantity::{count, factor, number};
 
 use crate::model::limits;

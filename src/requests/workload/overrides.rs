@@ -5,6 +5,7 @@
 //! be given by its kind or its name instead of its index, as in `phases.mix.rate`, and `*` stands for every phase that
 //! accepts the key. Missing keys are added.
 
+use super::directives::full_name;
 use super::problem::Span;
 use super::yaml::{Content, Node};
 use crate::support::words;
@@ -140,6 +141,9 @@ fn descend<'a>(
     walked: &str,
     span: Span,
 ) -> Result<&'a mut Node, String> {
+    if let Some(in_full) = super::short_forms::at_path(walked, node) {
+        *node = in_full;
+    }
     open(node, step, span);
     match &mut node.content {
         Content::Map(entries) => Ok(entry(entries, step, span)),
@@ -192,7 +196,7 @@ fn open(node: &mut Node, step: &str, span: Span) {
 fn entry<'a>(entries: &'a mut Vec<(Node, Node)>, key: &str, span: Span) -> &'a mut Node {
     let index = entries
         .iter()
-        .position(|(name, _)| name.text() == Some(key))
+        .position(|(name, _)| name.text().map(full_name) == Some(full_name(key)))
         .unwrap_or_else(|| {
             entries.push((Node::scalar(span, key), Node::empty(span)));
             entries.len() - 1

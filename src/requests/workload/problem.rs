@@ -187,6 +187,14 @@ impl Problems {
         }
     }
 
+    /// Lets messages say that the value of `--set` for `path` came from `option`.
+    pub(crate) fn rename_setting(&mut self, path: &str, option: &str) {
+        let name = format!("--set {path}");
+        if let Some(source) = self.sources.iter_mut().rfind(|one| one.name == name) {
+            option.clone_into(&mut source.name);
+        }
+    }
+
     /// The number of problems.
     pub fn count(&self) -> usize {
         self.list.len()

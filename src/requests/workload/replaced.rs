@@ -62,7 +62,7 @@ fn replaced_by(
         ["target", .., "servers"] => compared
             .has_in_variants("masters")
             .then(|| by_compare("masters"))?,
-        ["target", .., name] | ["application", name] | [name @ "client", ..]
+        ["target", .., name] | ["application", name] | [name @ ("client" | super::POLICY), ..]
             if compared.has_in_variants(name) =>
         {
             by_compare(name)

@@ -63,17 +63,20 @@ settings! {
         /// The number of threads of the load generator. `auto` uses all CPU cores, minus one if the server runs on this
         /// machine. With the virtual clock of an embedded server it uses one thread, so that the run repeats exactly.
         threads: Threads = "auto";
-        /// The memory limit of the server, as in `{ keys: 6000 }` for the number of keys that fit, or `{ bytes: 2mb }`.
+        /// The memory limit of the server: a size such as `20mb`, or the number of keys that fit, such as `6000`.
         /// By default, the configuration of the server is not changed.
         capacity: Capacity = "as_configured";
-        /// The keys of the workload: their number, as in `{ count: 10000 }`, or several key spaces with names, as in `{
+        /// What a full server evicts, such as `allkeys-lru` or `allkeys-lfu`. It sets the directive `maxmemory-policy`. By default, the
+        /// server keeps its own policy, which for a new one is `noeviction`: writes fail when the memory is full.
+        policy: DirectiveValue;
+        /// The keys of the workload: their number, such as `50000`, or several key spaces with names, as in `{
         /// users: { count: 1000 }, items: { count: 5000 } }`. This setting is required unless every phase replays a
         /// trace.
         keys: Keys;
         /// A text before the names of all keys on a server that is already running, such as `team:` for a user whose ACL allows only
         /// `~team:*`. `cachebench:NAME:` follows it. The command line option `--key-prefix` overrides this setting.
         key_prefix: String = "";
-        /// The sizes and contents of the values that are stored under the keys, as in `{ fixed: 100b }`.
+        /// The sizes and contents of the values that are stored under the keys: one size such as `2kb`, or a map.
         values: Values = { "fixed": "100b" };
         /// The pause between two phases, such as `1200ms`. It takes no real time on a virtual clock. The LRU clock of
         /// Redis has a resolution of one second, so Redis cannot distinguish accesses from phases that are less than
@@ -97,7 +100,7 @@ settings! {
         /// Whether the report shows how the requests were distributed over keys, and the optimal hit ratio. For these figures, the
         /// requests are generated again after the run, which takes CPU time and memory.
         key_statistics: bool = true;
-        /// Server directives with several values to compare, as in `{ maxmemory-policy: [allkeys-lru, allkeys-lfu] }`.
+        /// Eviction policies or other server directives with several values to compare, as in `{ policy: [allkeys-lru, allkeys-lfu] }`.
         /// The settings `clients`, `pipeline`, `rate`, `values`, `ttl`, `capacity` and `target` can be compared in the same way.
         /// For a cluster, `client` can be compared too, as in `{ client: [redis-py-8.2, ioredis-6] }`, for a cluster that cachebench
         /// starts also `masters` and `replicas`, and for an `application`, its settings `cache`, `servers`, `balance`, `on_write` and
@@ -300,6 +303,8 @@ settings! {
         /// Whether the keys are already in the server. They are then only read, get no prefix, and are not deleted. With `true`, they
         /// have the `name` above. With `{ match: "user:*" }`, SCAN finds their names, at most `count` of them.
         existing: Existing = false;
+        /// The time to live of the keys, in phases without a `ttl` of their own: `none`, or a time such as `30s` or `30s ± 10%`.
+        ttl: Ttl = "none";
     }
 
     /// The keys that SCAN finds in the server before the run.
@@ -321,14 +326,15 @@ settings! {
         count: Count, in 1..=limits::KEYS;
         /// How often a phase that draws from all keys chooses this key space, relative to the weights of the others.
         weight: Weight = 1;
-        /// The values that are stored under the keys of this key space, as in `{ fixed: 1kb }`. The default is the
+        /// The values that are stored under the keys of this key space, such as `1kb`. The default is the
         /// `values` of the workload.
         values: Values;
         /// The data type of the keys in `traffic` phases: `string`, `counter`, `hash`, `list`, `set` or `zset`.
         type_ as "type": KeyType = "string";
         /// The number of fields or elements in each key of a collection. `values` gives the size of each.
         elements: Count = 1, in 1..=limits::KEYS_PER_REQUEST;
-        /// The time to live of the keys that `traffic` phases write: `none`, or a time such as `30s` or `30s ± 10%`.
+        /// The time to live of the keys, in phases without a `ttl` of their own: `none`, or a time such as `30s` or `30s ± 10%`. If
+        /// the key space describes traffic, only `traffic` phases use it.
         ttl: Ttl = "none";
         /// Whether reads restart the time to live: `true`, `false`, or the share of the reads that do, such as `30%`.
         sliding: Sliding = false;
@@ -419,11 +425,9 @@ settings! {
         /// Whether the phase only prepares the cache for the next ones. The answer and the verdict of `cachebench compare` then leave it
         /// out; tables, plots and expectations still have it.
         warm_up: bool = false;
-        /// The keys: a range (`0..5000`), `all`, the name of a key space, or a distribution (`zipfian: { exponent: 0.99
-        /// }`).
+        /// The keys: a range (`0..5000`), `all`, the name of a key space, or a distribution (`{ zipfian: 0.8 }`).
         keys: PhaseKeys = "all";
-        /// The distribution of requests over the range in `keys`, such as `uniform`, `zipfian` or `{ zipfian: {
-        /// exponent: 0.9 } }`.
+        /// The distribution of requests over the range in `keys`, such as `uniform`, `zipfian` or `{ zipfian: 0.8 }`.
         order: Distribution = "sequential";
         /// The requests: one operation or command (`get`, `"HSET user:{key} field {value}"`), or several with shares
         /// that add up to 100% (`{ get: 95%, set: 5% }`) or with weights (`{ get: 10, set: 1 }`). The default is `set` for `save` and `flood`, and `get` for
@@ -448,7 +452,7 @@ settings! {
         /// a changing rate. `{ highest: p99 < 2ms }` searches for the highest rate that meets this objective.
         rate: PhaseRate = "closed";
         /// The time to live of written keys: `none`, a time such as `30s` or `30s ± 10%`, or a distribution such as `{
-        /// exponential: { mean: 5m } }`. `set` sends it itself; other writes need `then: pexpire`.
+        /// exponential: { mean: 5m } }`. `set` sends it itself; other writes need `then: pexpire`. It replaces the `ttl` of the keys.
         ttl: Ttl = "none";
         /// What a client sends after a read that missed: `nothing`, or an operation such as `set`, as in the
         /// cache-aside pattern.
@@ -1196,14 +1200,13 @@ impl FromYaml for Compare {
     }
 
     fn schema(definitions: &mut Definitions) -> Value {
-        let or_text = |map: Value| json!({ "anyOf": [map, { "type": ["string", "number"] }] });
         let items = [
             definitions.of::<Count>(),
             definitions.of::<Count>(),
             definitions.of::<PhaseRate>(),
-            or_text(definitions.of::<Values>()),
+            definitions.of::<Values>(),
             definitions.of::<Ttl>(),
-            or_text(definitions.of::<Capacity>()),
+            definitions.of::<Capacity>(),
             definitions.of::<Target>(),
         ];
         let property = |(name, item): (&str, Value)| {
@@ -1222,6 +1225,11 @@ impl FromYaml for Compare {
             .map(property);
         let mut schema = Entries::<ComparedValues>::schema(definitions);
         schema["properties"] = Value::Object(properties.collect());
+        let about = "The eviction policies to compare, as in `[allkeys-lru, allkeys-lfu]`. They are values of the directive `maxmemory-policy`.";
+        schema["properties"]["policy"] = join([
+            definitions.of::<ComparedValues>(),
+            json!({ "description": about }),
+        ]);
         schema
     }
 }
@@ -1261,11 +1269,11 @@ impl FromYaml for Keys {
 
     fn from_yaml(node: &Node, problems: &ProblemList) -> Option<Self> {
         let is = |key: &Node, words: &[&str]| matches!(&key.content, Content::Scalar(text) if words.contains(&text.as_str()));
-        // The setting `existing` can be a map too, but a key space of that name says how many keys it has.
+        // The settings `existing` and `ttl` can be maps too, but a key space of that name says how many keys it has.
         let is_space = |(name, value): &(Node, Node)| match &value.content {
             Content::Map(settings) => {
                 let mut settings = settings.iter();
-                !is(name, &["existing"])
+                !is(name, &["existing", "ttl"])
                     || settings.any(|(key, _)| is(key, &["count", "new", "classes"]))
             }
             _ => false,

@@ -73,7 +73,10 @@ fn an_option_for_another_kind_of_input_is_refused() {
         ("run workload.yaml", "--key-prefix team:"),
         ("run workload.yaml", "--trace-format ids"),
         ("simulate trace.txt", "--set seed=1"),
-        ("simulate workload.yaml --capacity 5", "--server redis-7.0"),
+        (
+            "simulate workload.yaml --capacity 5",
+            "--memory-like redis-7.0",
+        ),
         (
             "simulate workload.yaml --capacity 5",
             "--set capacity.keys=6",

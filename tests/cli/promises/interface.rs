@@ -82,6 +82,17 @@ fn the_options_are_those_that_are_listed() {
             }
         }
     }
+    // The help shows only the newer name of these.
+    for old in [
+        "fit --server",
+        "plan --server",
+        "simulate --server",
+        "gate --cell",
+        "trend --cell",
+    ] {
+        Ending::of(cachebench().args(old.split(' ')).args(["x", "--help"])).must_be(0, &[]);
+        assert!(present.insert(old.to_owned()), "{old}");
+    }
     let listed = ["5480c5a", "unreleased"].map(|release| text_of_release(release, "options.txt"));
     must_be_listed(
         &present,

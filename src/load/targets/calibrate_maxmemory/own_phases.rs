@@ -42,7 +42,11 @@ pub(super) fn may_be_needed(plan: &Plan) -> bool {
     let has_ttl = plan.loads().any(|load| load.ttl != Ttl::None);
     let mut writing = plan.loads().filter(|load| load.writes());
     plan.application.is_none()
-        && writing.any(|load| draws_spaces(load) || has_ttl && load.ttl == Ttl::None)
+        && writing.any(|load| {
+            draws_spaces(load)
+                || !load.options.space_ttls.is_empty()
+                || has_ttl && load.ttl == Ttl::None
+        })
 }
 
 /// The server after the last phase in which it was full or, if it never was, when it had the most keys.
@@ -153,6 +157,7 @@ fn shortened(load: &Load, most: u64) -> Load {
         pace: Rate::Closed,
         pipeline: pipeline(own, count),
         ttl: lasting(load.ttl),
+        options: super::lasting_options(&load.options),
         lost_replies: LostReplies::None,
         ..load.clone()
     }

@@ -10,7 +10,7 @@ const fn row(name: &'static str, at: At, decisions: [Decision; 7]) -> Setting {
 
 const BY_FIRST: Decision = As("part 1 does it for all parts");
 const POOLED: Decision = As("all servers are one cache with the sum of their memory");
-const ONE_VARIANT: Decision = As("speed is measured in the variant of --cell");
+const ONE_VARIANT: Decision = As("speed is measured in the variant of --variant");
 const MERGED: Decision = As("the requests are merged by time");
 const SLICES: Decision = As("in the whole run of each side; the time slices are a closed loop");
 const EVEN: Decision = As("Poisson arrivals are evenly spaced");

@@ -175,7 +175,7 @@ impl Uses {
         #[rustfmt::skip]
         let Load {
             operations, keys, order, scattered, until, clients, pipeline, pace, ttl, read_from, lost_replies, recorded, fan_out, cycle,
-            options: PhaseOptions { reconnect_every, commands },
+            options: PhaseOptions { reconnect_every, commands, space_ttls },
         } = load;
         let is_timed = until.elapsed().is_some();
         self.always(&row::RATE, pace);
@@ -184,7 +184,7 @@ impl Uses {
         self.always(&row::DRAWS, (keys, order, scattered));
         self.always(&row::CLIENTS, clients);
         self.add(&row::PIPELINE, *pipeline > 1);
-        self.add(&row::TTL, *ttl != Ttl::None);
+        self.add(&row::TTL, *ttl != Ttl::None || !space_ttls.is_empty());
         self.add(&row::READ_FROM, *read_from != ReadFrom::Masters);
         self.add(&row::LOST_REPLIES, *lost_replies != LostReplies::None);
         self.add(&row::RECONNECT, reconnect_every.is_some());

@@ -84,7 +84,7 @@ fn expectation(
     cx: &Context<'_>,
 ) -> Option<Expectation> {
     let (text, span) = text.get()?;
-    match expression::parse(text, plan, None) {
+    match expression::in_only_phase(text, plan, |phase| expression::parse(text, plan, phase)) {
         Ok(expression) => Some(expression.in_variants(text.clone(), variants)),
         Err(problem) => {
             cx.problems.add(problem.at(span, text));

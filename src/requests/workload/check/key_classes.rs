@@ -65,7 +65,6 @@ pub(super) fn setting_for_traffic(space: &syntax::Space) -> Option<(&'static str
         ("first", space.first.span()),
         ("type", space.type_.span()),
         ("elements", space.elements.span()),
-        ("ttl", space.ttl.span()),
         ("sliding", space.sliding.span()),
     ])
 }

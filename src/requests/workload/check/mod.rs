@@ -16,6 +16,7 @@ mod expectations;
 mod fan_out;
 mod key_classes;
 mod key_fill;
+mod key_ttl;
 mod keys;
 mod load;
 mod memcached;
@@ -127,6 +128,8 @@ fn complete(
     workload: &Workload,
     cx: &Context<'_>,
 ) {
+    target::set_policy(plan, workload, cx);
+    key_ttl::check(plan, workload, cx);
     deployment::check(plan, servers, workload, cx);
     target::set_nominal_rate(plan, workload);
     traffic.keep(plan);

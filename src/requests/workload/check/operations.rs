@@ -29,7 +29,7 @@ type Draft = (Operation, CommandOptions);
 pub(super) fn operations(
     default_operation: Option<&str>,
     phase: &syntax::Load,
-    spaces: &[Space],
+    (spaces, keys_have_ttl): (&[Space], bool),
     (name, span): Named<'_>,
     cx: &Context<'_>,
 ) -> (Vec<Operation>, PhaseOptions) {
@@ -39,9 +39,10 @@ pub(super) fn operations(
         options: PhaseOptions {
             reconnect_every: phase.reconnect_every.get().map(|(count, _)| count.0),
             commands: Vec::new(),
+            space_ttls: Vec::new(),
         },
         spaces,
-        has_ttl: phase.ttl.value() != Ttl::None,
+        has_ttl: keys_have_ttl || phase.ttl.value() != Ttl::None,
         cx,
     };
     match phase.operations.get() {
@@ -527,7 +528,7 @@ impl Mix<'_> {
     fn check_ttl(&self, phase: &syntax::Load, name: &str) {
         let operation = self.list.iter().find(|operation| operation.expires());
         match (phase.ttl.span(), operation) {
-            (None, Some(operation)) => {
+            (None, Some(operation)) if !self.has_ttl => {
                 let span = phase.operations.span().or(phase.on_miss.span());
                 let name = &operation.name;
                 let message = format!(

@@ -32,6 +32,7 @@ struct Data<'a> {
     verifies: bool,
     /// Whether the requests go to an application. Users do not wait for each other, so it gets many clients by default.
     has_application: bool,
+    ttls: Vec<crate::model::plan::Ttl>,
 }
 
 /// The default number of requests that an application gets at the same time.
@@ -52,6 +53,7 @@ pub(super) fn phases(
     list.truncate(limits::PHASES);
     let of_spaces = keys.spaces.iter().map(|space| largest(&space.values));
     let data = Data {
+        ttls: super::key_ttl::of(workload),
         keys,
         traffic,
         largest_value: of_spaces.fold(largest(values), u64::max),
@@ -245,14 +247,21 @@ fn load(
         order,
         scattered,
     } = drawn(phase, data.keys, cx);
-    let (operations, options) = operations(default_operation, phase, &data.keys.spaces, named, cx);
+    let inherits_ttl = !phase.ttl.is_written() && !data.ttls.is_empty();
+    let (operations, options) = operations(
+        default_operation,
+        phase,
+        (&data.keys.spaces, inherits_ttl),
+        named,
+        cx,
+    );
     let pace = phase.rate.value().pace;
     let each_key_once = keys.end.saturating_sub(keys.start).max(1);
     // A changing rate also gives the end of the phase. If the rate is invalid, a missing end is therefore not reported.
     let is_wrong_rate = phase.rate.is_written() && phase.rate.get().is_none();
     let default_count = (default_operation.is_some() || is_wrong_rate).then_some(each_key_once);
     let ends = (&phase.count, &phase.for_);
-    let load = Load {
+    let mut load = Load {
         until: search::until(&phase.rate, ends, cx)
             .unwrap_or_else(|| until(ends, default_count, &pace, named, cx)),
         order,
@@ -269,6 +278,9 @@ fn load(
         options,
         ..Load::of(operations, keys)
     };
+    if inherits_ttl {
+        super::key_ttl::apply(&mut load, &data.ttls, &data.keys.spaces, named.1, cx);
+    }
     if let (false, Some((_, span))) = (load.reads(), followers(&phase.on_miss)) {
         cx.report(
             span,

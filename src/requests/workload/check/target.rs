@@ -92,6 +92,25 @@ pub(super) fn target(
     }
 }
 
+/// Adds the setting `policy` to the directives. One from the command line replaces that of the target.
+pub(super) fn set_policy(plan: &mut Plan, workload: &Workload, cx: &Context<'_>) {
+    let Some(span) = workload.policy.span() else {
+        return;
+    };
+    let is_policy = |one: &Directive| one.name == directives::POLICY;
+    if span.source == 0 && plan.directives.iter().any(is_policy) {
+        cx.report(span, "`policy` and the `maxmemory-policy` in `target` both set the eviction policy; remove one of them");
+    }
+    plan.directives.retain(|one| !is_policy(one));
+    let name = Spanned::new(span, directives::POLICY.to_owned());
+    plan.directives.extend(directives::directive(
+        &name,
+        &workload.policy,
+        &plan.target,
+        cx,
+    ));
+}
+
 /// Sets the rate of a virtual clock: that of the workload, or else the assumed one.
 pub(super) fn set_nominal_rate(plan: &mut Plan, workload: &Workload) {
     if !plan.target.has_virtual_clock() {

@@ -1,0 +1,50 @@
+//! The right key for one that users know from other tools, or that they have written in the wrong place.
+
+const TOP: &str = "at the top level of the file";
+const PHASE: &str = "in a phase";
+
+/// The guesses, the key with an example, and its place. Of the rows with a guess, the first whose key the map has applies.
+#[rustfmt::skip]
+const ROWS: [(&str, &str, &str); 21] = [
+    ("duration time seconds runtime test_time", "for: 30s", PHASE),
+    ("requests request_count num_requests operationcount ops total number num n", "count: 100k", PHASE),
+    ("requests", "limit: 100k", PHASE),
+    ("maxmemory max_memory memory memory_limit cache_size", "capacity: 20mb", TOP),
+    ("value_size valuesize value data_size object_size payload size", "values: 2kb", TOP),
+    ("value_size size bytes", "fixed: 2kb", "in `values`"),
+    ("maxmemory memory size", "bytes: 20mb", "in `capacity`"),
+    ("maxmemory_policy eviction eviction_policy", "policy: allkeys-lru", TOP),
+    ("key_count num_keys keyspace key_space recordcount", "keys: 50000", TOP),
+    ("distribution key_distribution requestdistribution popularity zipfian zipf", "order: zipfian", PHASE),
+    ("alpha skew theta s", "exponent: 0.8", "in `zipfian`"),
+    ("connections concurrency users workers", "clients: 10", PHASE),
+    ("qps rps throughput", "rate: 10k/s", PHASE),
+    ("ratio read_ratio reads writes get set commands", "operations: { get: 90%, set: 10% }", PHASE),
+    ("expire expiry expiration", "ttl: 30s", "in a phase or a key space"),
+    ("cache_aside refill", "on_miss: set", PHASE),
+    ("warmup", "warm_up: true", PHASE),
+    ("server host", "target: redis://localhost:6379", TOP),
+    ("steps stages", "phases: [save, read]", TOP),
+    ("assert thresholds expectations objectives", "expect: [mix.hit_ratio > 90%]", TOP),
+    ("variants matrix policies", "compare: { policy: [allkeys-lru, allkeys-lfu] }", TOP),
+];
+
+/// The key that was meant by `found` in a map with the keys `known`, and advice.
+pub(super) fn meant(found: &str, known: &[&str]) -> Option<(&'static str, String)> {
+    let found = found.to_ascii_lowercase().replace('-', "_");
+    let mut rows = ROWS.iter().filter_map(|(guesses, example, place)| {
+        let (key, _) = example.split_once(':')?;
+        let is_misplaced = key == found && !known.contains(&key);
+        (is_misplaced || guesses.split(' ').any(|one| one == found))
+            .then_some((key, example, place))
+    });
+    if let Some((key, example, _)) = rows.clone().find(|(key, ..)| known.contains(key)) {
+        return Some((key, format!("did you mean `{key}`, as in {example}?")));
+    }
+    // The keys of other maps, such as those of TLS, have nothing to do with these.
+    let is_main = ["phases", "count"].iter().any(|key| known.contains(key));
+    let is_phase = known.contains(&"clients");
+    let (key, example, place) = rows.next()?;
+    let is_elsewhere = !(is_phase && place.starts_with(PHASE));
+    (is_main && is_elsewhere).then(|| (key, format!("write `{key}` {place}, as in {example}")))
+}
