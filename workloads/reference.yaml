@@ -171,6 +171,7 @@ values: { fixed: 100b }         # (default) generated data of a fixed size. Or:
                                 #   { file: page.html, split: none }                        (default split: lines) the whole file is the value
                                 #   { file: items.csv, column: body }                       a column of a CSV table
                                 # Next to a size:
+                                #   rising_over: all, for `uniform` sizes that grow with the number of the key
                                 #   new_each_write: bytes, or size for new bytes and a new size    (default: nothing)
                                 #   contents: text, random, or { compressible: 3 }          (default: text)
                                 #   verify: true        add a checksum to each value, and count reads of corrupt and foreign values

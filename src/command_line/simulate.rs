@@ -134,6 +134,7 @@ fn save_and_print(recording: &Recording, arguments: &Arguments) -> anyhow::Resul
         true => report::describe(recording, &Figures::new(recording), None),
         false => {
             let mut report = simulation.describe(&answer, memory_note);
+            (report.sections).push(report::policy_names::section(recording));
             (report.sections).push(report::replayed_log::section(recording));
             report
         }

@@ -143,7 +143,11 @@ impl ReplayArgs {
 
     /// What these options change in the workload of `plan`: each with a path and a value as for `--set`.
     pub(super) fn changes(&self, plan: &Plan) -> Vec<(&'static str, String, String)> {
-        let is_compared = |name: &str| plan.matrix().dimensions.iter().any(|one| one.name == name);
+        let is_compared = |name: &str| {
+            let mut directives = plan.variants.iter().flat_map(|one| &one.directives);
+            directives.any(|one| one.name == name)
+                || plan.matrix().dimensions.iter().any(|one| one.name == name)
+        };
         let has =
             |name: &str| is_compared(name) || plan.directives.iter().any(|one| one.name == name);
         // A setting that the workload compares stays in the labels, which its expectations may name.

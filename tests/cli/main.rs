@@ -37,6 +37,7 @@ mod mishaps;
 mod modes;
 mod old_paths;
 mod one_line;
+mod one_name;
 mod page;
 mod peers;
 mod planning;

@@ -80,6 +80,8 @@ struct OwnArgs {
 struct Translation {
     /// The name of the subcommand.
     name: &'static str,
+    /// The keys of the workload with the options that they come from, for error messages.
+    options: &'static [(&'static str, &'static str)],
     server: Server,
     seed: Option<u64>,
     keys: Map,
@@ -144,9 +146,16 @@ impl OwnArgs {
     }
 
     /// Checks the workload in `text`, and tells its plan where the password comes from.
-    fn plan(&self, text: &str, server: &Server) -> anyhow::Result<Plan> {
+    fn plan(&self, text: &str, translation: &Translation) -> anyhow::Result<Plan> {
+        let own = [
+            ("target", "the server"),
+            ("highest", "--highest-rate"),
+            ("phases", "the test"),
+            ("mix", "the test"),
+        ];
+        let options = [translation.options, &own].concat();
         let overrides = Overrides {
-            target: server.url(),
+            target: translation.server.url(),
             allow: self.allow.clone(),
             ..Overrides::default()
         };
@@ -161,6 +170,7 @@ impl OwnArgs {
         let support = &targets::directive_support;
         let load = |overrides: &Overrides| {
             workload::load_with_support("--print-workload", text, overrides, &read, support)
+                .map_err(|problems| problems.in_options(&options))
         };
         let mut plan = load(&overrides).inspect_err(|_| {
             let mut with_flush = overrides.clone();
@@ -200,7 +210,7 @@ impl OwnArgs {
     /// Returns the plan of `translation`, or prints its workload if the user has asked for that.
     fn prepare(&self, translation: &Translation, is_quiet: bool) -> anyhow::Result<Option<Plan>> {
         let text = self.workload(translation)?;
-        let mut plan = self.plan(&text, &translation.server)?;
+        let mut plan = self.plan(&text, translation)?;
         if self.print_workload {
             self.print(&text, &translation.server)?;
             return Ok(None);

@@ -27,19 +27,19 @@ pub(super) const PORT: u16 = 6379;
 pub(super) struct TlsArgs {
     /// Encrypt the connections
     #[arg(long)]
-    tls: bool,
+    pub(super) tls: bool,
     /// The name that the server's certificate must contain [default: the host]
     #[arg(long, value_name = "NAME")]
-    sni: Option<String>,
+    pub(super) sni: Option<String>,
     /// Certificates of the trusted authorities [default: those of the system]
     #[arg(long, value_name = "FILE")]
-    cacert: Option<PathBuf>,
+    pub(super) cacert: Option<PathBuf>,
     /// The certificate of the client
     #[arg(long, value_name = "FILE")]
-    cert: Option<PathBuf>,
+    pub(super) cert: Option<PathBuf>,
     /// The private key of the client [default: in the file of --cert]
     #[arg(long, value_name = "FILE", requires = "cert")]
-    key: Option<PathBuf>,
+    pub(super) key: Option<PathBuf>,
 }
 
 /// What the options of a command line say about the server.

@@ -85,6 +85,33 @@ impl Totals {
         self.rate_of(self.count as f64)
     }
 
+    pub(super) fn seconds(&self) -> f64 {
+        self.seconds
+    }
+
+    /// Milliseconds, percent and the number of requests up to there, with `ticks` steps for each half of the way to 100%.
+    pub(super) fn distribution(&self, ticks: u32) -> Vec<(f64, f64, u64)> {
+        let mut count = 0;
+        let steps = self
+            .latencies
+            .iter()
+            .flat_map(|all| all.iter_quantiles(ticks));
+        Vec::from_iter(steps.map(|step| {
+            count += step.count_since_last_iteration();
+            (
+                step.value_iterated_to() as f64 / 1e6,
+                step.quantile_iterated_to() * 100.0,
+                count,
+            )
+        }))
+    }
+
+    /// Each latency in nanoseconds with the number of its requests, in rising order.
+    pub(super) fn recorded(&self) -> impl Iterator<Item = (u64, u64)> {
+        let steps = self.latencies.iter().flat_map(Histogram::iter_recorded);
+        steps.map(|step| (step.value_iterated_to(), step.count_at_value()))
+    }
+
     pub(super) fn mean_ms(&self) -> f64 {
         self.latencies.as_ref().map_or(0.0, |all| all.mean() / 1e6)
     }

@@ -81,7 +81,7 @@ pub use target::{
 };
 pub(crate) use target::{Endpoint, Target};
 pub(crate) use time_notation::TimeNotation;
-pub(crate) use value_options::{NewEachWrite, Split, ValueFile, ValueOptions};
+pub(crate) use value_options::{NewEachWrite, RisingSizes, Split, ValueFile, ValueOptions};
 
 impl Plan {
     /// Begins the warning of a plan with events whose writes cannot be read back. Stored plans have only its sentence.

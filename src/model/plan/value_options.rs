@@ -11,6 +11,25 @@ use serde::{Deserialize, Serialize};
 pub(crate) struct ValueOptions {
     pub(crate) new_each_write: NewEachWrite,
     pub(crate) files: Vec<ValueFile>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) rising: Option<RisingSizes>,
+}
+
+/// Sizes that grow evenly from the first of some keys to the last.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct RisingSizes {
+    pub(crate) keys: Range<u64>,
+    pub(crate) min: u64,
+    pub(crate) max: u64,
+}
+
+impl RisingSizes {
+    pub(crate) fn of(&self, key: u64) -> u64 {
+        let steps = self.keys.end.saturating_sub(self.keys.start).max(2) - 1;
+        let step = key.saturating_sub(self.keys.start).min(steps);
+        self.min
+            .saturating_add(self.max.saturating_sub(self.min).saturating_mul(step) / steps)
+    }
 }
 
 /// What differs between two writes of the same key.

@@ -33,6 +33,7 @@ mod one_value_tests;
 mod parts;
 mod phase_rows;
 pub(crate) mod plan;
+pub(crate) mod policy_names;
 mod pubsub;
 mod reactions;
 pub(crate) mod replayed_log;
@@ -81,6 +82,7 @@ pub(crate) fn describe(
         layout::tiles(&headline),
         plots.deciding,
         deciding_bytes,
+        policy_names::section(recording),
         Section::notices(figures.warnings.iter().map(Notice::warning)),
         expectations::section(figures),
         highest_rate::section(recording),

@@ -42,18 +42,22 @@ impl Policy {
     pub fn named(name: &str) -> Result<Self, String> {
         let is_known = Self::all().any(|policy| policy.name() == name);
         let in_full = crate::requests::workload::full_policy(name).filter(|_| !is_known);
-        let name = match in_full.unwrap_or(name) {
-            "allkeys-lru-exact" => "lru",
-            "allkeys-sieve" => "sieve",
-            "allkeys-s3fifo" => "s3-fifo",
-            other => other,
-        };
+        let name = in_full.unwrap_or(name);
         Self::all()
-            .find(|policy| policy.name() == name)
+            .find(|policy| [policy.name(), policy.name_on_servers()].contains(&name))
             .ok_or_else(|| {
-                let known: Vec<_> = Self::all().map(Self::name).collect();
+                let known: Vec<_> = Self::all().map(Self::name_on_servers).collect();
                 words::unknown("eviction policy", name, &known)
             })
+    }
+
+    fn name_on_servers(self) -> &'static str {
+        match self.name() {
+            "lru" => "allkeys-lru-exact",
+            "sieve" => "allkeys-sieve",
+            "s3-fifo" => "allkeys-s3fifo",
+            other => other,
+        }
     }
 
     pub(super) fn is_of_redis(self) -> bool {

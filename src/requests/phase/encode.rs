@@ -194,7 +194,11 @@ impl Encoder {
     pub(crate) fn value_bytes(&self, key: u64) -> u64 {
         match self.data.file_of(key) {
             Some((values, number)) => values.get(number).len() as u64,
-            None => self.values.length(key) as u64,
+            None => self
+                .data
+                .rising
+                .as_ref()
+                .map_or_else(|| self.values.length(key) as u64, |sizes| sizes.of(key)),
         }
     }
 
@@ -297,10 +301,10 @@ impl Encoder {
         }
         let length = match (word, changes) {
             (Some(word), NewEachWrite::Size) => self.values.drawn_length(key, word),
-            _ => self.values.length(key),
+            _ => self.value_bytes(key) as usize,
         };
         begin(length, out);
-        match word {
+        match word.or(self.data.rising.as_ref().map(|_| key)) {
             Some(word) => self.values.append_new((key, version), (word, length), out),
             None => self.values.append(key, version, out),
         }

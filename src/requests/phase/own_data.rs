@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use super::value_file;
 use crate::model::plan::NewEachWrite;
-use crate::model::plan::{Plan, ValueFile};
+use crate::model::plan::{Plan, RisingSizes, ValueFile};
 use crate::requests::traffic::Texts;
 
 #[derive(Debug, Default)]
@@ -13,6 +13,7 @@ pub(crate) struct OwnData {
     /// The names of the keys, if they were found on the server.
     pub(crate) names: Option<Texts>,
     pub(crate) new_each_write: NewEachWrite,
+    pub(crate) rising: Option<RisingSizes>,
     /// The values from files, with the numbers of their keys.
     pub(crate) files: Vec<(Range<u64>, Texts)>,
     /// Whether the keys were written by others, so that nothing is known about their values.
@@ -33,6 +34,7 @@ impl OwnData {
                 .iter()
                 .map(read)
                 .collect::<Result<_, String>>()?,
+            rising: plan.value_options.rising.clone(),
             is_of_others: plan.reads_existing_keys(),
         }))
     }
@@ -42,6 +44,7 @@ impl OwnData {
         self.names.is_none()
             && self.new_each_write == NewEachWrite::Nothing
             && self.files.is_empty()
+            && self.rising.is_none()
     }
 
     /// The file with the value of `key`, and the number of the key among the keys of that file.

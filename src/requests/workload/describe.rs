@@ -278,7 +278,11 @@ fn values_of(plan: &Plan, first: u64, sized: &Values) -> String {
         NewEachWrite::Bytes => ", new bytes in each write",
         NewEachWrite::Size => ", drawn again for each write",
     };
-    format!("{}{file}{changes}", values(sized))
+    let order = options
+        .rising
+        .as_ref()
+        .map_or("", |_| ", rising with the key");
+    format!("{}{order}{file}{changes}", values(sized))
 }
 
 /// Describes numbered keys by their count and by the first and the last name, as in `10, key-0 to key-9`.

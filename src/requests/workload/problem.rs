@@ -195,6 +195,40 @@ impl Problems {
         }
     }
 
+    /// Lets the problems of a workload that was written for a command line name its `options`, which are given by their keys.
+    pub(crate) fn in_options(mut self, options: &[(&str, &str)]) -> Self {
+        let text = self
+            .sources
+            .first()
+            .map(|one| one.text.clone())
+            .unwrap_or_default();
+        for problem in &mut self.list {
+            for (key, option) in options {
+                problem.message = problem.message.replace(&format!("`{key}`"), option);
+            }
+            if problem.span.source > 0 {
+                continue;
+            }
+            let before = text.get(..problem.span.start).unwrap_or_default();
+            let mut keys = before
+                .rsplit([' ', '\n'])
+                .filter_map(|word| word.strip_suffix(':'));
+            let found = keys.find_map(|key| options.iter().find(|(own, _)| *own == key));
+            if let Some((_, option)) =
+                found.filter(|(_, option)| !problem.message.starts_with(option))
+            {
+                problem.message = format!("{option}: {}", problem.message);
+            }
+            // Without a source, only the message is printed.
+            problem.span.source = usize::MAX;
+        }
+        // Only the messages that are shown have been masked.
+        self.list.truncate(SHOWN);
+        let mut told = BTreeSet::new();
+        self.list.retain(|one| told.insert(one.message.clone()));
+        self
+    }
+
     /// The number of problems.
     pub fn count(&self) -> usize {
         self.list.len()

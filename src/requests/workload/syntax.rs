@@ -659,6 +659,9 @@ settings! {
         fixed: Size = "100b";
         /// Every size from `min` to `max` is equally likely, as in `{ min: 10b, max: 1kb }`.
         uniform: UniformSizes;
+        /// Lets the sizes of `uniform` grow with the number of the key: the first key of this range, such as `all` or `0..5000`, gets
+        /// `min`, and the last one `max`. By default, each key has a random size.
+        rising_over: KeyRange;
         /// Sizes with a log-normal distribution (many small values and few large ones), as in `{ median: 120b, sigma:
         /// 1.1 }`.
         lognormal: LognormalSizes;

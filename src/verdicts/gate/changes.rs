@@ -71,6 +71,7 @@ fn without_ttls(plan: &Plan) -> Plan {
     for phase in &mut plan.phases {
         if let Action::Load(load) = &mut phase.action {
             load.ttl = Ttl::None;
+            load.options.space_ttls.clear();
             load.operations.iter_mut().for_each(Operation::persist);
         }
     }
@@ -122,8 +123,15 @@ fn judged(baseline: &Recording, candidate: &Recording) -> Vec<Difference> {
         let (name, Some(before), Some(now)) = (&now.name, before.load(), now.load()) else {
             continue;
         };
-        if before.ttl != now.ttl {
-            note(format!("ttl of {name}"), [before.ttl, now.ttl].map(text));
+        let ttls = [before, now].map(|load| match load.options.space_ttls.as_slice() {
+            [] => std::slice::from_ref(&load.ttl),
+            own => own,
+        });
+        if ttls[0] != ttls[1] {
+            note(
+                format!("ttl of {name}"),
+                ttls.map(|all| Vec::from_iter(all.iter().copied().map(text)).join(", ")),
+            );
         }
         if let (Some(before), Some(now)) = (&before.recorded, &now.recorded)
             && has_other_trace(baseline, candidate, index)

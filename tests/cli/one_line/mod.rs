@@ -1,6 +1,7 @@
 //! `cachebench bench` and `cachebench memtier`.
 
 mod beside_originals;
+mod forms;
 pub(crate) mod seen;
 
 use std::collections::BTreeSet;

@@ -230,13 +230,16 @@ pub(in crate::command_line) fn run(arguments: &Arguments) -> anyhow::Result<Exit
     let Some(mut plan) = arguments.own.prepare(&translation, is_quiet)? else {
         return Ok(Exit::Done);
     };
+    let is_as_original =
+        arguments.own.output.is_text() && !arguments.is_mix() && !arguments.own.is_search();
     let interrupt = signals::on_signals();
     let mut is_first = true;
     loop {
         let table = |recording: &Recording| {
             Ok(match arguments.csv {
                 true => Some(output::csv(recording, &titles, is_first)),
-                false => is_quiet.then(|| output::lines(recording, &titles)),
+                false if is_quiet => Some(output::lines(recording, &titles)),
+                false => is_as_original.then(|| output::summaries(recording, &titles, arguments)),
             })
         };
         let (exit, recording) = arguments.own.measure(&plan, &interrupt, is_quiet, &table)?;

@@ -19,6 +19,31 @@ const MIX_KEYS: u64 = 100_000;
 const MIX_VALUE_BYTES: u64 = 100;
 const MIX_SECONDS: u64 = 3;
 
+#[rustfmt::skip]
+const OPTIONS: &[(&str, &str)] = &[
+    ("values", "-d"), ("threads", "--threads"), ("clients", "-c"), ("pipeline", "-P"), ("count", "-n"), ("for", "--duration or --warmup"),
+    ("rate", "--rps"), ("reconnect_every", "-k"), ("read_from", "--rfr"), ("send", "the command"), ("seed", "--seed"),
+];
+
+impl Arguments {
+    /// Whether the run is cachebench's own mix, and no test of the other tools.
+    pub(super) fn is_mix(&self) -> bool {
+        self.tests.is_none()
+            && self.command.is_empty()
+            && (self.own.target.is_some() || self.own.is_search())
+    }
+
+    pub(super) fn payload(&self) -> u64 {
+        self.size
+            .unwrap_or(if self.is_mix() {
+                MIX_VALUE_BYTES
+            } else {
+                VALUE_BYTES
+            })
+            .max(1)
+    }
+}
+
 /// The names of the measured phases, each with its title in the outputs of the other tools.
 pub(super) type Titles = Vec<(String, String)>;
 
@@ -26,19 +51,19 @@ pub(super) fn translate(arguments: &Arguments) -> Result<(Translation, Titles), 
     at_most(arguments.clients, limits::CLIENTS, "connections", "-c")?;
     at_most(arguments.keys.unwrap_or(0), limits::KEYS, "keys", "-r")?;
     let own = &arguments.own;
-    let names_no_test = arguments.tests.is_none() && arguments.command.is_empty();
-    let is_mix = names_no_test && (own.target.is_some() || own.is_search());
-    let ((keys, phases, titles), size) = match is_mix {
-        true => (mix(arguments), MIX_VALUE_BYTES),
-        false => (tests(arguments)?, VALUE_BYTES),
+    let is_mix = arguments.is_mix();
+    let (keys, phases, titles) = match is_mix {
+        true => mix(arguments),
+        false => tests(arguments)?,
     };
     let one_thread = (!is_mix && !arguments.cluster && !own.is_search()).then_some(1);
     let threads = arguments.threads.filter(|count| *count > 0).or(one_thread);
-    let size = arguments.size.unwrap_or(size).max(1);
+    let size = arguments.payload();
     // With the same seed, a later run would request exactly the keys that this one leaves.
     let leaves_keys = own.keep_keys || own.no_prefix;
     let translation = Translation {
         name: "bench",
+        options: OPTIONS,
         server: arguments.server(),
         seed: arguments.seed.or_else(|| leaves_keys.then(seed_of_time)),
         keys,

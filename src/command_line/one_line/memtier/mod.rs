@@ -1,10 +1,12 @@
 //! `cachebench memtier`: the options of memtier_benchmark.
 
 mod commands;
+mod json_parts;
 mod key_order;
 mod numbers;
 mod output;
 mod phases;
+mod row_bytes;
 mod steps;
 
 use std::fs::File;
@@ -228,7 +230,7 @@ struct ValueArgs {
     /// Sizes with their weights
     #[arg(long, value_name = "SIZE:WEIGHT,...", value_parser = numbers::sizes, conflicts_with = "data_size")]
     data_size_list: Option<Sizes>,
-    /// With --data-size-range, R draws a size for each write, and S one for each key
+    /// With --data-size-range, R draws a size for each write, and S lets the sizes grow with the number of the key
     #[arg(long, value_name = "PATTERN", default_value = "R", value_parser = ["R", "S"])]
     data_size_pattern: String,
     /// Write and read at this offset, with SETRANGE and GETRANGE
@@ -250,7 +252,7 @@ struct ResultArgs {
     /// Write the table to this file instead of stdout
     #[arg(short = 'o', long, value_name = "FILE")]
     out_file: Option<PathBuf>,
-    /// Write the totals to this file as JSON
+    /// Write the results to this file as JSON
     #[arg(long, value_name = "FILE")]
     json_out_file: Option<PathBuf>,
     /// The percentiles of the latency in the table
@@ -268,7 +270,7 @@ struct ResultArgs {
     /// Print the workload before the run
     #[arg(long)]
     show_config: bool,
-    /// Without effect, because the histogram is only in the report
+    /// Leave out the distribution of the latencies
     #[arg(long)]
     hide_histogram: bool,
 }
@@ -358,6 +360,9 @@ pub(in crate::command_line) fn run(arguments: &Arguments) -> anyhow::Result<Exit
         }
         if let Some(file) = &results.out_file {
             write(file, &tables.text())?;
+        }
+        for difference in tables.differences() {
+            super::warn(&format!("unlike in memtier_benchmark, {difference}"));
         }
         let is_printed = results.out_file.is_none()
             && own.output.is_text()

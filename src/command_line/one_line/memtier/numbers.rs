@@ -44,6 +44,16 @@ impl Pattern {
         }
     }
 
+    pub(super) fn letter(self) -> char {
+        match self {
+            Self::Random => 'R',
+            Self::Gaussian => 'G',
+            Self::Zipf => 'Z',
+            Self::Sequential => 'S',
+            Self::Parallel => 'P',
+        }
+    }
+
     pub(super) fn is_in_order(self) -> bool {
         matches!(self, Self::Sequential | Self::Parallel)
     }

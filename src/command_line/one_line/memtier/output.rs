@@ -1,11 +1,10 @@
 //! The results as the table and the JSON file of memtier_benchmark, which scripts read.
 
-use std::fmt::Write as _;
-
 use serde_json::{Map, Value, json};
 
-use super::Arguments;
+use super::json_parts::{self, percentile_key, rounded};
 use super::phases::Runs;
+use super::{Arguments, row_bytes};
 use crate::command_line::one_line::totals::{Totals, phases};
 use crate::model::plan::Operation;
 use crate::model::recording::records::{PhaseRecord, Recording};
@@ -32,8 +31,34 @@ struct Row {
     totals: Totals,
     /// Hits and misses per second, if the row has all reads of the run.
     reads: Option<(f64, f64)>,
-    /// Received and sent KiB per second, if the row has all requests of the run.
+    /// Received and sent KiB per second, if they are known.
     traffic: Option<(f64, f64)>,
+    /// MOVED and ASK per second, if they are known.
+    redirects: Option<(f64, f64)>,
+}
+
+impl Row {
+    /// The name of the command with the steps of its latencies. The last row has none.
+    fn distribution(&self) -> Option<(String, Vec<(f64, f64)>)> {
+        let name = self
+            .title
+            .strip_suffix('s')
+            .filter(|_| self.title != TOTALS)?;
+        let steps = self.totals.distribution(10).into_iter();
+        Some((
+            name.to_ascii_uppercase(),
+            steps.map(|(time, percent, _)| (time, percent)).collect(),
+        ))
+    }
+}
+
+/// The original looks for the digits in single precision, so 99.95 gets three and 99.9 one.
+fn percentile_heading(share: f64) -> String {
+    let rests = std::iter::successors(Some((share as f32).fract()), |rest| {
+        Some((rest * 10.0).fract())
+    });
+    let digits = rests.take(3).take_while(|rest| *rest > 0.001).count();
+    format!("p{share:.digits$} Latency")
 }
 
 impl<'a> Tables<'a> {
@@ -135,6 +160,14 @@ impl<'a> Tables<'a> {
             rate(|phase| phase.bytes.map_or(0, |bytes| bytes.sent)) / 1024.0,
         );
         let groups = self.groups();
+        let redirects = (
+            rate(|phase| phase.cluster.as_ref().map_or(0, |one| one.moved)),
+            rate(|phase| phase.cluster.as_ref().map_or(0, |one| one.asked)),
+        );
+        let operations = Vec::from_iter(groups.iter().map(|(_, operations)| operations.as_slice()));
+        let mut bytes = row_bytes::of(&self.recording.plan, &table.phases, &operations)
+            .into_iter()
+            .flatten();
         let has_reads =
             |operations: &[&Operation]| operations.iter().any(|one| one.effect.may_miss());
         let reading = groups
@@ -144,11 +177,17 @@ impl<'a> Tables<'a> {
         let row = |(title, operations): &(String, Vec<&Operation>)| {
             let names: Vec<String> = operations.iter().map(|one| one.name.clone()).collect();
             let totals = Totals::of(&table.phases, Some(&names));
+            let nothing = (totals.count == 0).then_some((0.0, 0.0));
             let is_gets = title == "Gets" && !self.has_own_commands();
             Row {
                 title: title.clone(),
                 reads: (is_gets || reading == 1 && has_reads(operations)).then_some(reads),
-                traffic: (totals.count == all.count).then_some(traffic),
+                traffic: bytes.next().or(nothing).map(|(received, sent)| {
+                    (all.rate_of(received) / 1024.0, all.rate_of(sent) / 1024.0)
+                }),
+                redirects: (totals.count == all.count || redirects == (0.0, 0.0))
+                    .then_some(redirects)
+                    .or(nothing),
                 totals,
             }
         };
@@ -158,6 +197,7 @@ impl<'a> Tables<'a> {
             totals: all,
             reads: Some(reads),
             traffic: Some(traffic),
+            redirects: Some(redirects),
         });
         rows
     }
@@ -188,69 +228,99 @@ impl<'a> Tables<'a> {
             .join("\n\n\n")
     }
 
-    fn table(&self, table: &Table<'_>) -> String {
-        let percentiles = &self.arguments.results.print_percentiles.0;
-        let rows = self.rows(table);
-        let width = rows.iter().map(|row| row.title.len()).max().unwrap_or(0);
-        let line = |title: &str,
-                    rate: String,
-                    reads: [String; 2],
-                    latencies: Vec<String>,
-                    traffic: String| {
-            let mut line = format!("{title:<width$} {rate:>12}");
-            for cell in reads.iter().filter(|_| !self.has_own_commands()) {
-                let _ = write!(line, " {cell:>12}");
-            }
-            for cell in latencies {
-                let _ = write!(line, " {cell:>15}");
-            }
-            format!("{line} {traffic:>12}")
-        };
-        let names = ["Avg.".to_owned()]
-            .into_iter()
-            .chain(percentiles.iter().map(|share| format!("p{share}")));
-        let names = names.map(|name| format!("{name} Latency")).collect();
-        let heading = line(
-            "Type",
-            "Ops/sec".into(),
-            ["Hits/sec".into(), "Misses/sec".into()],
-            names,
-            "KB/sec".into(),
-        );
-        let cell = |number: Option<f64>, digits: usize| {
-            number.map_or("---".to_owned(), |number| format!("{number:.digits$}"))
-        };
-        let mut lines = vec![
-            table.title.clone(),
-            "=".repeat(heading.len()),
-            heading.clone(),
-            "-".repeat(heading.len()),
+    /// What the results of this run lack, each as the end of a sentence.
+    pub(super) fn differences(&self) -> impl Iterator<Item = &'static str> {
+        let rows = Vec::from_iter(self.tables.iter().flat_map(|table| self.rows(table)));
+        let all = [
+            (
+                rows.iter().any(|row| row.traffic.is_none()),
+                "only `Totals` has KB/sec, because the replies of several commands vary in length",
+            ),
+            (
+                self.arguments.cluster_mode && rows.iter().any(|row| row.redirects.is_none()),
+                "only `Totals` has MOVED/sec and ASK/sec",
+            ),
+            (
+                self.arguments.results.json_out_file.is_some(),
+                "the `Time-Serie` of the JSON file is filled only in rows with all requests, such as \
+                 `Totals`, has no bytes, and has latencies within 13%",
+            ),
+            (
+                self.arguments.values.data_size_list.is_some(),
+                "the sizes of --data-size-list are drawn at random, not in turn",
+            ),
         ];
-        for Row {
-            title,
-            totals,
-            reads,
-            traffic,
-        } in rows
-        {
-            let latencies = [totals.mean_ms()]
-                .into_iter()
-                .chain(percentiles.iter().map(|share| totals.percentile_ms(*share)));
-            let latencies = latencies
-                .map(|time| cell((totals.count > 0).then_some(time), 5))
-                .collect();
-            let reads = [
-                cell(reads.map(|both| both.0), 2),
-                cell(reads.map(|both| both.1), 2),
-            ];
-            let traffic = cell(traffic.map(|(received, sent)| received + sent), 2);
-            lines.push(line(
-                &title,
-                cell(Some(totals.rate()), 2),
-                reads,
-                latencies,
-                traffic,
+        all.into_iter()
+            .filter_map(|(is_met, text)| is_met.then_some(text))
+    }
+
+    /// The heading and the text of each column after the first, in their widths.
+    fn cells(&self, row: &Row) -> (String, String) {
+        let totals = &row.totals;
+        let is_waits = row.title == "Waits" && !self.has_own_commands();
+        let rate = |name: &str, number: Option<f64>| (name.to_owned(), 12, 2, number);
+        let time = |name: String, time: f64| (name, 15, 5, (totals.count > 0).then_some(time));
+        let mut cells = vec![rate("Ops/sec", Some(totals.rate()))];
+        if !self.has_own_commands() {
+            let (hits, misses) = row.reads.unzip();
+            cells.extend([rate("Hits/sec", hits), rate("Misses/sec", misses)]);
+        }
+        if self.arguments.cluster_mode {
+            let (moved, asked) = row.redirects.filter(|_| !is_waits).unzip();
+            cells.extend([rate("MOVED/sec", moved), rate("ASK/sec", asked)]);
+        }
+        cells.push(time("Avg. Latency".to_owned(), totals.mean_ms()));
+        for share in &self.arguments.results.print_percentiles.0 {
+            cells.push(time(
+                percentile_heading(*share),
+                totals.percentile_ms(*share),
             ));
+        }
+        cells.push(rate(
+            "KB/sec",
+            row.traffic
+                .filter(|_| !is_waits)
+                .map(|(received, sent)| received + sent),
+        ));
+        let texts = cells.into_iter().map(|(name, width, digits, number)| {
+            let text = number.map_or("---".to_owned(), |number| format!("{number:.digits$}"));
+            (format!("{name:>width$} "), format!("{text:>width$} "))
+        });
+        texts.unzip()
+    }
+
+    fn table(&self, table: &Table<'_>) -> String {
+        let rows = self.rows(table);
+        let width = rows.iter().map(|row| row.title.len()).fold(7, usize::max);
+        let heading = format!(
+            "{:<width$} {}",
+            "Type",
+            rows.first()
+                .map(|row| self.cells(row).0)
+                .unwrap_or_default()
+        );
+        let [double, single] = ["=", "-"].map(|line| line.repeat(heading.len()));
+        let mut lines = vec![table.title.clone(), double, heading, single];
+        lines.extend(
+            rows.iter()
+                .map(|row| format!("{:<width$} {}", row.title, self.cells(row).1)),
+        );
+        if !self.arguments.results.hide_histogram {
+            lines.push(
+                "\n\nRequest Latency Distribution\nType     <= msec         Percent".to_owned(),
+            );
+            lines.push("-".repeat(72));
+            for (name, steps) in rows.iter().filter_map(Row::distribution) {
+                lines.extend(
+                    steps
+                        .iter()
+                        .map(|(time, percent)| format!("{name:<6} {time:8.3} {percent:12.3}")),
+                );
+                lines.push("---".to_owned());
+            }
+            if !self.has_own_commands() {
+                lines.pop();
+            }
         }
         lines.join("\n")
     }
@@ -263,13 +333,22 @@ impl<'a> Tables<'a> {
             .collect();
         information.insert("Format version".to_owned(), 2.into());
         let mut all = Map::from_iter([("run information".to_owned(), information.into())]);
+        all.insert(
+            "configuration".to_owned(),
+            json_parts::configuration(self.arguments, self.recording),
+        );
         for table in &self.tables {
             let mut entries = Map::from_iter([("Runtime".to_owned(), self.runtime(table))]);
-            entries.extend(
-                self.rows(table)
-                    .iter()
-                    .map(|row| (row.title.clone(), self.row(row, table))),
-            );
+            for row in self.rows(table) {
+                entries.insert(row.title.clone(), self.row(&row, table));
+                if let Some((name, steps)) = row
+                    .distribution()
+                    .filter(|_| !self.arguments.results.hide_histogram)
+                {
+                    let step = |(time, percent)| json!({ "<=msec": rounded(time), "percent": rounded(percent) });
+                    entries.insert(name, steps.into_iter().map(step).collect());
+                }
+            }
             all.insert(table.title.clone(), entries.into());
         }
         all.into()
@@ -306,16 +385,34 @@ impl<'a> Tables<'a> {
     }
 
     fn row(&self, row: &Row, table: &Table<'_>) -> Value {
-        let rounded = |number: f64| (number * 1e3).round() / 1e3;
         let totals = &row.totals;
-        let percentiles = self.arguments.results.print_percentiles.0.iter();
-        let name = |share: &f64| match (share * 100.0 - (share * 100.0).round()).abs() < 1e-6 {
-            true => format!("p{share:.2}"),
-            false => format!("p{share}"),
-        };
-        let percentiles: Map<String, Value> = percentiles
-            .map(|share| (name(share), rounded(totals.percentile_ms(*share)).into()))
-            .collect();
+        let shares = &self.arguments.results.print_percentiles.0;
+        let mut percentiles = json!({ "Histogram log format": { "Compressed Histogram": json_parts::compressed_histogram(totals) } });
+        for share in shares {
+            // The key of the original cannot tell 99.99 from 99.999, so there is also one with all digits.
+            let is_short = (share * 100.0 - (share * 100.0).round()).abs() < 1e-6;
+            let exact = if is_short {
+                format!("p{share:.2}")
+            } else {
+                format!("p{share}")
+            };
+            let (cut, time) = (
+                percentile_key(*share, 3),
+                rounded(totals.percentile_ms(*share)),
+            );
+            percentiles[exact] = time.into();
+            if percentiles.get(&cut).is_none() {
+                percentiles[cut] = time.into();
+            }
+        }
+        let has_all = table.runs == 1
+            && totals.count
+                == table
+                    .phases
+                    .iter()
+                    .map(|phase| phase.operations)
+                    .sum::<u64>();
+        let phases = if has_all { &table.phases[..] } else { &[] };
         let (hits, misses) = row.reads.unwrap_or_default();
         let mut json = json!({
             "Count": totals.count / table.runs,
@@ -328,6 +425,9 @@ impl<'a> Tables<'a> {
             "Min Latency": rounded(totals.min_ms()),
             "Max Latency": rounded(totals.percentile_ms(100.0)),
             "Percentile Latencies": percentiles,
+            "Time-Serie": json_parts::time_series(self.recording, phases, shares),
+            "Connection Errors": 0,
+            "Connection Errors/sec": 0.0,
         });
         if let Some((received, sent)) = row.traffic {
             for (name, rate) in [
@@ -338,6 +438,10 @@ impl<'a> Tables<'a> {
             ] {
                 json[format!("KB/sec{name}")] = rounded(rate).into();
             }
+        }
+        if let Some((moved, asked)) = row.redirects.filter(|_| self.arguments.cluster_mode) {
+            json["MOVED/sec"] = rounded(moved).into();
+            json["ASK/sec"] = rounded(asked).into();
         }
         if row.title == TOTALS {
             let lost: u64 = table.phases.iter().map(|phase| phase.reconnects).sum();

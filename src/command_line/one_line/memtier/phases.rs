@@ -11,6 +11,16 @@ use crate::support::yaml_text::{Map, Yaml};
 
 const REQUESTS: u64 = 10_000;
 
+#[rustfmt::skip]
+const OPTIONS: &[(&str, &str)] = &[
+    ("fixed", "--data-size"), ("values", "--data-size-range"), ("histogram", "--data-size-list"), ("threads", "--threads"),
+    ("clients", "--clients"), ("pipeline", "--pipeline"), ("count", "--requests"), ("for", "--test-time"), ("rate", "--rate-limiting"),
+    ("ttl", "--expiry-range"), ("reconnect_every", "--reconnect-interval"), ("connect", "--connection-timeout"), ("send", "--command"),
+    ("share", "--ratio or --command-ratio"), ("steps", "--ratio or --command-ratio"), ("exponent", "--key-zipf-exp"),
+    ("mean", "--key-median"), ("deviation", "--key-stddev"), ("keys", "--key-prefix, --key-minimum or --key-maximum"),
+    ("restart_after", "--scan-incremental-max-iterations"),
+];
+
 /// For each run of `--run-count`, the names of its phases.
 pub(super) type Runs = Vec<Vec<String>>;
 
@@ -27,6 +37,14 @@ pub(super) fn translate(arguments: &Arguments) -> Result<(Translation, Runs), Ba
         return Err(BadInput(
             "--key-minimum is above --key-maximum; write a smaller one".to_owned(),
         ));
+    }
+    if arguments.has_rising_sizes() {
+        at_most(
+            keys.key_maximum,
+            limits::KEYS - 1,
+            "keys with --data-size-pattern S",
+            "--key-maximum",
+        )?;
     }
     let round = Round::of(arguments)?;
     let templates = Templates::new(
@@ -48,6 +66,7 @@ pub(super) fn translate(arguments: &Arguments) -> Result<(Translation, Runs), Ba
         );
     let translation = Translation {
         name: "memtier",
+        options: OPTIONS,
         server: arguments.server(),
         seed: keys.randomize.then(seed_of_time),
         keys: templates.keys(if arguments.has_key_space() {
@@ -109,6 +128,10 @@ impl Arguments {
             .expiry_range
             .filter(|(_, last)| has_sets && *last > 0);
         range.map(|(first, last)| (first.max(1), last))
+    }
+
+    fn has_rising_sizes(&self) -> bool {
+        self.values.data_size_range.is_some() && self.values.data_size_pattern == "S"
     }
 
     /// Whether the keys are few enough for a key space.
@@ -304,7 +327,14 @@ fn values(arguments: &Arguments) -> Map {
     } else {
         options.random_data.then_some("bytes")
     };
+    let keys = arguments.keys.range();
     sizes
+        .maybe(
+            "rising_over",
+            arguments
+                .has_rising_sizes()
+                .then(|| format!("{}..{}", keys.start, keys.end)),
+        )
         .maybe("contents", options.random_data.then_some("random"))
         .maybe("new_each_write", renewed)
 }

@@ -86,7 +86,8 @@ impl Sequences {
         let mut followers = operations
             .iter()
             .filter_map(|one| operations.get(one.follow?.operation));
-        let is_needed = *options != PhaseOptions::default()
+        let is_needed = options.reconnect_every.is_some()
+            || !options.commands.is_empty()
             || operations.iter().any(|one| one.draws() > 0)
             || is_cluster && !followers.all(sequence_rules::has_keys);
         is_needed.then(|| {

@@ -10,6 +10,7 @@ const fn row(name: &'static str, at: At, decisions: [Decision; 7]) -> Setting {
 
 const BY_FIRST: Decision = As("part 1 does it for all parts");
 const POOLED: Decision = As("all servers are one cache with the sum of their memory");
+const RANDOM_SIZES: Decision = No("because only a run orders the sizes; remove it, or use `cachebench run`");
 const ONE_VARIANT: Decision = As("speed is measured in the variant of --variant");
 const MERGED: Decision = As("the requests are merged by time");
 const SLICES: Decision = As("in the whole run of each side; the time slices are a closed loop");
@@ -134,6 +135,7 @@ pub(super) const NEW_SIZE: Setting = row("`new_each_write: size`", At::Values, [
     Yes, No("because a simulated key keeps its size; remove it, or use `cachebench run`"), Same("the sizes have the same distribution"),
     Yes, Yes, FROM_DATABASE, Yes,
 ]);
+pub(super) const RISING: Setting = row("`rising_over`", At::Values, [Yes, RANDOM_SIZES, RANDOM_SIZES, Yes, Yes, FROM_DATABASE, Yes]);
 pub(super) const TRAFFIC: Setting = row("a `traffic` phase", At::Phases, [Yes, Yes, Yes, Yes, OWN_TIMES, ONLY_PAGES, Yes]);
 pub(super) const TRAFFIC_AND_LOG: Setting = row("`traffic` together with the `replay` of a log", At::Phases, [
     Yes, APART, APART, Yes, Yes, ONLY_PAGES, Yes,

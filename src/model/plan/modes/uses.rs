@@ -141,6 +141,7 @@ impl Uses {
         let ValueOptions {
             new_each_write,
             files,
+            rising,
         } = options;
         let mut usual = GeneratedValues::of(SizeDistribution::Fixed(GeneratedValues::USUAL_BYTES));
         usual.verify = plan.read_back;
@@ -149,6 +150,7 @@ impl Uses {
         let are_chosen = of_spaces.chain([values]).any(|one| *one != usual);
         self.add(&row::VALUES, are_chosen);
         self.add(&row::VALUE_FILE, !files.is_empty());
+        self.add(&row::RISING, rising.is_some());
         self.add(&row::NEW_BYTES, *new_each_write == NewEachWrite::Bytes);
         self.add(&row::NEW_SIZE, *new_each_write == NewEachWrite::Size);
     }

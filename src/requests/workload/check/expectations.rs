@@ -4,28 +4,27 @@ use super::compare::parts_of_label;
 use crate::model::plan::metric::{AnyMetric, PhaseMeasure, RunMeasure, Topic};
 use crate::model::plan::{Expectation, Plan, Variant};
 use crate::requests::workload::context::Context;
-use crate::requests::workload::directives::as_servers_read;
+use crate::requests::workload::directives::{POLICIES, POLICY, as_servers_read};
 use crate::requests::workload::expression;
 use crate::requests::workload::from_yaml::Spanned;
-use crate::requests::workload::syntax::Expect;
+use crate::requests::workload::syntax::{Expect, Workload};
 use crate::support::words;
 
 /// Parses the expectations in the workload file. They refer to the phases and variants of `plan`, which is complete
 /// except for its expectations.
-pub(super) fn expectations(
-    written: &Spanned<Vec<Spanned<Expect>>>,
-    plan: &Plan,
-    cx: &Context<'_>,
-) -> Vec<Expectation> {
+pub(super) fn expectations(workload: &Workload, plan: &Plan, cx: &Context<'_>) -> Vec<Expectation> {
     let mut expectations = Vec::new();
-    for expect in written.value() {
+    for expect in workload.expect.value() {
         match expect.get() {
             Some((Expect::Everywhere(text), span)) => {
                 // In quotes, a variant with its expectation is a text and not a map.
                 let (variants, text) = match text.split_once(": ") {
                     Some((variant, text)) => {
                         let variant = Spanned::new(span, variant.to_owned());
-                        (variants(&variant, &plan.variants, cx), text.trim_start())
+                        (
+                            variants(&variant, &plan.variants, workload, cx),
+                            text.trim_start(),
+                        )
                     }
                     None => ((0..plan.variants.len()).collect(), text.as_str()),
                 };
@@ -34,19 +33,38 @@ pub(super) fn expectations(
             }
             Some((Expect::In(entries), _)) => {
                 for (variant, text) in &entries.0 {
-                    let variants = variants(variant, &plan.variants, cx);
+                    let variants = variants(variant, &plan.variants, workload, cx);
                     expectations.extend(expectation(text, variants, plan, cx));
                 }
             }
             None => {}
         }
     }
+    expectations.retain(|one| !one.variants.is_empty());
     expectations
+}
+
+/// Whether `label` is that of a policy or a size, and the command line has given others.
+fn is_replaced(label: &str, workload: &Workload) -> bool {
+    let setting = match label.split_once(' ') {
+        Some((setting @ ("capacity" | "maxmemory"), _)) => setting,
+        _ if POLICIES.contains(&as_servers_read(POLICY, label).as_str()) => POLICY,
+        _ => return false,
+    };
+    let compared = workload.compare.value().0;
+    compared.iter().any(|(name, values)| {
+        name.value() == setting && values.span().is_some_and(|span| span.source > 0)
+    })
 }
 
 /// The indices of the variants to which an expectation applies. `name` is the label of a variant, or one of the
 /// compared values, such as `allkeys-lru`.
-fn variants(name: &Spanned<String>, all: &[Variant], cx: &Context<'_>) -> Vec<usize> {
+fn variants(
+    name: &Spanned<String>,
+    all: &[Variant],
+    workload: &Workload,
+    cx: &Context<'_>,
+) -> Vec<usize> {
     let Some((name, span)) = name.get() else {
         return Vec::new();
     };
@@ -62,7 +80,9 @@ fn variants(name: &Spanned<String>, all: &[Variant], cx: &Context<'_>) -> Vec<us
     let found: Vec<usize> = (0..all.len())
         .filter(|index| has_name(&all[*index]))
         .collect();
-    if found.is_empty() {
+    if found.is_empty() && span.source == 0 && is_replaced(name, workload) {
+        cx.warn(format!("the expectations for `{name}` are not checked, because the command line leaves this variant out"));
+    } else if found.is_empty() {
         let mut known: Vec<&str> = all.iter().flat_map(parts_of_label).collect();
         known.sort();
         known.dedup();

@@ -141,7 +141,7 @@ fn complete(
     search::keep(plan, workload, cx);
     scaling::decide(plan, workload, cx);
     scaling::keep_floods(plan, workload);
-    plan.expect = expectations::expectations(&workload.expect, plan, cx);
+    plan.expect = expectations::expectations(workload, plan, cx);
     answer::keep(plan, workload, cx);
     plan.survival.probe |=
         plan.expect.iter().any(needs_survival) || plan.answers_with(Topic::Survival);

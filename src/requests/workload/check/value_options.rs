@@ -2,7 +2,7 @@
 
 use std::ops::Range;
 
-use crate::model::plan::{NewEachWrite, Plan, ValueFile, ValueOptions, Values};
+use crate::model::plan::{NewEachWrite, Plan, RisingSizes, ValueFile, ValueOptions, Values};
 use crate::requests::workload::context::Context;
 use crate::requests::workload::from_yaml::Spanned;
 use crate::requests::workload::syntax::{self, Workload};
@@ -13,6 +13,7 @@ pub(super) fn keep(plan: &mut Plan, workload: &Workload, cx: &Context<'_>) {
     let mut options = ValueOptions {
         new_each_write: common.new_each_write.value(),
         files: Vec::new(),
+        rising: rising(&common, plan, cx),
     };
     let common_file = file(&common, 0..plan.keys.count, cx);
     match workload.keys.get() {
@@ -23,6 +24,9 @@ pub(super) fn keep(plan: &mut Plan, workload: &Workload, cx: &Context<'_>) {
                     Some((own, _)) => {
                         if let Some(span) = own.new_each_write.span() {
                             cx.report(span, "`new_each_write` applies to all key spaces; write it in the `values` at the top level of the file");
+                        }
+                        if let Some(span) = own.rising_over.span() {
+                            cx.report(span, NOT_RISING);
                         }
                         file(own, keys, cx)
                     }
@@ -37,6 +41,26 @@ pub(super) fn keep(plan: &mut Plan, workload: &Workload, cx: &Context<'_>) {
         cx.report(span.or(workload.keys.span()).unwrap_or_default(), message);
     }
     plan.value_options = options;
+}
+
+const NOT_RISING: &str = "`rising_over` needs `uniform` sizes that each key keeps, in a workload without key spaces, replays and a \
+    `capacity` in keys; remove it";
+
+fn rising(values: &syntax::Values, plan: &Plan, cx: &Context<'_>) -> Option<RisingSizes> {
+    let (range, span) = values.rising_over.get()?;
+    let is_possible = plan.keys.spaces.is_empty()
+        && values.new_each_write.value() != NewEachWrite::Size
+        && !matches!(plan.capacity, crate::model::plan::Capacity::Keys(_))
+        && plan.loads().all(|load| load.recorded.is_none());
+    let Some((sizes, _)) = values.uniform.get().filter(|_| is_possible) else {
+        cx.report(span, NOT_RISING);
+        return None;
+    };
+    Some(RisingSizes {
+        keys: super::keys::Keys::of_plan(plan).resolve(range, &[], span, cx),
+        min: sizes.min.value().0,
+        max: sizes.max.value().0,
+    })
 }
 
 /// Why the rest of the workload cannot have values with these options.
@@ -107,6 +131,7 @@ pub(super) fn refuse_for_messages(written: &Spanned<syntax::Values>, cx: &Contex
         values.file.span(),
         values.split.span(),
         values.column.span(),
+        values.rising_over.span(),
         values.new_each_write.span(),
     ];
     if let Some(span) = spans.into_iter().flatten().next() {

@@ -1,0 +1,30 @@
+//! Says what the names of simulated policies mean on a server, where `lru` stands for another one.
+
+use super::document::{Block, Section, Tone, prose};
+use crate::model::recording::records::Recording;
+use crate::verdicts::gate::exact::is_simulated;
+
+const MEANINGS: [(&str, &str); 3] = [
+    (
+        "lru",
+        "`lru` is `allkeys-lru-exact`, not the sampled `allkeys-lru` of Redis.",
+    ),
+    ("s3-fifo", "`s3-fifo` is `allkeys-s3fifo`."),
+    ("sieve", "`sieve` is `allkeys-sieve`."),
+];
+
+pub(crate) fn section(recording: &Recording) -> Section {
+    let is_used = |name: &str| {
+        let mut directives = recording
+            .plan
+            .variants
+            .iter()
+            .flat_map(|one| &one.directives);
+        is_simulated(recording)
+            && directives.any(|one| one.name == "maxmemory-policy" && one.value == name)
+    };
+    let used = MEANINGS.iter().filter(|(name, _)| is_used(name));
+    let text = Vec::from_iter(used.map(|(_, meaning)| *meaning)).join(" ");
+    Section::default()
+        .with_all((!text.is_empty()).then(|| Block::Sentence(Tone::Quiet, prose(&text))))
+}
