@@ -111,6 +111,7 @@ timeouts:
   request: 10s                  # (default) limit for a reply. After that, the request counts as a timeout, and the client reconnects
   unreachable: 10s              # (default) if no connection can be re-established for this time, the run ends
 
+# policy: allkeys-lru           # what a full server evicts; short for the directive maxmemory-policy
 capacity: as_configured         # (default) maxmemory is not changed. { keys: 6000 }: maxmemory is calibrated so that this many keys of
                                 # the workload (or of its trace) fit, with a deviation of at most 5 %; { keys: 6000, tolerance: 20% }
                                 # allows more. { bytes: 2mb }: sets maxmemory. In a cluster neither is possible, because each node
@@ -170,6 +171,7 @@ values: { fixed: 100b }         # (default) generated data of a fixed size. Or:
                                 #   { file: page.html, split: none }                        (default split: lines) the whole file is the value
                                 #   { file: items.csv, column: body }                       a column of a CSV table
                                 # Next to a size:
+                                #   rising_over: all, for `uniform` sizes that grow with the number of the key
                                 #   new_each_write: bytes, or size for new bytes and a new size    (default: nothing)
                                 #   contents: text, random, or { compressible: 3 }          (default: text)
                                 #   verify: true        add a checksum to each value, and count reads of corrupt and foreign values

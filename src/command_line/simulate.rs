@@ -52,8 +52,8 @@ pub(super) struct Arguments {
     source: PathBuf,
     #[command(flatten)]
     trace: TraceArgs,
-    /// Eviction policies, separated by commas: published ones such as lru, clock, s3-fifo or arc, those of Redis such as
-    /// allkeys-lfu, or belady, the optimal choice [default: the policies of the workload, or lru]
+    /// Eviction policies, separated by commas: those of servers such as allkeys-lru, allkeys-lfu or allkeys-s3fifo, published ones such
+    /// as clock or arc, or belady, the optimal choice [default: the policies of the workload, or allkeys-lru-exact]
     #[arg(long, value_name = "POLICY,...", value_delimiter = ',')]
     policy: Vec<String>,
     /// Sizes of the caches, separated by commas: a number of keys such as 14000 or 10k, or bytes such as 512mb [default: the
@@ -62,10 +62,10 @@ pub(super) struct Arguments {
     capacity: Vec<String>,
     /// Server whose memory per key counts if sizes are in bytes: embedded, redis-7.0 (of Debian), redis-7.4, redis-8.2, redis-8.8 or
     /// valkey-9.1 [default: `memory-like` of a workload, or the most similar one to its target; for a trace, only names and values count]
-    #[arg(long, value_name = "SERVER")]
+    #[arg(long = "memory-like", alias = "server", value_name = "SERVER")]
     server: Option<String>,
-    /// Find the smallest cache that meets a condition, such as "hit_ratio >= 90%", among the sizes of --capacity or among all; may be
-    /// repeated
+    /// Find the smallest cache that meets a condition, such as "hit_ratio >= 90%", among the sizes of --capacity or among all. It replaces
+    /// the workload's `expect`, and may be repeated
     #[arg(long, value_name = "CONDITION")]
     objective: Vec<String>,
     /// Share of the keys to simulate, such as 1%, for traces whose keys do not fit into memory
@@ -98,15 +98,20 @@ pub(super) fn run(arguments: &Arguments) -> anyhow::Result<Exit> {
     };
     let has_one_load = !plan.has_own_plans();
     let recording = simulate::own_plans::for_each(plan, |mut plan| {
+        if !arguments.objective.is_empty() {
+            plan.expect.clear();
+        }
         let settings = arguments.caches(&mut plan, is_workload)?;
         let objectives = size_objective::add(&arguments.objective, &mut plan)?;
+        let is_unreachable =
+            !objectives.is_empty() && settings.iter().all(|one| one.size == CacheSize::Unlimited);
         let has_bytes = |one: &CacheSetting| matches!(one.size, CacheSize::Bytes { .. });
         if arguments.server.is_some()
             && has_one_load
-            && objectives.is_empty()
+            && !is_unreachable
             && !settings.iter().any(has_bytes)
         {
-            let message = "--server has no effect, because no cache has a size in bytes; leave it out, or add one, as in --capacity 64mb";
+            let message = "--memory-like has no effect, because no cache has a size in bytes; leave it out, or add one, as in --capacity 64mb";
             return Err(BadInput(message.to_owned()).into());
         }
         let work = || simulate::simulate(&plan, &settings, arguments.sample, run::own_command());
@@ -144,6 +149,7 @@ fn save_and_print(recording: &Recording, arguments: &Arguments) -> anyhow::Resul
         true => report::describe(recording, &Figures::new(recording), None),
         false => {
             let mut report = simulation.describe(&answer, memory_note);
+            (report.sections).push(report::policy_names::section(recording));
             (report.sections).push(report::replayed_log::section(recording));
             report
         }
@@ -184,9 +190,10 @@ impl Arguments {
             &self.set,
             &[
                 (policy, "--policy", workload::POLICY),
+                (policy, "--policy", "policy"),
                 (capacity, "--capacity", "capacity"),
                 (capacity, "--capacity", "maxmemory"),
-                (self.server.is_some(), "--server", MEMORY_LIKE),
+                (self.server.is_some(), "--memory-like", MEMORY_LIKE),
             ],
         )
     }
@@ -228,9 +235,10 @@ impl Arguments {
             } else {
                 &sizes
             },
-        );
+        )?;
         plan.nominal_rate = rate;
-        settings
+        size_objective::round_labels(plan, &settings);
+        Ok(settings)
     }
 
     fn settings(
@@ -263,11 +271,11 @@ impl From<SimulateError> for BadInput {
     }
 }
 
-/// Makes `--server NAME` count in place of the directive `memory-like` of a workload.
+/// Makes `--memory-like NAME` count in place of the directive `memory-like` of a workload.
 fn replace_memory_like(plan: &mut Plan, name: &str, server: ServerMemory) -> Result<(), BadInput> {
     let mut compared = plan.variants.iter().flat_map(|variant| &variant.directives);
     if compared.any(|directive| directive.name == MEMORY_LIKE) {
-        let text = "--server: the workload compares servers with `memory-like`; leave --server out";
+        let text = "--memory-like: the workload compares servers with `memory-like`; leave --memory-like out";
         return Err(BadInput(text.to_owned()));
     }
     plan.directives.retain(|one| one.name != MEMORY_LIKE);

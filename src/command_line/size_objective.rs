@@ -3,7 +3,8 @@
 use super::long_step::LongStep;
 use crate::model::plan::{Capacity, Expectation, Plan};
 use crate::model::recording::records::Recording;
-use crate::prediction::simulate::{CacheSetting, SimulateError, smallest};
+use crate::model::stats::format;
+use crate::prediction::simulate::{CacheSetting, CacheSize, SimulateError, smallest};
 use crate::requests::workload::objectives::{add_objectives, objective};
 use crate::support::input::BadInput;
 
@@ -56,6 +57,17 @@ pub(super) fn search(
         }
     }
     Ok(last.map_err(BadInput::from)?)
+}
+
+/// The sizes that a search finds are round in their unit, but not in bytes.
+pub(super) fn round_labels(plan: &mut Plan, settings: &[CacheSetting]) {
+    for (variant, setting) in plan.variants.iter_mut().zip(settings) {
+        if let CacheSize::Bytes { bytes, .. } = setting.size {
+            variant.label = variant
+                .label
+                .replace(&setting.size.to_string(), &format::bytes(bytes as f64));
+        }
+    }
 }
 
 /// The `objectives` ask for a size, so once a cache meets all of them, it is no failure that smaller ones do not.

@@ -38,6 +38,7 @@ mod modes;
 mod old_paths;
 mod one_answer;
 mod one_line;
+mod one_name;
 mod one_screen;
 mod page;
 mod peers;

@@ -34,6 +34,7 @@ mod one_value_tests;
 mod parts;
 mod phase_rows;
 pub(crate) mod plan;
+pub(crate) mod policy_names;
 mod pubsub;
 mod reactions;
 pub(crate) mod replayed_log;
@@ -84,6 +85,7 @@ pub(crate) fn describe(
         plots.deciding,
         answer_table::section(recording, &headline),
         deciding_bytes,
+        policy_names::section(recording),
         warnings::section(
             recording,
             &figures.warnings,

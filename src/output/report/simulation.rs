@@ -74,6 +74,11 @@ impl Simulation {
             .column("policy", |cache| cache.policy.clone())
             .column("requests", |_| format::count(self.requests))
             .column("misses", |cache| format::count(cache.misses))
+            .column_if(
+                !answer.is_empty() && self.requests > 0,
+                "hit ratio",
+                |cache| format::percent(1.0 - cache.miss_ratio),
+            )
             .column("miss ratio", |cache| match cache.miss_ratio.is_nan() {
                 true => "no reads".to_owned(),
                 false => format!("{:.2}%", 100.0 * cache.miss_ratio),

@@ -141,6 +141,7 @@ impl Uses {
         let ValueOptions {
             new_each_write,
             files,
+            rising,
         } = options;
         let mut usual = GeneratedValues::of(SizeDistribution::Fixed(GeneratedValues::USUAL_BYTES));
         usual.verify = plan.read_back;
@@ -149,6 +150,7 @@ impl Uses {
         let are_chosen = of_spaces.chain([values]).any(|one| *one != usual);
         self.add(&row::VALUES, are_chosen);
         self.add(&row::VALUE_FILE, !files.is_empty());
+        self.add(&row::RISING, rising.is_some());
         self.add(&row::NEW_BYTES, *new_each_write == NewEachWrite::Bytes);
         self.add(&row::NEW_SIZE, *new_each_write == NewEachWrite::Size);
     }
@@ -175,7 +177,7 @@ impl Uses {
         #[rustfmt::skip]
         let Load {
             operations, keys, order, scattered, until, clients, pipeline, pace, ttl, read_from, lost_replies, recorded, fan_out, cycle,
-            options: PhaseOptions { reconnect_every, commands },
+            options: PhaseOptions { reconnect_every, commands, space_ttls },
         } = load;
         let is_timed = until.elapsed().is_some();
         self.always(&row::RATE, pace);
@@ -184,7 +186,7 @@ impl Uses {
         self.always(&row::DRAWS, (keys, order, scattered));
         self.always(&row::CLIENTS, clients);
         self.add(&row::PIPELINE, *pipeline > 1);
-        self.add(&row::TTL, *ttl != Ttl::None);
+        self.add(&row::TTL, *ttl != Ttl::None || !space_ttls.is_empty());
         self.add(&row::READ_FROM, *read_from != ReadFrom::Masters);
         self.add(&row::LOST_REPLIES, *lost_replies != LostReplies::None);
         self.add(&row::RECONNECT, reconnect_every.is_some());

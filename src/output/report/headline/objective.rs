@@ -4,6 +4,7 @@ use super::draft::Draft;
 use super::model::Topic;
 use super::ranking::{self, Entry};
 use super::run::{Run, Variant};
+use super::sizes;
 use super::subject::Subject;
 use super::words::list;
 use crate::model::plan::compared::Dimension;
@@ -39,6 +40,9 @@ pub(super) fn first<'a>(run: &Run<'a>, topics: &[Topic]) -> Option<Subject<'a>> 
 
 /// The size that the workload asks for. A number of keys is one size, whatever limits were calibrated for it.
 fn size(run: &Run<'_>, variant: Variant<'_>) -> u64 {
+    if run.is_simulated() {
+        return sizes::room(variant).0;
+    }
     let keys = |one: &Variant<'_>| match run.plan.of_variant(one.index).capacity {
         Capacity::Keys(keys) => Some(keys),
         Capacity::Bytes(_) | Capacity::AsConfigured => None,
@@ -58,10 +62,12 @@ fn size(run: &Run<'_>, variant: Variant<'_>) -> u64 {
 
 /// Names the smallest size that meets all objectives. Returns its metric, or `None` unless the run has both sizes and objectives.
 pub(super) fn tell_smallest<'a>(run: &Run<'a>, draft: &mut Draft) -> Option<Subject<'a>> {
-    let has_sizes =
-        run.matrix.varies(Dimension::CAPACITY) || run.varies(|name| name == "maxmemory");
-    (has_sizes && run.is_fair() && !run.is_simulated()).then_some(())?;
     let largest = run.variants.iter().map(|one| size(run, *one)).max()?;
+    let has_sizes = match run.is_simulated() {
+        true => run.variants.iter().any(|one| size(run, *one) < largest),
+        false => run.matrix.varies(Dimension::CAPACITY) || run.varies(|name| name == "maxmemory"),
+    };
+    (has_sizes && run.is_fair()).then_some(())?;
     // An objective for the largest size alone lets a run pass although smaller ones miss it.
     let is_general = |one: &Expectation| {
         run.variants.iter().all(|variant| {
@@ -78,6 +84,7 @@ pub(super) fn tell_smallest<'a>(run: &Run<'a>, draft: &mut Draft) -> Option<Subj
     for (_, other) in &objectives {
         ranking::note(run, other, &ranking::values(run, other), draft);
     }
+    entries.retain(|one| !ranking::is_optimal(one.variant));
     let best = *entries.first()?;
     let room = |one: &Entry<'_>| size(run, one.variant);
     entries.sort_by_key(room);
@@ -105,11 +112,29 @@ pub(super) fn tell_smallest<'a>(run: &Run<'a>, draft: &mut Draft) -> Option<Subj
     let smaller = entries.iter().copied().find(|one| Some(room(one)) == below);
     let shown: Vec<Entry<'_>> = std::iter::once(chosen).chain(smaller).collect();
     ranking::show(run, subject, &shown, true, draft);
-    let rest = smaller.map_or("a smaller size may do too".to_owned(), |one| at(&one));
+    let rest = match smaller {
+        Some(one) => format!(", and {}", at(&one)),
+        None if run.is_simulated() => String::new(),
+        None => ", and a smaller size may do too".to_owned(),
+    };
     draft.say(format!(
-        "The smallest compared size that meets {goal} is {}: the {noun} is {} there, and {rest}.",
+        "The smallest compared size that meets {goal} is {}: the {noun} is {} there{rest}.",
         chosen.variant.label,
         subject.format(chosen.value)
     ));
+    entries.retain(meets);
+    draft.add(next_policy(run, &entries));
     Some(subject.clone())
+}
+
+/// Says what the second best policy of a simulation needs. `enough` is sorted by size.
+fn next_policy(run: &Run<'_>, enough: &[Entry<'_>]) -> Option<String> {
+    let setting = |one: &Entry<'_>| sizes::setting(run, one.variant);
+    let best = setting(enough.first().filter(|_| run.is_simulated())?);
+    let next = enough.iter().find(|one| setting(one) != best)?;
+    Some(format!(
+        "{} needs {}.",
+        setting(next),
+        sizes::room(next.variant).1
+    ))
 }

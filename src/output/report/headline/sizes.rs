@@ -9,11 +9,11 @@ use super::words::{capitalized, join, list};
 use crate::model::plan::Better;
 use crate::model::stats::format;
 
-/// The default sizes of a simulation all fit into a sentence.
-const SIZES_MAX: usize = 7;
+/// More sizes would turn a sentence into a list.
+const SIZES_MAX: usize = 3;
 
 /// The room of a cache in keys or bytes.
-fn room(variant: Variant<'_>) -> (u64, String) {
+pub(super) fn room(variant: Variant<'_>) -> (u64, String) {
     let first = variant.record.repetitions.first();
     match first.map(|one| (one.capacity_keys, one.maxmemory_bytes)) {
         Some((Some(keys), _)) => (keys, super::words::counted(keys as f64, "key")),
@@ -23,7 +23,7 @@ fn room(variant: Variant<'_>) -> (u64, String) {
 }
 
 /// The label of a variant without its size.
-fn setting(run: &Run<'_>, variant: Variant<'_>) -> String {
+pub(super) fn setting(run: &Run<'_>, variant: Variant<'_>) -> String {
     let mut parts: Vec<&str> = variant.label.split(" / ").collect();
     let size = parts.iter().position(|part| part.starts_with("maxmemory "));
     let last = parts.len().checked_sub(1).filter(|_| run.is_simulated());
@@ -96,15 +96,19 @@ fn winners(run: &Run<'_>, subject: &Subject<'_>, sizes: &[&[Entry<'_>]]) -> Stri
             None => winners.push((name, vec![size])),
         }
     }
+    let at = |won: &[String]| match won.len() {
+        ..SIZES_MAX => format!("with {}", list(won)),
+        many => format!("at {many} of {} sizes", sizes.len()),
+    };
     let told = winners
         .iter()
-        .map(|(name, won)| format!("{name} with {}", list(won)));
+        .map(|(name, won)| format!("{name} {}", at(won)));
     match winners.as_slice() {
         [] => "No variant is clearly ahead of the others of its size".to_owned(),
         [(name, won)] if won.len() == sizes.len() => format!("{name} is ahead at every size"),
         [(name, won)] => format!(
-            "{name} is ahead with {}, and none clearly at other sizes",
-            list(won)
+            "{name} is ahead {}, and none clearly at the others",
+            at(won)
         ),
         _ => format!("Clearly ahead are {}", told.collect::<Vec<_>>().join(", ")),
     }
