@@ -123,3 +123,13 @@ fn a_simulation_says_which_lru_it_means() {
     );
     assert!(place.text("out/report.html").contains("allkeys-lru-exact"));
 }
+
+#[test]
+fn modes_without_rising_sizes_refuse_them() {
+    let place = Place::with(&SHORT.replace("2kb", "{ uniform: { max: 2kb }, rising_over: all }"));
+    for line in ["simulate workload.yaml", "plan workload.yaml --traffic 2x"] {
+        place
+            .must_end(2, line)
+            .must_be(2, &["`rising_over` cannot"]);
+    }
+}

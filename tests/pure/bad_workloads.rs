@@ -25,7 +25,7 @@ fn a_misspelt_key() {
 kyes: { count: 10000 }
 phases: [ save: { keys: all } ]"#,
         r#"
-w.yaml:2:1: unknown key `kyes`; known: name, question, answer, seed, target, client, application, origin, timeouts, threads, capacity, keys, key_prefix, values, settle, phases, events, survival, read_back, clean_up, key_statistics, compare, repeat, expect; did you mean `keys`?
+w.yaml:2:1: unknown key `kyes`; known: name, question, answer, seed, target, client, application, origin, timeouts, threads, capacity, policy, keys, key_prefix, values, settle, phases, events, survival, read_back, clean_up, key_statistics, compare, repeat, expect; did you mean `keys`?
   |
 2 | kyes: { count: 10000 }
   | ^^^^
@@ -993,15 +993,15 @@ fn an_unknown_policy() {
         r#"keys: { count: 10000 }
 phases: [ save: { keys: all } ]
 target: { embedded: { maxmemory-policy: alkeys-lru } }
-compare: { maxmemory-policy: [lru] }"#,
+compare: { maxmemory-policy: [mru] }"#,
         r#"
 w.yaml:3:41: unknown eviction policy `alkeys-lru`; known: noeviction, allkeys-lru, allkeys-lrm, allkeys-lfu, allkeys-random, volatile-lru, volatile-lrm, volatile-lfu, volatile-random, volatile-ttl, allkeys-lru-exact, allkeys-sieve, allkeys-s3fifo; did you mean `allkeys-lru`?
   |
 3 | target: { embedded: { maxmemory-policy: alkeys-lru } }
   |                                         ^^^^^^^^^^
-w.yaml:4:31: unknown eviction policy `lru`; known: noeviction, allkeys-lru, allkeys-lrm, allkeys-lfu, allkeys-random, volatile-lru, volatile-lrm, volatile-lfu, volatile-random, volatile-ttl, allkeys-lru-exact, allkeys-sieve, allkeys-s3fifo
+w.yaml:4:31: unknown eviction policy `mru`; known: noeviction, allkeys-lru, allkeys-lrm, allkeys-lfu, allkeys-random, volatile-lru, volatile-lrm, volatile-lfu, volatile-random, volatile-ttl, allkeys-lru-exact, allkeys-sieve, allkeys-s3fifo
   |
-4 | compare: { maxmemory-policy: [lru] }
+4 | compare: { maxmemory-policy: [mru] }
   |                               ^^^
 "#,
     );
@@ -1609,7 +1609,7 @@ fn settings_from_the_command_line() {
     );
     refused_set(
         "keys.cuont=5",
-        "--set keys.cuont: unknown key `cuont`; known: name, count, existing; did you mean `count`?\n  |\n1 | 5\n  | ^",
+        "--set keys.cuont: unknown key `cuont`; known: name, count, existing, ttl; did you mean `count`?\n  |\n1 | 5\n  | ^",
     );
     refused_set(
         "phases.svae.keys=all",
@@ -1971,7 +1971,7 @@ fn values_without_sense() {
     for (values, told) in [
         (
             "values: { fixde: 5b }",
-            "w.yaml:1:11: unknown key `fixde`; known: template, fixed, uniform, lognormal, histogram, contents, verify, new_each_write, file, split, column; did you mean `fixed`?",
+            "w.yaml:1:11: unknown key `fixde`; known: template, fixed, uniform, rising_over, lognormal, histogram, contents, verify, new_each_write, file, split, column; did you mean `fixed`?",
         ),
         (
             "values: { fixed: 5b, uniform: { max: 9b } }",

@@ -25,7 +25,6 @@ top | `values` | values: { fixed: 40b, verify: true }
 top | `values` | values: { file: trace.txt }
 top | new_each_write | values: { fixed: 40b, new_each_write: bytes }
 top | new_each_write | values: { uniform: { min: 30b, max: 90b }, new_each_write: size }
-top | rising_over | values: { uniform: { min: 30b, max: 90b }, rising_over: all }
 top | settle | settle: 5ms
 top | repeat | repeat: 2
 top | read_back | read_back: true

@@ -88,10 +88,7 @@ fn errors_name_the_option() {
     for (line, option) in [
         ("bench embedded -t get,set -P 20000", "-P is 20000"),
         ("bench embedded -t set -d 900000000", "-d: "),
-        (
-            "memtier embedded --key-pattern Z:Z --key-zipf-exp 99999 -n 1",
-            "--key-zipf-exp",
-        ),
+        ("memtier embedded -d 999999999", "--data-size: "),
     ] {
         let text = Place::with("").must_end(2, line).stderr;
         assert!(
