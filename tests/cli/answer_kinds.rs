@@ -384,4 +384,9 @@ fn a_limit_is_not_ranked_as_the_memory_that_a_variant_needs() {
         "{told}"
     );
     assert!(told.contains("and 100% with 4 MiB."), "{told}");
+    let told = answer(&run(
+        "expect: [ server.used_memory < 1gb ]\ntarget: { embedded: { maxmemory-policy: allkeys-lru, maxmemory: 100kb } }\n\
+         keys: { count: 1000 }\nphases: [ save: { pipeline: 10 } ]",
+    ));
+    assert!(told.starts_with("Keys were evicted"), "{told}");
 }

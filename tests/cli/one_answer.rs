@@ -90,9 +90,13 @@ pub(crate) fn must_agree(recording: &Recording) {
     let tiles = between(&page, "<dl class=\"tiles\"", "</dl>")
         .split("<b>")
         .skip(1);
-    let mut wanted = numbers(&told);
+    // What a run could not check or do is no result.
+    let results = told
+        .split(". ")
+        .filter(|one| !one.starts_with("It is unknown") && !one.starts_with("Only "));
+    let mut wanted: BTreeSet<String> = results.flat_map(numbers).collect();
     wanted.extend(tiles.flat_map(|rest| numbers(between(rest, "", "</b>"))));
-    println!("{}\n{}\n", figures.answer, tables[0]);
+
     for table in tables {
         let shown = numbers(&table);
         let missing: Vec<_> = wanted.difference(&shown).collect();

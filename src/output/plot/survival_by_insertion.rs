@@ -242,10 +242,7 @@ fn share_of(variant: &VariantRecord, group: &Group) -> String {
         .flat_map(|survival| &survival.groups)
         .filter(|one| one.name == group.name);
     let shares: Vec<f64> = groups.filter_map(GroupSurvival::share).collect();
-    Summary::of(&shares).map_or_else(
-        || "–".to_owned(),
-        |summary| format!("{:.0}%", summary.mean * 100.0),
-    )
+    Summary::of(&shares).map_or_else(|| "–".to_owned(), |summary| format::percent(summary.mean))
 }
 
 /// Labels the right end of a panel if the keys there were never written, as with `noeviction`.

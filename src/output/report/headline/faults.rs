@@ -228,6 +228,11 @@ fn failures(run: &Run<'_>, draft: &mut Draft) {
     match least > MOSTLY_FAILED && draft.topic != Topic::Outage && draft.topic != Topic::Application
     {
         true => {
+            draft.cite_derived(
+                "error rate",
+                &concerned(run, |one| share(&one)),
+                format::percent,
+            );
             let least = format::percent(least);
             let most = if run.is_compared { "at least " } else { "" };
             draft.begin_with(format!(

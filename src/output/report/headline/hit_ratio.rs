@@ -113,6 +113,11 @@ pub(super) fn by_space(run: &Run<'_>, whole: &Subject<'_>, draft: &mut Draft) ->
         draft.cite(run, subject);
         let say = |value| subject.format(value);
         match run.is_compared {
+            true if entries.len() > 2 => format!(
+                "{} at best {}",
+                subject.part.trim_start_matches(" of "),
+                listing(run, &entries[..1], say)
+            ),
             true => format!(
                 "{} {}",
                 subject.part.trim_start_matches(" of "),

@@ -11,12 +11,18 @@ use crate::model::recording::metric::Scope;
 const SHARE_MIN: f64 = 0.01;
 
 pub(super) fn tell(run: &Run<'_>, draft: &mut Draft) {
-    if !matches!(draft.topic, Topic::HitRatio | Topic::Survival) || !run.is_complete() {
+    if !matches!(
+        draft.topic,
+        Topic::HitRatio | Topic::Survival | Topic::Speed | Topic::Memory
+    ) || !run.is_complete()
+    {
         return;
     }
-    let had_room = run.variants.iter().all(|one| {
-        one.refused() == 0.0 && one.figures.evicted_keys.is_some_and(|keys| keys.max == 0.0)
-    });
+    // A node that fails or is replaced takes its count of evictions with it.
+    let had_room = run.plan.events.is_empty()
+        && run.variants.iter().all(|one| {
+            one.refused() == 0.0 && one.figures.evicted_keys.is_some_and(|keys| keys.max == 0.0)
+        });
     let tests_eviction =
         run.varies(|name| name.starts_with("maxmemory")) || run.matrix.varies(Dimension::CAPACITY);
     let cause = draft.series.iter().find_map(|one| match one.metric? {
@@ -76,14 +82,14 @@ fn cause_of_misses(run: &Run<'_>, index: usize, had_room: bool) -> Option<String
             "Nothing"
         };
         Some(format!(
-            "{cold} refills a key after a miss{place}, as `on_miss: set` would."
+            "{cold} refills a key after a miss{place} (in a workload: `on_miss: set`)."
         ))
     } else if is_cold && matters(most_keys) {
         Some(format!(
             "The cache started empty{room}, so first requests count as misses{place}; put a phase with `warm_up: true` before."
         ))
     } else {
-        (had_room && run.plan.events.is_empty()).then(|| {
+        had_room.then(|| {
             "The cache never filled, so more memory would not prevent these misses.".to_owned()
         })
     }

@@ -56,21 +56,18 @@ pub(super) fn tell(run: &Run<'_>, draft: &mut Draft) {
         let ranked = ranking::rank(run, &deciding, draft);
         draft.say(ranked);
         draft.say(loads::overloaded(run, last, KEEPS_UP));
+        for measure in USUAL {
+            draft.cite(run, &run.subject(last, measure));
+        }
         let before = earlier.last().map(|phase| of_phase(run, phase));
         let second = match before.filter(|[one, _]| one.metric != deciding.metric) {
             Some([deciding, _]) => ranking::rank(run, &deciding, draft),
             None => ranking::list(run, &other, draft),
         };
-        for measure in USUAL {
-            draft.cite(run, &run.subject(last, measure));
-        }
+
         return draft.add(second);
     }
-    for phase in phases::measured(run.plan) {
-        for measure in USUAL {
-            draft.cite(run, &run.subject(phase, measure));
-        }
-    }
+    cite_phases(run, draft);
     let told = phases
         .iter()
         .filter_map(|phase| of_single(run, phase, draft));
@@ -92,8 +89,18 @@ pub(super) fn tell(run: &Run<'_>, draft: &mut Draft) {
     balance::add_imbalance(run, draft);
 }
 
+/// A sentence has room for few phases, but the table of a single variant for all.
+fn cite_phases(run: &Run<'_>, draft: &mut Draft) {
+    for phase in phases::measured(run.plan) {
+        for measure in USUAL {
+            draft.cite(run, &run.subject(phase, measure));
+        }
+    }
+}
+
 /// Adds the speed of a phase to an answer about something else, unless the machine spoilt it.
 pub(super) fn add_to(run: &Run<'_>, name: Option<&str>, draft: &mut Draft) {
+    cite_phases(run, draft);
     let mut phases = run.plan.phases.iter();
     let phase = phases.find(|phase| Some(phase.name.as_str()) == name);
     let mut own = Draft::default();

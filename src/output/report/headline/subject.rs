@@ -117,6 +117,7 @@ impl<'a> Subject<'a> {
         let bare = |text: &str| text.replace(['\u{201c}', '\u{201d}'], "");
         let name = match self.selector {
             Selector::Requests(_, PhaseMeasure::LatencyPercentile(at)) => format!("p{at}"),
+            Selector::Requests(_, PhaseMeasure::Throughput) => self.noun.clone(),
             Selector::Requests(_, measure) => measure.title().replace('_', " "),
             Selector::Run(RunMeasure::GroupSurvival(_)) => {
                 bare(self.noun.trim_start_matches("share of "))
