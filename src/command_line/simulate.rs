@@ -116,7 +116,9 @@ pub(super) fn run(arguments: &Arguments) -> anyhow::Result<Exit> {
         }
         let work = || simulate::simulate(&plan, &settings, arguments.sample, run::own_command());
         let mut recording = LongStep::run("simulating", false, work).map_err(BadInput::from)?;
-        size_objective::excuse_smaller(&mut recording, &objectives);
+        if !objectives.is_empty() {
+            size_objective::keep_smallest(&mut recording, &objectives).map_err(BadInput::from)?;
+        }
         let mut directives = plan
             .variants
             .iter()

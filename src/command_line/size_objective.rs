@@ -2,7 +2,7 @@
 
 use super::long_step::LongStep;
 use crate::model::plan::{Capacity, Expectation, Plan};
-use crate::model::recording::records::Recording;
+use crate::model::recording::records::{Recording, VariantRecord};
 use crate::model::stats::format;
 use crate::prediction::simulate::{CacheSetting, CacheSize, SimulateError, smallest};
 use crate::requests::workload::objectives::{add_objectives, objective};
@@ -30,7 +30,7 @@ pub(super) fn add(texts: &[String], plan: &mut Plan) -> anyhow::Result<Vec<Expec
     Ok(all)
 }
 
-/// Returns the smallest size for each variant, and twice the largest to compare. It is empty if no size is enough.
+/// Returns the smallest size for each variant, and beside a single one its double to compare. It is empty if no size is enough.
 pub(super) fn search(
     texts: &[String],
     plan: &Plan,
@@ -45,8 +45,11 @@ pub(super) fn search(
         let objectives = add(texts, &mut trial)?;
         let work = || smallest::sizes(&trial, &settings, &objectives, share);
         last = LongStep::run("searching for the smallest cache", false, work).map(|mut sizes| {
-            sizes.extend(sizes.iter().max().map(|most| 2 * most));
             sizes.sort_unstable();
+            sizes.dedup();
+            if let [only] = sizes[..] {
+                sizes.push(2 * only);
+            }
             sizes.into_iter().map(unit).collect()
         });
         if !matches!(
@@ -70,21 +73,24 @@ pub(super) fn round_labels(plan: &mut Plan, settings: &[CacheSetting]) {
     }
 }
 
-/// The `objectives` ask for a size, so once a cache meets all of them, it is no failure that smaller ones do not.
-pub(super) fn excuse_smaller(recording: &mut Recording, objectives: &[Expectation]) {
-    let is_objective = |text: &str| objectives.iter().any(|one| one.text == text);
-    let missed = recording
-        .expectations
-        .iter()
-        .filter(|one| is_objective(&one.text) && !one.held);
-    let missed = Vec::from_iter(missed.map(|one| one.variant.clone()));
-    if recording
+/// Objectives ask for a size, so once a cache meets all of them, it is no failure that smaller ones do not. Only the verdicts of the
+/// smallest such cache stay.
+pub(super) fn keep_smallest(
+    recording: &mut Recording,
+    objectives: &[Expectation],
+) -> Result<(), SimulateError> {
+    smallest::check_verdicts(recording, objectives)?;
+    let enough = recording
         .variants
         .iter()
-        .any(|one| !missed.contains(&one.label))
-    {
-        recording
-            .expectations
-            .retain(|one| !is_objective(&one.text) || !missed.contains(&one.variant));
+        .filter(|one| smallest::is_met(recording, &one.label));
+    let size = |one: &&VariantRecord| {
+        one.repetitions
+            .first()
+            .map(|one| (one.capacity_keys, one.maxmemory_bytes))
+    };
+    if let Some(label) = enough.min_by_key(size).map(|one| one.label.clone()) {
+        recording.expectations.retain(|one| one.variant == label);
     }
+    Ok(())
 }

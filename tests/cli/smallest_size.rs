@@ -31,6 +31,14 @@ fn a_loop_needs_room_for_all_of_its_keys() {
     }
     let unreachable = simulated(&place, 3, "loop.txt --objective hit_ratio>=95%");
     assert_eq!(unreachable["caches"][0]["miss_ratio"], 0.1);
+    assert!(
+        unreachable["answer"]
+            .to_string()
+            .contains("not even an unlimited one")
+    );
+    place
+        .must_end(2, "simulate loop.txt --objective p99<2ms")
+        .must_be(2, &["a simulation cannot check"]);
 }
 
 #[test]

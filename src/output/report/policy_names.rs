@@ -26,5 +26,6 @@ pub(crate) fn section(recording: &Recording) -> Section {
     let used = MEANINGS.iter().filter(|(name, _)| is_used(name));
     let text = Vec::from_iter(used.map(|(_, meaning)| *meaning)).join(" ");
     Section::default()
+        .gists(is_used(MEANINGS[0].0).then_some(MEANINGS[0].1))
         .with_all((!text.is_empty()).then(|| Block::Sentence(Tone::Quiet, prose(&text))))
 }

@@ -3,6 +3,7 @@
 use super::variants::count_keys;
 use super::{CacheSetting, CacheSize, SimulateError, simulate};
 use crate::model::plan::{Expectation, Plan, Variant};
+use crate::model::recording::records::Recording;
 
 /// So many sizes of each variant are tried in one pass over the requests.
 const PROBES: usize = 4;
@@ -100,12 +101,37 @@ fn are_met(
     }
     let settings = Vec::from_iter(caches.iter().map(|(_, setting)| *setting));
     let recording = simulate(&trial, &settings, share, Vec::new())?;
-    let is_met = |one: &Variant| {
+    check_verdicts(&recording, objectives)?;
+    Ok(trial
+        .variants
+        .iter()
+        .map(|one| is_met(&recording, &one.label))
+        .collect())
+}
+
+pub(crate) fn is_met(recording: &Recording, variant: &str) -> bool {
+    recording.variants.iter().any(|one| one.label == variant)
+        && recording
+            .expectations
+            .iter()
+            .all(|one| one.held || one.variant != variant)
+}
+
+/// Refuses the `objectives` that a simulation has left unchecked, since any size would seem to meet them.
+pub(crate) fn check_verdicts(
+    recording: &Recording,
+    objectives: &[Expectation],
+) -> Result<(), SimulateError> {
+    match objectives.iter().find(|one| {
         recording
             .expectations
             .iter()
-            .filter(|verdict| verdict.variant == one.label)
-            .all(|verdict| verdict.held)
-    };
-    Ok(trial.variants.iter().map(is_met).collect())
+            .all(|verdict| verdict.text != one.text)
+    }) {
+        Some(one) => Err(SimulateError::Directive(format!(
+            "a simulation cannot check `{}`; use an objective about hits or keys, as in \"hit_ratio >= 90%\", or `cachebench gate`",
+            one.text
+        ))),
+        None => Ok(()),
+    }
 }

@@ -64,7 +64,10 @@ fn size(run: &Run<'_>, variant: Variant<'_>) -> u64 {
 pub(super) fn tell_smallest<'a>(run: &Run<'a>, draft: &mut Draft) -> Option<Subject<'a>> {
     let largest = run.variants.iter().map(|one| size(run, *one)).max()?;
     let has_sizes = match run.is_simulated() {
-        true => run.variants.iter().any(|one| size(run, *one) < largest),
+        true => {
+            run.variants.iter().any(|one| size(run, *one) < largest)
+                || largest == u64::MAX && run.recording.expectations.iter().all(|one| !one.held)
+        }
         false => run.matrix.varies(Dimension::CAPACITY) || run.varies(|name| name == "maxmemory"),
     };
     (has_sizes && run.is_fair()).then_some(())?;
@@ -95,7 +98,12 @@ pub(super) fn tell_smallest<'a>(run: &Run<'a>, draft: &mut Draft) -> Option<Subj
     };
     let texts: Vec<&str> = objectives
         .iter()
-        .map(|(one, _)| one.text.as_str())
+        .map(|(one, _)| {
+            one.text
+                .split_once(": ")
+                .filter(|_| objectives.len() == 1)
+                .map_or(one.text.as_str(), |(_, condition)| condition)
+        })
         .collect();
     let (goal, noun) = (list(&texts), format!("{}{}", subject.noun, subject.part));
     let at = |one: &Entry<'_>| format!("{} with {}", subject.format(one.value), one.variant.label);
@@ -103,7 +111,12 @@ pub(super) fn tell_smallest<'a>(run: &Run<'a>, draft: &mut Draft) -> Option<Subj
     let Some(chosen) = entries.iter().copied().find(meets) else {
         ranking::show(run, subject, &[best], false, draft);
         draft.say(format!(
-            "No compared size meets {goal}: the best {noun} is {}.",
+            "No {} meets {goal}: the best {noun} is {}.",
+            if largest == u64::MAX {
+                "size, not even an unlimited one,"
+            } else {
+                "compared size"
+            },
             at(&best)
         ));
         return Some(subject.clone());
@@ -124,6 +137,10 @@ pub(super) fn tell_smallest<'a>(run: &Run<'a>, draft: &mut Draft) -> Option<Subj
     ));
     entries.retain(meets);
     draft.add(next_policy(run, &entries));
+    draft.add(
+        run.is_simulated()
+            .then(|| "A server can differ by a point, so round up.".to_owned()),
+    );
     Some(subject.clone())
 }
 
