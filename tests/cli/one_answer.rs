@@ -234,3 +234,15 @@ fn no_side_is_worse_within_the_tolerance_of_the_calibration() {
         );
     }
 }
+
+#[test]
+fn sides_that_differ_only_in_speed_agree_otherwise() {
+    let mut slow = run(&format!("{KEYS}phases: [ save, read ]"));
+    // A pause of the machine would explain the difference.
+    slow.variants[0].repetitions[0].timeline.clear();
+    let mut fast = slow.clone();
+    let read = &mut fast.variants[0].repetitions[0].phases[1];
+    (read.throughput, read.elapsed_s) = (read.throughput * 1000.0, read.elapsed_s / 1000.0);
+    let told = output("compare", &[&slow, &fast], &[])["answer"].to_string();
+    assert!(told.contains("Apart from speed, they agree."), "{told}");
+}

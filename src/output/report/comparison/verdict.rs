@@ -22,6 +22,7 @@ struct Finding {
     text: String,
     /// `None` if neither value is better.
     is_worse: Option<bool>,
+    is_speed: bool,
 }
 
 #[derive(Default)]
@@ -69,6 +70,17 @@ pub(super) fn verdict(recordings: &[(String, Recording)]) -> String {
     }
     let any = |is: fn(&Findings) -> bool| found.iter().any(is);
     let caveats = [
+        (
+            any(|one| !one.all.is_empty())
+                && found
+                    .iter()
+                    .all(|one| one.has_compared && one.all.iter().all(|one| one.is_speed))
+                && recordings
+                    .iter()
+                    .all(|(_, one)| one.outcome == Outcome::Complete)
+                && first.plan.answer.is_empty(),
+            "Apart from speed, they agree.",
+        ),
         (
             any(|one| one.is_starved),
             "Speed is inconclusive, because the machine was too busy.",
@@ -164,6 +176,7 @@ fn findings(first: &Recording, other: &Recording) -> Findings {
                         subject.title(),
                         instead(&subject, before, now)
                     ),
+                    is_speed: subject.is_speed(),
                     is_worse: match subject.better() {
                         Better::Neither => None,
                         better => Some(better.worse_by(before, now) > 0.0),
