@@ -105,7 +105,12 @@ impl Phase {
     }
 
     pub(crate) fn is_flood(&self) -> bool {
-        self.is_named_flood || self.name.starts_with("flood")
+        // Floods without a name are `flood`, `flood-2` and so on.
+        self.is_named_flood
+            || self
+                .name
+                .trim_end_matches(|one: char| one == '-' || one.is_ascii_digit())
+                == "flood"
     }
 
     pub(crate) fn load_mut(&mut self) -> Option<&mut Load> {

@@ -346,7 +346,8 @@ fn answer(figures: &TrendFigures) -> String {
         1 => "One significant change.".to_owned(),
         many => format!("{many} significant changes."),
     };
-    format!("{count} recordings, newest value {newest}. {changes}")
+    let plural = if count == 1 { "" } else { "s" };
+    format!("{count} recording{plural}, newest value {newest}. {changes}")
 }
 
 /// A sentence that names the commit of the newest change.

@@ -1,170 +1,173 @@
 //! Generates `docs/reference.md` from the schema of workloads.
 
-use std::fmt::Write as _;
+#[cfg(test)]
+mod tests {
+    use std::fmt::Write as _;
 
-use serde_json::{Map, Value};
+    use serde_json::{Map, Value};
 
-const UPDATE: &str = "UPDATE_DOCS=1 cargo test --workspace --lib reference_md";
+    const UPDATE: &str = "UPDATE_DOCS=1 cargo test --workspace --lib reference_md";
 
-struct Page<'a> {
-    schema: &'a Value,
-    /// The definitions that get a section, in the order in which they are first linked.
-    linked: Vec<&'a str>,
-    text: String,
-}
-
-fn one_line(text: &Value) -> String {
-    text.as_str()
-        .unwrap_or_default()
-        .replace('\n', " ")
-        .replace('|', "\\|")
-}
-
-fn code(value: &Value) -> String {
-    match value {
-        Value::Null => String::new(),
-        Value::String(text) if !text.is_empty() => format!("`{text}`"),
-        other => format!("`{other}`"),
-    }
-}
-
-fn forms(schema: &Value) -> impl Iterator<Item = &Value> {
-    ["allOf", "anyOf", "oneOf"]
-        .into_iter()
-        .filter_map(|key| schema[key].as_array())
-        .flatten()
-}
-
-fn properties(schema: &Value) -> impl Iterator<Item = (&String, &Value)> {
-    schema["properties"]
-        .as_object()
-        .into_iter()
-        .flat_map(Map::iter)
-}
-
-impl<'a> Page<'a> {
-    /// Says what a value can be, apart from the keys and words that have rows.
-    fn kind(&mut self, schema: &'a Value) -> String {
-        if let Some(name) = schema["$ref"]
-            .as_str()
-            .and_then(|path| path.rsplit('/').next())
-        {
-            if !self.linked.contains(&name) {
-                self.linked.push(name);
-            }
-            return format!("[{name}](#{name})");
-        }
-        let mut kinds = Vec::from_iter(forms(schema).map(|form| self.kind(form)));
-        for (key, container) in [("items", "a list"), ("additionalProperties", "a map")] {
-            if schema[key].is_object() {
-                let inner = self.kind(&schema[key]);
-                kinds.push(format!(
-                    "{container} of {}",
-                    if inner.is_empty() { "values" } else { &inner }
-                ));
-            }
-        }
-        if schema["description"].is_null() {
-            kinds.push(code(&schema["const"]));
-        }
-        kinds.extend(schema["enum"].as_array().into_iter().flatten().map(code));
-        kinds.retain(|kind| !kind.is_empty());
-        kinds.join(" or ")
+    struct Page<'a> {
+        schema: &'a Value,
+        /// The definitions that get a section, in the order in which they are first linked.
+        linked: Vec<&'a str>,
+        text: String,
     }
 
-    fn rows(&mut self, schema: &'a Value, prefix: &str) -> String {
-        let mut rows = String::new();
-        for (key, value) in properties(schema) {
-            let meaning = one_line(value.get("description").unwrap_or(&schema["description"]));
-            writeln!(
-                rows,
-                "| `{prefix}{key}` | {} | {} | {meaning} |",
-                self.kind(value),
-                code(&value["default"])
+    fn one_line(text: &Value) -> String {
+        text.as_str()
+            .unwrap_or_default()
+            .replace('\n', " ")
+            .replace('|', "\\|")
+    }
+
+    fn code(value: &Value) -> String {
+        match value {
+            Value::Null => String::new(),
+            Value::String(text) if !text.is_empty() => format!("`{text}`"),
+            other => format!("`{other}`"),
+        }
+    }
+
+    fn forms(schema: &Value) -> impl Iterator<Item = &Value> {
+        ["allOf", "anyOf", "oneOf"]
+            .into_iter()
+            .filter_map(|key| schema[key].as_array())
+            .flatten()
+    }
+
+    fn properties(schema: &Value) -> impl Iterator<Item = (&String, &Value)> {
+        schema["properties"]
+            .as_object()
+            .into_iter()
+            .flat_map(Map::iter)
+    }
+
+    impl<'a> Page<'a> {
+        /// Says what a value can be, apart from the keys and words that have rows.
+        fn kind(&mut self, schema: &'a Value) -> String {
+            if let Some(name) = schema["$ref"]
+                .as_str()
+                .and_then(|path| path.rsplit('/').next())
+            {
+                if !self.linked.contains(&name) {
+                    self.linked.push(name);
+                }
+                return format!("[{name}](#{name})");
+            }
+            let mut kinds = Vec::from_iter(forms(schema).map(|form| self.kind(form)));
+            for (key, container) in [("items", "a list"), ("additionalProperties", "a map")] {
+                if schema[key].is_object() {
+                    let inner = self.kind(&schema[key]);
+                    kinds.push(format!(
+                        "{container} of {}",
+                        if inner.is_empty() { "values" } else { &inner }
+                    ));
+                }
+            }
+            if schema["description"].is_null() {
+                kinds.push(code(&schema["const"]));
+            }
+            kinds.extend(schema["enum"].as_array().into_iter().flatten().map(code));
+            kinds.retain(|kind| !kind.is_empty());
+            kinds.join(" or ")
+        }
+
+        fn rows(&mut self, schema: &'a Value, prefix: &str) -> String {
+            let mut rows = String::new();
+            for (key, value) in properties(schema) {
+                let meaning = one_line(value.get("description").unwrap_or(&schema["description"]));
+                writeln!(
+                    rows,
+                    "| `{prefix}{key}` | {} | {} | {meaning} |",
+                    self.kind(value),
+                    code(&value["default"])
+                )
+                .unwrap();
+                rows += &self.rows(value, &format!("{prefix}{key}."));
+            }
+            for form in forms(schema) {
+                if let (Some(word), Some(meaning)) = (form.get("const"), form.get("description")) {
+                    writeln!(rows, "| {} | | | {} |", code(word), one_line(meaning)).unwrap();
+                }
+                rows += &self.rows(form, prefix);
+            }
+            rows
+        }
+
+        fn section(&mut self, name: &str, schema: &'a Value) {
+            let (kind, rows) = (self.kind(schema), self.rows(schema, ""));
+            write!(
+                self.text,
+                "\n## {name}\n\n{}\n",
+                one_line(&schema["description"])
             )
             .unwrap();
-            rows += &self.rows(value, &format!("{prefix}{key}."));
-        }
-        for form in forms(schema) {
-            if let (Some(word), Some(meaning)) = (form.get("const"), form.get("description")) {
-                writeln!(rows, "| {} | | | {} |", code(word), one_line(meaning)).unwrap();
+            if !kind.is_empty() {
+                write!(self.text, "\nTakes {kind}.\n").unwrap();
             }
-            rows += &self.rows(form, prefix);
-        }
-        rows
-    }
-
-    fn section(&mut self, name: &str, schema: &'a Value) {
-        let (kind, rows) = (self.kind(schema), self.rows(schema, ""));
-        write!(
-            self.text,
-            "\n## {name}\n\n{}\n",
-            one_line(&schema["description"])
-        )
-        .unwrap();
-        if !kind.is_empty() {
-            write!(self.text, "\nTakes {kind}.\n").unwrap();
-        }
-        if !rows.is_empty() {
-            write!(
+            if !rows.is_empty() {
+                write!(
                 self.text,
                 "\n| key or word | value | default | meaning |\n| --- | --- | --- | --- |\n{rows}"
             )
             .unwrap();
+            }
         }
     }
-}
 
-fn page(schema: &Value) -> String {
-    let text = format!(
-        "# Reference of workloads\n\nEvery key of a workload file. [Writing workloads](workloads.md) shows how they work together.\n\n\
+    fn page(schema: &Value) -> String {
+        let text = format!(
+            "# Reference of workloads\n\nEvery key of a workload file. [Writing workloads](workloads.md) shows how they work together.\n\n\
          <!-- Generated from workloads/schema.json: {UPDATE} -->\n"
-    );
-    let mut page = Page {
-        schema,
-        linked: Vec::new(),
-        text,
-    };
-    page.section("Top level", schema);
-    let mut done = 0;
-    while let Some(&name) = page.linked.get(done) {
-        page.section(name, &page.schema["definitions"][name]);
-        done += 1;
-    }
-    page.text
-}
-
-fn keys(schema: &Value) -> Vec<&String> {
-    let inner = schema
-        .as_object()
-        .into_iter()
-        .flat_map(Map::values)
-        .chain(schema.as_array().into_iter().flatten());
-    properties(schema)
-        .map(|(key, _)| key)
-        .chain(inner.flat_map(keys))
-        .collect()
-}
-
-#[test]
-fn reference_md_is_current_and_has_every_key() {
-    let folder = std::path::Path::new(env!("CARGO_MANIFEST_DIR"));
-    let read = |path: &str| std::fs::read_to_string(folder.join(path)).unwrap();
-    let schema = serde_json::from_str(&read("workloads/schema.json")).unwrap();
-    let current = page(&schema);
-    if std::env::var_os("UPDATE_DOCS").is_some() {
-        std::fs::write(folder.join("docs/reference.md"), &current).unwrap();
-    }
-    assert!(
-        read("docs/reference.md") == current,
-        "docs/reference.md is out of date; run: {UPDATE}"
-    );
-    for key in keys(&schema) {
-        assert!(
-            ['`', '.']
-                .iter()
-                .any(|before| current.contains(&format!("{before}{key}` |"))),
-            "{key}"
         );
+        let mut page = Page {
+            schema,
+            linked: Vec::new(),
+            text,
+        };
+        page.section("Top level", schema);
+        let mut done = 0;
+        while let Some(&name) = page.linked.get(done) {
+            page.section(name, &page.schema["definitions"][name]);
+            done += 1;
+        }
+        page.text
+    }
+
+    fn keys(schema: &Value) -> Vec<&String> {
+        let inner = schema
+            .as_object()
+            .into_iter()
+            .flat_map(Map::values)
+            .chain(schema.as_array().into_iter().flatten());
+        properties(schema)
+            .map(|(key, _)| key)
+            .chain(inner.flat_map(keys))
+            .collect()
+    }
+
+    #[test]
+    fn reference_md_is_current_and_has_every_key() {
+        let folder = std::path::Path::new(env!("CARGO_MANIFEST_DIR"));
+        let read = |path: &str| std::fs::read_to_string(folder.join(path)).unwrap();
+        let schema = serde_json::from_str(&read("workloads/schema.json")).unwrap();
+        let current = page(&schema);
+        if std::env::var_os("UPDATE_DOCS").is_some() {
+            std::fs::write(folder.join("docs/reference.md"), &current).unwrap();
+        }
+        assert!(
+            read("docs/reference.md") == current,
+            "docs/reference.md is out of date; run: {UPDATE}"
+        );
+        for key in keys(&schema) {
+            assert!(
+                ['`', '.']
+                    .iter()
+                    .any(|before| current.contains(&format!("{before}{key}` |"))),
+                "{key}"
+            );
+        }
     }
 }

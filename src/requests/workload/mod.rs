@@ -23,7 +23,6 @@ mod from_yaml;
 mod given;
 mod guesses;
 mod json_schema;
-#[cfg(test)]
 mod manual;
 pub(crate) mod nominal_rate;
 pub(crate) mod objectives;

@@ -232,6 +232,11 @@ pub(in crate::command_line) fn run(arguments: &Arguments) -> anyhow::Result<Exit
     };
     let is_as_original =
         arguments.own.output.is_text() && !arguments.is_mix() && !arguments.own.is_search();
+    if is_as_original && !is_quiet && arguments.cluster {
+        super::warn(
+            "unlike in redis-benchmark, the summary does not list the nodes of the cluster",
+        );
+    }
     let interrupt = signals::on_signals();
     let mut is_first = true;
     loop {

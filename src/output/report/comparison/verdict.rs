@@ -87,7 +87,12 @@ pub(super) fn verdict(recordings: &[(String, Recording)]) -> String {
         ),
         (
             any(|one| one.has_open_speed) && !any(|one| one.is_starved),
-            "Speed is inconclusive: it differs, but with too few repetitions or with a warning.",
+            match any(|one| one.all.iter().any(|one| one.is_speed)) {
+                true => "Further differences in speed are inconclusive.",
+                false => {
+                    "Speed is inconclusive: it differs, but with too few repetitions or with a warning."
+                }
+            },
         ),
         (
             any(|one| one.is_doubted),

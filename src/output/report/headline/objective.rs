@@ -60,17 +60,62 @@ fn size(run: &Run<'_>, variant: Variant<'_>) -> u64 {
         .unwrap_or(u64::MAX)
 }
 
+/// A simulation without a limit shows that no size is enough.
+fn has_sizes(run: &Run<'_>, largest: u64) -> bool {
+    let differ = run.variants.iter().any(|one| size(run, *one) < largest);
+    match run.is_simulated() {
+        true => {
+            differ || largest == u64::MAX && run.recording.expectations.iter().all(|one| !one.held)
+        }
+        false => run.matrix.varies(Dimension::CAPACITY) || run.varies(|name| name == "maxmemory"),
+    }
+}
+
+/// A single objective needs no phase before it.
+fn goal(objectives: &[(&Expectation, Subject<'_>)]) -> String {
+    match objectives {
+        [(only, _)] => only.text.rsplit(": ").next().unwrap_or_default().to_owned(),
+        _ => list(&Vec::from_iter(
+            objectives.iter().map(|(one, _)| one.text.as_str()),
+        )),
+    }
+}
+
+/// memcached rounds a limit up to its pages.
+fn is_rounded_up(run: &Run<'_>, variant: Variant<'_>) -> bool {
+    !run.is_simulated()
+        && matches!(run.plan.of_variant(variant.index).capacity, Capacity::Bytes(asked) if asked < size(run, variant))
+}
+
+fn label_with_limit(run: &Run<'_>, variant: Variant<'_>) -> String {
+    match is_rounded_up(run, variant) {
+        true => format!(
+            "{}, which this server turns into {}",
+            variant.label,
+            sizes::room(variant).1
+        ),
+        false => variant.label.to_owned(),
+    }
+}
+
+fn may_be_smaller(run: &Run<'_>, chosen: Variant<'_>) -> bool {
+    !run.is_simulated()
+        && !is_rounded_up(run, chosen)
+        && run
+            .variants
+            .iter()
+            .all(|one| size(run, *one) >= size(run, chosen))
+        && run
+            .recording
+            .expectations
+            .iter()
+            .all(|one| one.held || one.variant != chosen.label)
+}
+
 /// Names the smallest size that meets all objectives. Returns its metric, or `None` unless the run has both sizes and objectives.
 pub(super) fn tell_smallest<'a>(run: &Run<'a>, draft: &mut Draft) -> Option<Subject<'a>> {
     let largest = run.variants.iter().map(|one| size(run, *one)).max()?;
-    let has_sizes = match run.is_simulated() {
-        true => {
-            run.variants.iter().any(|one| size(run, *one) < largest)
-                || largest == u64::MAX && run.recording.expectations.iter().all(|one| !one.held)
-        }
-        false => run.matrix.varies(Dimension::CAPACITY) || run.varies(|name| name == "maxmemory"),
-    };
-    (has_sizes && run.is_fair()).then_some(())?;
+    (has_sizes(run, largest) && run.is_fair()).then_some(())?;
     // An objective for the largest size alone lets a run pass although smaller ones miss it.
     let is_general = |one: &Expectation| {
         run.variants.iter().all(|variant| {
@@ -96,16 +141,10 @@ pub(super) fn tell_smallest<'a>(run: &Run<'a>, draft: &mut Draft) -> Option<Subj
             .iter()
             .all(|(one, _)| verdict(run.plan, one, entry.variant.record).held)
     };
-    let texts: Vec<&str> = objectives
-        .iter()
-        .map(|(one, _)| {
-            one.text
-                .split_once(": ")
-                .filter(|_| objectives.len() == 1)
-                .map_or(one.text.as_str(), |(_, condition)| condition)
-        })
-        .collect();
-    let (goal, noun) = (list(&texts), format!("{}{}", subject.noun, subject.part));
+    let (goal, noun) = (
+        goal(&objectives),
+        format!("{}{}", subject.noun, subject.part),
+    );
     let at = |one: &Entry<'_>| format!("{} with {}", subject.format(one.value), one.variant.label);
     draft.topic = subject.topic();
     let Some(chosen) = entries.iter().copied().find(meets) else {
@@ -127,12 +166,12 @@ pub(super) fn tell_smallest<'a>(run: &Run<'a>, draft: &mut Draft) -> Option<Subj
     ranking::show(run, subject, &shown, true, draft);
     let rest = match smaller {
         Some(one) => format!(", and {}", at(&one)),
-        None if run.is_simulated() => String::new(),
-        None => ", and a smaller size may do too".to_owned(),
+        None if may_be_smaller(run, chosen.variant) => ", and a smaller size may do too".to_owned(),
+        None => String::new(),
     };
     draft.say(format!(
         "The smallest compared size that meets {goal} is {}: the {noun} is {} there{rest}.",
-        chosen.variant.label,
+        label_with_limit(run, chosen.variant),
         subject.format(chosen.value)
     ));
     entries.retain(meets);
