@@ -78,7 +78,7 @@ fn execute_all(
 ) -> Result<(), SimulateError> {
     let mut executor = Executor::new(sizes.server, &plan.directives);
     let mut steps = PlanSteps::chunk(plan, KeySampling::new(1.0))?;
-    let (mut reader, mut cache) = (PlanSteps::new(plan, sizes), Unlimited::default());
+    let (mut reader, mut cache) = (PlanSteps::new(plan, sizes), Unlimited::new(!has_log(plan)));
     while reader.next_turn()?.is_some() {
         while reader.read(&mut steps)? {
             executor.run(&mut cache, &steps);

@@ -422,7 +422,18 @@ fn request((at_ms, batch): (u64, u8), key: u32, kind: Kind) -> Request {
 #[derive(Default)]
 pub(super) struct Unlimited {
     is_present: Vec<bool>,
+    /// Whether the write after a miss becomes a part of its read, as in requests that need no execution.
+    joins_refills: bool,
     pub(super) requests: Vec<Request>,
+}
+
+impl Unlimited {
+    pub(super) fn new(joins_refills: bool) -> Self {
+        Self {
+            joins_refills,
+            ..Self::default()
+        }
+    }
 }
 
 impl Holder for Unlimited {
@@ -448,6 +459,18 @@ impl Holder for Unlimited {
         };
         if let Some(is_present) = self.is_present.get_mut(number) {
             *is_present = change != Change::Remove;
+        }
+        if self.joins_refills && change == Change::Write(Writes::AfterMiss) {
+            let sent_together = self.requests.iter_mut().rev();
+            let mut sent_together = sent_together.take_while(|one| one.at_ms == request.at_ms);
+            let last = sent_together.find(|one| one.key == request.key);
+            if let Some(read) = last.filter(|one| one.kind.is_read()) {
+                *read = Request {
+                    kind: Kind::ReadAndFill,
+                    ..*request
+                };
+                return;
+            }
         }
         // Such a read already stands for the write that follows it.
         if request.kind != Kind::ReadAndFill {

@@ -258,6 +258,19 @@ fn a_plan_counts_the_keys_that_a_run_requests() {
 }
 
 #[test]
+fn refills_beside_random_names_are_no_part_of_the_planned_traffic() {
+    let place = Place::with(
+        "keys: 120\nphases:
+  - mix: { count: 1000, operations: { other: { send: 'GET {key}:{number:0..3}' } } }
+  - read: { keys: 100..120, count: 40, on_miss: set }",
+    );
+    let line = "plan workload.yaml --traffic 2x --out out --output-format json";
+    let ending = Ending::of(&mut place.command(line));
+    let answer: serde_json::Value = serde_json::from_str(&ending.stdout).unwrap();
+    assert_eq!(answer["basis"]["observations"], 1040);
+}
+
+#[test]
 fn parts_send_together_what_a_run_sends() {
     for_each(3, 2, |case| {
         let meeting = Server::start(Kind::Cachebench, &[]).unwrap();
