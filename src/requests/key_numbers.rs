@@ -99,6 +99,9 @@ impl KeyNumbers {
         self.places = vec![(0, VACANT); mask + 1];
         let hashes = std::mem::take(&mut self.hashes);
         for (number, hash) in (0..).zip(&hashes) {
+            if let Some(later) = hashes.get(number as usize + 16) {
+                self.prefetch(*later);
+            }
             let place = self.vacant(*hash as usize & mask);
             if let Some(vacant) = self.places.get_mut(place) {
                 *vacant = ((hash >> 32) as u32, number);

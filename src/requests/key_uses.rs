@@ -43,11 +43,17 @@ impl<'a> KeyUse<'a> {
     #[inline(always)]
     #[must_use]
     pub fn of(access: Access<'a>) -> Self {
+        Self::hashed(access, number)
+    }
+
+    /// The same with another `hash` of names.
+    #[inline(always)]
+    pub(crate) fn hashed(access: Access<'a>, hash: impl Fn(&[u8]) -> u64) -> Self {
         Self {
             key: access.key,
             id: match access.key {
                 Key::Id(id) => mix(id),
-                Key::Name(name) => number(name),
+                Key::Name(name) => hash(name),
             },
             used: used(access.kind),
             adds: access.kind == Kind::Add,

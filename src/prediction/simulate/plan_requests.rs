@@ -123,6 +123,15 @@ impl<'a> PlanRequests<'a> {
         }
     }
 
+    /// A sample and generated keys depend on the hash of a run. Otherwise any hash tells keys apart, so a faster one does.
+    #[inline(always)]
+    fn hash_of_name(&self, name: &[u8]) -> u64 {
+        match self.is_mixed || !self.sampling.is_exact() {
+            true => key_uses::number(name),
+            false => xxhash_rust::xxh3::xxh3_64(name),
+        }
+    }
+
     /// Returns the number of different keys so far. All keys that the plan can generate count, although some may not have
     /// been requested.
     pub(super) fn keys(&self) -> u64 {
@@ -248,7 +257,7 @@ impl<'a> PlanRequests<'a> {
             (Some(bytes), _) => u64::from(bytes),
             (None, _) if !self.sizes.has_default => return 0,
             // As in a run, the size follows from the name of the key.
-            (None, Key::Name(_)) => self.values.length(one.id) as u64,
+            (None, Key::Name(name)) => self.values.length(key_uses::number(name)) as u64,
             (None, Key::Id(id)) => {
                 self.name.clear();
                 self.names.append(id, &mut self.name);
@@ -358,7 +367,7 @@ impl trace::Accept for Conversion<'_, '_> {
         if let Recorded::Access(access) = request.action
             && let Some(at_ms) = self.replay.clock.next(request.at_ns)
         {
-            let mut one = KeyUse::of(access);
+            let mut one = KeyUse::hashed(access, |name| self.requests.hash_of_name(name));
             if access.ttl_s.is_none() {
                 one.ttl_ms = one.ttl_ms.and(Some(self.replay.clock.ttl_ms));
             }
@@ -395,7 +404,7 @@ impl trace::Accept for Conversion<'_, '_> {
             Request {
                 key: match access.key {
                     Key::Id(id) => requests.numbers.of_id(id),
-                    Key::Name(name) => requests.numbers.of_hash(key_uses::number(name)),
+                    Key::Name(name) => requests.numbers.of_hash(requests.hash_of_name(name)),
                 },
                 bytes: match requests.sizes.is_needed {
                     true => requests.bytes(&KeyUse {

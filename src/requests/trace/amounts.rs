@@ -1,10 +1,11 @@
 //! Reads the sizes, TTLs and counts in a table, with the unit in the cell or in the heading.
 
 use super::columns::{bytes_per, time_per};
-use super::shown;
+use super::fault::shown;
 use crate::support::input::cell::{Number, NumberError, decimal_mark};
 use crate::support::input::heading;
 use crate::support::input::number::DecimalMark;
+use crate::support::input::number::leading_digits;
 use crate::support::input::table::is_blank;
 
 /// Larger numbers are not exact as floats.
@@ -60,8 +61,18 @@ impl Amounts {
     }
 
     /// Returns the amount in a cell, or `None` if the cell is empty. A number with a unit is rounded up.
+    #[inline(always)]
     pub(super) fn of(&self, cell: Option<&[u8]>) -> Result<Option<u64>, String> {
-        let Some(cell) = cell else { return Ok(None) };
+        let Some(cell @ [_, ..]) = cell else {
+            return Ok(None);
+        };
+        match leading_digits(cell) {
+            (amount, []) if self.scale == 1.0 => Ok(Some(amount)),
+            _ => self.of_any(cell),
+        }
+    }
+
+    fn of_any(&self, cell: &[u8]) -> Result<Option<u64>, String> {
         let text = std::str::from_utf8(cell).unwrap_or_default();
         match text.parse() {
             Ok(amount) if self.scale == 1.0 => Ok(Some(amount)),
@@ -96,6 +107,7 @@ impl Amounts {
 }
 
 /// Returns the whole number in a cell without a unit, or `None` if the cell is empty.
+#[inline(always)]
 pub(super) fn whole(cell: Option<&[u8]>, what: &'static str) -> Result<Option<u64>, String> {
     let counts = Amounts {
         what,

@@ -3,9 +3,10 @@
 use csv::ByteRecord;
 
 use super::amounts::{Amounts, whole};
-use super::csv_layout::{Layout, is_empty, reader, trim};
-use super::decompress::{Gap, Limited};
+use super::csv_layout::Layout;
+use super::decompress::Gap;
 use super::operation::{Dialect, named, of_command};
+use super::rows::{Cells, Rows};
 use super::survey::Row;
 use super::text::Text;
 use super::time::Times;
@@ -25,10 +26,7 @@ const KEY_SIZE_MAX: usize = 250;
 const PADDING: u8 = b'.';
 
 pub(super) struct Records {
-    rows: csv::Reader<Limited>,
-    row: ByteRecord,
-    /// Byte offset of the current row in the decompressed trace.
-    offset: u64,
+    rows: Rows,
     layout: Layout,
     /// The headings of the columns; empty if the table has none.
     headings: Vec<String>,
@@ -47,6 +45,10 @@ pub(super) struct Records {
     /// How many more times the request in the current row must be returned, because the row stands for several equal
     /// requests.
     left: u32,
+    /// The operation of the current row.
+    kind: Kind,
+    /// The number of columns that a deletion needs, and that all other rows need.
+    columns: (usize, usize),
     key: Vec<u8>,
 }
 
@@ -140,9 +142,7 @@ impl Records {
 
     fn new(text: Text, layout: Layout, dialect: Dialect, times: Times) -> Result<Self, Fault> {
         let mut records = Self {
-            rows: reader(Limited::new(text.bytes, layout.separator), layout.separator),
-            row: ByteRecord::new(),
-            offset: 0,
+            rows: Rows::new(text.bytes, layout),
             layout,
             headings: Vec::new(),
             header: ByteRecord::new(),
@@ -154,92 +154,42 @@ impl Records {
             times,
             at_ns: 0,
             left: 0,
+            kind: Kind::Get,
+            columns: (layout.places.columns(true), layout.places.columns(false)),
             key: Vec::new(),
         };
         for _ in 0..layout.headers {
             records.read_row()?;
         }
-        records.header = records.row.clone();
+        records.header = records.rows.cells().iter().collect();
         Ok(records)
     }
 
     /// Reads the next row that is not empty. Returns false at the end of the trace.
     fn read_row(&mut self) -> Result<bool, Fault> {
         let mut gap = Gap::default();
-        while self.read_any_row()? {
-            if !is_empty(&self.row, self.layout.separator) && !self.continues_a_cell() {
-                if self.row.len() == 1 || self.row.as_slice() != self.header.as_slice() {
+        while self.rows.next(self.header.len())? {
+            if !self.rows.is_empty && !self.continues_a_cell() {
+                if self.rows.cells().len() == 1 || !self.rows.cells().spell(self.header.as_slice())
+                {
                     return Ok(true);
                 }
                 self.skipped += 1;
             }
-            gap.widen(self.offset)?;
+            gap.widen(self.rows.bytes.start)?;
         }
         Ok(false)
     }
 
     /// Whether a line of a drawn table has only the rest of a cell with a line break.
+    #[inline(always)]
     fn continues_a_cell(&self) -> bool {
         self.layout.separator == b'|'
             && !self.header.is_empty()
             && self.used().count() > 1
             && self
                 .used()
-                .all(|(_, place)| self.row.get(place).is_some_and(<[u8]>::is_empty))
-    }
-
-    fn read_any_row(&mut self) -> Result<bool, Fault> {
-        self.rows.get_mut().begin_line();
-        let is_one = self
-            .rows
-            .read_byte_record(&mut self.row)
-            .map_err(csv_fault)?;
-        self.offset = self.row.position().map_or(0, csv::Position::byte);
-        if self.layout.separator == b'\t' {
-            self.close_quote()?;
-        }
-        trim(&mut self.row, self.layout.separator);
-        if self.row.as_slice().contains(&b'\n') {
-            let mut second_lines = self
-                .row
-                .iter()
-                .filter_map(|cell| cell.split(|byte| *byte == b'\n').nth(1));
-            if second_lines.any(|line| self.layout.is_row(line, self.header.len())) {
-                let what = "a quoted cell continues in the next line, which looks like a row; check for a missing closing quote";
-                return Err(Fault::malformed(self.offset, what.to_owned()));
-            }
-        }
-        Ok(is_one)
-    }
-
-    /// Adds the next lines to a row that ends within quotes. Between tabs the reader ignores quotes, because keys may have them.
-    fn close_quote(&mut self) -> Result<(), Fault> {
-        let is_odd = |text: &[u8]| memchr::memchr_iter(b'"', text).count() % 2 == 1;
-        let last = self.row.iter().next_back().unwrap_or_default();
-        if !last.starts_with(b"\"") || !is_odd(last) || self.row.len() == self.layout.places.key + 1
-        {
-            return Ok(());
-        }
-        let (mut open, mut line) = (last.to_vec(), ByteRecord::new());
-        self.row.truncate(self.row.len() - 1);
-        while self.rows.read_byte_record(&mut line).map_err(csv_fault)? {
-            let closing = line.iter().position(is_odd);
-            let inside: Vec<_> = line
-                .iter()
-                .take(closing.map_or(line.len(), |place| place + 1))
-                .collect();
-            open.push(b'\n');
-            open.extend(inside.join(&b'\t'));
-            if closing.is_some() {
-                self.row.push_field(&open);
-                self.row.extend(line.iter().skip(inside.len()));
-                return Ok(());
-            }
-        }
-        Err(Fault::malformed(
-            self.offset,
-            "a quoted cell does not end; add the closing quote".to_owned(),
-        ))
+                .all(|(_, place)| self.rows.cells().get(place).is_some_and(<[u8]>::is_empty))
     }
 
     /// Returns the time and the place of the next row, or `None` if the table has no times. A row that is `to_sort` is checked in full.
@@ -247,11 +197,11 @@ impl Records {
         if self.layout.places.time.is_none() || !self.read_row()? {
             return Ok(None);
         }
-        let bytes = self.offset..self.rows.position().byte();
+        let bytes = self.rows.bytes.clone();
         let malformed = |what| Fault::malformed(bytes.start, what);
         let time_ns = self
             .times
-            .in_any_order(cell(&self.row, self.layout.places.time))
+            .in_any_order(own_cell(self.rows.cells(), self.layout.places.time))
             .map_err(malformed)?;
         if to_sort && self.times.may_pass_midnight {
             return Err(malformed(
@@ -265,10 +215,18 @@ impl Records {
     }
 
     /// Like [`kind`](Self::kind), with an error if the row lacks a column.
-    fn kind_of_whole_row(&self) -> Result<Option<Kind>, String> {
-        let places = self.layout.places;
+    #[inline(always)]
+    fn kind_of_whole_row(&mut self) -> Result<Option<Kind>, String> {
         let kind = self.kind()?;
-        let (found, wanted) = (self.row.len(), places.columns(kind == Some(Kind::Delete)));
+        self.kind = kind.unwrap_or(Kind::Get);
+        let (found, wanted) = (
+            self.rows.cells().len(),
+            if self.kind == Kind::Delete {
+                self.columns.0
+            } else {
+                self.columns.1
+            },
+        );
         if found < wanted {
             return Err(format!(
                 "the row has only {found} of {wanted} columns; check the trace format and its columns, or remove the row if the file is \
@@ -279,9 +237,10 @@ impl Records {
     }
 
     /// Reads the time of the current row. Returns how many equal requests the row stands for.
+    #[inline(always)]
     fn begin_row(&mut self) -> Result<u32, String> {
-        let (places, kind) = (self.layout.places, self.kind_of_whole_row()?);
-        self.at_ns = match cell(&self.row, places.time) {
+        let (kind, places) = (self.kind_of_whole_row()?, &self.layout.places);
+        self.at_ns = match own_cell(self.rows.cells(), places.time) {
             Some(time) => self.times.at(time)?,
             None => self.times.latest_ns(),
         };
@@ -289,28 +248,31 @@ impl Records {
             self.skipped += 1;
             return Ok(0);
         }
-        let count = small(whole(cell(&self.row, places.count), "count")?, "count")?;
+        let count = small(
+            whole(own_cell(self.rows.cells(), places.count), "count")?,
+            "count",
+        )?;
         Ok(count.unwrap_or(1))
     }
 
+    #[inline(always)]
     fn access(&mut self) -> Result<Access<'_>, String> {
-        let places = self.layout.places;
-        let kind = self.kind()?.unwrap_or(Kind::Get);
-        let size = self.sizes.of(cell(&self.row, places.size))?;
+        let (places, kind) = (&self.layout.places, self.kind);
+        let size = self.sizes.of(own_cell(self.rows.cells(), places.size))?;
         let size = size.map(checked).transpose()?;
         let ttl_s = self.ttl_s()?;
         if kind == Kind::Expire && ttl_s.is_none() {
-            let name = cell(&self.row, places.operation).unwrap_or_default();
+            let name = own_cell(self.rows.cells(), places.operation).unwrap_or_default();
             let word = String::from_utf8_lossy(name);
             return Err(format!(
                 "the operation `{word}` needs a TTL, but the row has none; with format: csv, name the column of the TTLs, as in \
                  columns: {{ ttl: ttl }}, or skip such rows with operations: {{ \"{word}\": skip }}"
             ));
         }
-        let key = self.row.get(places.key).unwrap_or_default();
+        let key = self.rows.cells().get(places.key).unwrap_or_default();
         // If cells may be quoted, the CSV reader has already removed the quotes around the key. Any other quotes belong
         // to the key.
-        let key = if self.layout.is_quoted() {
+        let mut key = if self.layout.is_quoted() {
             key
         } else {
             bare(key)
@@ -321,28 +283,33 @@ impl Records {
                     .to_owned(),
             );
         }
-        self.key.clear();
-        self.key.extend_from_slice(key);
-        let length = whole(cell(&self.row, places.key_size), "key size")?;
+
+        let length = whole(own_cell(self.rows.cells(), places.key_size), "key size")?;
         if let Some(length) = small(length, "key size")? {
-            let length = (length as usize).min(KEY_SIZE_MAX).max(self.key.len());
-            self.key.resize(length, PADDING);
+            key.clone_into(&mut self.key);
+            self.key
+                .resize((length as usize).min(KEY_SIZE_MAX).max(key.len()), PADDING);
+            key = &self.key;
         }
         Ok(Access {
-            key: Key::Name(&self.key),
+            key: Key::Name(key),
             kind,
             size,
             ttl_s,
         })
     }
 
+    #[inline(always)]
     fn ttl_s(&self) -> Result<Option<u32>, String> {
-        let ttl = cell(&self.row, self.layout.places.ttl);
+        let ttl = own_cell(self.rows.cells(), self.layout.places.ttl);
         // The command TTL answers -1 for a key that does not expire, and -2 for a missing one.
-        let negated = ttl.and_then(|ttl| {
-            ttl.strip_prefix(b"-")
-                .or_else(|| ttl.strip_prefix("−".as_bytes()))
-        });
+        let negated = match ttl {
+            None => return Ok(None),
+            Some([b'0'..=b'9', ..]) => None,
+            Some(ttl) => ttl
+                .strip_prefix(b"-")
+                .or_else(|| ttl.strip_prefix("−".as_bytes())),
+        };
         if negated.is_some() && self.ttls.of(negated).is_ok() {
             return Ok(None);
         }
@@ -352,16 +319,25 @@ impl Records {
     /// Like [`of_command`]. The effect is also unknown if the cell of the key may list several.
     fn kind_of_command(&self, name: &[u8]) -> Option<Option<Kind>> {
         let command = Command::named(name).filter(|_| self.dialect == Dialect::Redis)?;
-        let key = self.row.get(self.layout.places.key).unwrap_or_default();
+        let key = self
+            .rows
+            .cells()
+            .get(self.layout.places.key)
+            .unwrap_or_default();
         let is_list = command.split.is_some() && key.iter().any(|byte| b" ,".contains(byte));
         of_command(command, matches!(self.ttl_s(), Ok(Some(_)))).filter(|_| !is_list)
     }
 
     /// Returns the operation of the current row, or `None` if the row must be skipped.
+    #[inline(always)]
     fn kind(&self) -> Result<Option<Kind>, String> {
-        let Some(name) = cell(&self.row, self.layout.places.operation) else {
+        let Some(name) = own_cell(self.rows.cells(), self.layout.places.operation) else {
             return Ok(Some(Kind::Get));
         };
+        self.kind_named(name)
+    }
+
+    fn kind_named(&self, name: &[u8]) -> Result<Option<Kind>, String> {
         let mut meanings = self.meanings.iter();
         if let Some((_, meaning)) = meanings.find(|(word, _)| word.as_bytes() == name) {
             return Ok(*meaning);
@@ -379,50 +355,51 @@ impl Records {
 }
 
 impl Reader for Records {
+    #[inline(always)]
     fn next(&mut self) -> Result<Option<Request<'_>>, Fault> {
         while self.left == 0 {
             if !self.read_row()? {
                 return Ok(None);
             }
-            let offset = self.offset;
+            let offset = self.rows.bytes.start;
             self.left = self
                 .begin_row()
                 .map_err(|what| Fault::malformed(offset, what))?;
         }
         self.left -= 1;
-        let offset = self.offset;
+        let offset = self.rows.bytes.start;
         let (at_ns, access) = (self.at_ns, self.access());
         let access = access.map_err(|what| Fault::malformed(offset, what))?;
         Ok(Some(Request::of(at_ns, Action::Access(access))))
     }
 }
 
-fn csv_fault(error: csv::Error) -> Fault {
-    let offset = error.position().map_or(0, csv::Position::byte);
-    match error.into_kind() {
-        csv::ErrorKind::Io(error) => Fault::Io(error),
-        other => Fault::malformed(
-            offset,
-            format!("cannot read the row ({other:?}); check that the trace format is right"),
-        ),
-    }
-}
-
 /// Returns the cell of a row in the column with the index `place`, or `None` if the cell is empty.
 pub(super) fn cell(row: &ByteRecord, place: Option<usize>) -> Option<&[u8]> {
-    let cell = bare(row.get(place?)?);
-    Some(cell).filter(|cell| !cell.is_empty())
+    filled(row.get(place?)?)
+}
+
+#[inline(always)]
+fn own_cell(row: Cells<'_>, place: Option<usize>) -> Option<&[u8]> {
+    filled(row.get(place?)?)
+}
+
+#[inline(always)]
+fn filled(cell: &[u8]) -> Option<&[u8]> {
+    Some(bare(cell)).filter(|cell| !cell.is_empty())
 }
 
 /// Removes quotes around a cell, because the CSV reader does not remove them for every separator.
+#[inline(always)]
 fn bare(cell: &[u8]) -> &[u8] {
-    let inner = cell.strip_prefix(b"\"");
-    inner
-        .and_then(|cell| cell.strip_suffix(b"\""))
-        .unwrap_or(cell)
+    match cell {
+        [b'"', inner @ .., b'"'] => inner,
+        _ => cell,
+    }
 }
 
 /// Refuses a number that a request, which has 32 bits for it, cannot hold.
+#[inline(always)]
 fn small(number: Option<u64>, what: &str) -> Result<Option<u32>, String> {
     let small = number.map(u32::try_from).transpose();
     small.map_err(|_| {

@@ -80,6 +80,7 @@ pub(super) struct Layout {
 
 impl Layout {
     /// Whether cells may be in quotes. If the separator is a tab or a space, a quote is more likely a part of a key.
+    #[inline]
     pub(super) fn is_quoted(&self) -> bool {
         is_quoted(self.separator)
     }
@@ -259,7 +260,10 @@ pub(super) fn rows(sample: &[u8], separator: u8) -> Vec<ByteRecord> {
 /// Whether a row has no content. Spreadsheets write rows of separators below and between tables.
 pub(super) fn is_empty(row: &ByteRecord, separator: u8) -> bool {
     let text = row.as_slice();
-    text.is_empty() || is_fence(text) || is_rule(text) || is_footer(row, separator)
+    text.is_empty()
+        || is_fence(text)
+        || is_rule(text)
+        || is_footer((row.iter(), row.len()), text, separator)
 }
 
 pub(super) fn texts(row: &ByteRecord) -> Vec<String> {

@@ -8,9 +8,9 @@ use xz4rust::{XzDecoder, XzError};
 use super::fault::Fault;
 
 /// Maximum length in bytes of a line in a trace. The longest valid lines are MONITOR commands with large values.
-const LONGEST_LINE: u64 = 64 << 20;
-/// Maximum number of separators in a row of a table, because each cell needs memory.
-const SEPARATORS_MAX: usize = 1 << 20;
+pub(super) const LONGEST_LINE: u64 = 64 << 20;
+/// Number of bytes of a text that are read at once.
+pub(super) const BUFFER_BYTES: usize = 64 << 10;
 /// Maximum number of lines without a request that follow each other. It is twice the number of rows of a spreadsheet.
 const GAP_LINES_MAX: u32 = 1 << 21;
 /// Number of bytes to read for detecting the type of a file. The signature of a tar archive is at byte 257.
@@ -352,57 +352,9 @@ impl Gap {
     }
 }
 
-/// A reader for tables that returns an error if a row is too long, for example because of a missing quote.
-pub(super) struct Limited {
-    bytes: Bytes,
-    separator: u8,
-    left: u64,
-    separators: usize,
-}
-
-impl Limited {
-    pub(super) fn new(bytes: Bytes, separator: u8) -> Self {
-        Self {
-            bytes,
-            separator,
-            left: LONGEST_LINE,
-            separators: 0,
-        }
-    }
-
-    /// Starts to count the bytes of a new row, whose length is limited.
-    pub(super) fn begin_line(&mut self) {
-        (self.left, self.separators) = (LONGEST_LINE, 0);
-    }
-}
-
-impl Read for Limited {
-    fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
-        let refused = |what| Err(io::Error::new(io::ErrorKind::Unsupported, what));
-        if self.left == 0 {
-            return refused(format!(
-                "a row with the empty lines before it has more than {LONGEST_LINE} bytes; check for a missing closing quote"
-            ));
-        }
-        if self.separators > SEPARATORS_MAX {
-            return refused(format!(
-                "a row has more than {SEPARATORS_MAX} columns; check that the file is a table with one request per line"
-            ));
-        }
-        let read = self.bytes.by_ref().take(self.left).read(buffer)?;
-        // Rows of a usual length need at most one call.
-        if self.left < LONGEST_LINE {
-            let bytes = buffer.iter().take(read);
-            self.separators += bytes.filter(|byte| **byte == self.separator).count();
-        }
-        self.left -= read as u64;
-        Ok(read)
-    }
-}
-
 /// Reads a text line by line. All lines use the same buffer.
 pub(super) struct Lines {
-    bytes: Bytes,
+    bytes: BufReader<Bytes>,
     line: Vec<u8>,
     next_offset: u64,
 }
@@ -410,7 +362,7 @@ pub(super) struct Lines {
 impl Lines {
     pub(super) fn new(bytes: Bytes) -> Self {
         Self {
-            bytes,
+            bytes: BufReader::with_capacity(BUFFER_BYTES, bytes),
             line: Vec::new(),
             next_offset: 0,
         }
@@ -440,11 +392,17 @@ impl Lines {
         loop {
             let offset = self.next_offset;
             self.line.clear();
-            let read = self
-                .bytes
-                .by_ref()
-                .take(LONGEST_LINE)
-                .read_until(b'\n', &mut self.line)? as u64;
+            let buffered = self.bytes.buffer();
+            if let Some(end) = memchr::memchr(b'\n', buffered) {
+                self.line.extend_from_slice(&buffered[..=end]);
+                self.bytes.consume(end + 1);
+            } else {
+                self.bytes
+                    .by_ref()
+                    .take(LONGEST_LINE)
+                    .read_until(b'\n', &mut self.line)?;
+            }
+            let read = self.line.len() as u64;
             if read == 0 {
                 return Ok(None);
             }

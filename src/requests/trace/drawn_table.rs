@@ -2,27 +2,34 @@
 
 use std::io::{self, BufRead as _, BufReader, Cursor, Read};
 
-use csv::ByteRecord;
-
 use super::decompress::Bytes;
 use super::text::{SAMPLE, Text, lines};
 use crate::support::input::table::ROWS_TO_HEADINGS_MAX;
 
 /// Whether a row is a line such as `----+----` or `|:---|---:|`.
 pub(super) fn is_rule(row: &[u8]) -> bool {
-    row.len() >= 3 && row.iter().all(|byte| b"-+=:| ".contains(byte))
+    row.len() >= 3 && row.iter().all(|byte| is_in_rule(*byte))
+}
+
+#[inline]
+pub(super) fn is_in_rule(byte: u8) -> bool {
+    matches!(byte, b'-' | b'+' | b'=' | b':' | b'|' | b' ')
 }
 
 /// Whether a row is a line such as `(200 rows)`, `200 rows in set (0.01 sec)` or `Time: 3.2 ms`.
-pub(super) fn is_footer(row: &ByteRecord, separator: u8) -> bool {
-    if row.len() > 1 && separator != b' ' {
+pub(super) fn is_footer<'a>(
+    (cells, count): (impl Iterator<Item = &'a [u8]>, usize),
+    end: &[u8],
+    separator: u8,
+) -> bool {
+    if count > 1 && separator != b' ' {
         return false;
     }
-    let mut words = row.iter().flat_map(|cell| cell.split(|byte| *byte == b' '));
+    let mut words = cells.flat_map(|cell| cell.split(|byte| *byte == b' '));
     let is_count = |word: &[u8]| !word.is_empty() && word.iter().all(u8::is_ascii_digit);
     match [words.next(), words.next(), words.next()] {
         // The word in the brackets is in the user's language.
-        [Some([b'(', count @ ..]), Some(_), _] => is_count(count) && row.as_slice().ends_with(b")"),
+        [Some([b'(', count @ ..]), Some(_), _] => is_count(count) && end.ends_with(b")"),
         [
             Some(count),
             Some(b"row" | b"rows"),

@@ -17,3 +17,22 @@ impl From<std::io::Error> for Fault {
         Self::Io(error)
     }
 }
+
+const SHOWN_BYTES_MAX: usize = 60;
+
+/// Returns the start of a text from a trace in quotes, for an error message, without passwords and whole ids.
+pub(super) fn shown(bytes: &[u8]) -> String {
+    // The line can be an AUTH command. It is masked before it is cut, and a password is recognized by what follows it.
+    let start = bytes.get(..20 * SHOWN_BYTES_MAX).unwrap_or(bytes);
+    let masked = crate::support::mask::excerpt(&String::from_utf8_lossy(start));
+    quoted_start(&crate::support::mask::ids_in(&masked))
+}
+
+pub(super) fn quoted_start(text: &str) -> String {
+    let start = text.as_bytes().get(..SHOWN_BYTES_MAX);
+    format!(
+        "`{}{}`",
+        String::from_utf8_lossy(start.unwrap_or(text.as_bytes())).escape_debug(),
+        start.map_or("", |_| "…")
+    )
+}

@@ -23,6 +23,7 @@ mod oracle_general;
 mod recognize;
 pub(crate) mod recorded;
 pub(crate) mod replayed;
+mod rows;
 mod spelled;
 pub(crate) mod survey;
 mod text;
@@ -39,7 +40,7 @@ use thiserror::Error;
 pub(crate) use crate::model::plan::{TraceColumns as Columns, TraceFormat as Format};
 pub use decompress::{decompressed, is_compressed};
 pub(crate) use exchange::{ErrorCode, Exchange, Outcome, Reply};
-use fault::Fault;
+use fault::{Fault, quoted_start, shown};
 pub(crate) use monitor::LOGS_MAX;
 pub use monitor::ttl_option;
 pub use operation::Kind;
@@ -532,6 +533,7 @@ struct SinceFirst {
 }
 
 impl SinceFirst {
+    #[inline]
     fn at(&mut self, time_ns: u128) -> Result<u64, String> {
         let first_ns = *self.first_ns.get_or_insert(time_ns);
         let latest_ns = first_ns.saturating_add(u128::from(self.latest_ns));
@@ -568,25 +570,6 @@ impl SecondsSinceFirst {
     fn is_latest(&self, time_s: u32) -> bool {
         (self.first_s).is_some_and(|first_s| time_s.saturating_sub(first_s) <= self.latest_s)
     }
-}
-
-const SHOWN_BYTES_MAX: usize = 60;
-
-/// Returns the start of a text from a trace in quotes, for an error message, without passwords and whole ids.
-fn shown(bytes: &[u8]) -> String {
-    // The line can be an AUTH command. It is masked before it is cut, and a password is recognized by what follows it.
-    let start = bytes.get(..20 * SHOWN_BYTES_MAX).unwrap_or(bytes);
-    let masked = crate::support::mask::excerpt(&String::from_utf8_lossy(start));
-    quoted_start(&crate::support::mask::ids_in(&masked))
-}
-
-fn quoted_start(text: &str) -> String {
-    let start = text.as_bytes().get(..SHOWN_BYTES_MAX);
-    format!(
-        "`{}{}`",
-        String::from_utf8_lossy(start.unwrap_or(text.as_bytes())).escape_debug(),
-        start.map_or("", |_| "…")
-    )
 }
 
 #[cfg(test)]

@@ -10,6 +10,7 @@ use super::time::seconds_to_ns;
 use super::{Action, Exchange, Fault, Reader, Request, SinceFirst, shown};
 use crate::model::command_table::Command;
 use crate::support::input::BYTE_ORDER_MARK;
+use crate::support::input::number::leading_digits;
 use crate::support::input::table::is_fence;
 
 /// Maximum number of lines before the first command, such as a prompt, the reply to HELLO, or half a command.
@@ -22,8 +23,11 @@ pub(crate) const LOGS_MAX: usize = 256;
 
 /// Maximum number of brackets in a line that are tried as those of the database and the client.
 const BRACKETS_MAX: usize = 16;
+/// Maximum number of words in a command. A simulation needs about 140 bytes for each, however short it is.
+const WORDS_MAX: usize = 1 << 21;
 /// The buffer of a larger word is freed, and not reused.
 const REUSED_BYTES_MAX: usize = 16 << 10;
+const REUSED_WORDS_MAX: usize = 4096;
 
 /// Merges the logs of one or more servers by time.
 pub(super) struct Records {
@@ -274,6 +278,9 @@ fn is_message(line: &[u8]) -> bool {
 /// Removes the quotes in which `redis-cli --csv` and `--json` print each line, and those of a spreadsheet. Also removes the byte order
 /// mark of a file that was appended to another.
 fn unwrapped(line: &[u8]) -> Cow<'_, [u8]> {
+    if let [b'0'..=b'9', ..] = line {
+        return line.into();
+    }
     let line = line.strip_prefix(BYTE_ORDER_MARK).unwrap_or(line);
     let Some(inner) = line.strip_prefix(b"\"") else {
         return line.into();
@@ -313,12 +320,9 @@ fn head(line: &[u8]) -> Option<(Head, &[u8])> {
 /// Parses a start such as `1339518083.107412 [0 127.0.0.1:60866] `, several times faster than [`any_head`].
 #[inline]
 fn usual_head(head: &[u8]) -> Option<Head> {
-    let number = |digits: &[u8]| {
-        let add = |sum: u64, digit: &u8| {
-            let digit = char::from(*digit).to_digit(10)?;
-            Some(sum * 10 + u64::from(digit))
-        };
-        digits.iter().try_fold(0, add)
+    let number = |digits: &[u8]| match leading_digits(digits) {
+        (value, []) => Some(value),
+        _ => None,
     };
     let (seconds, rest) = head.split_first_chunk::<10>()?;
     let (micros, rest) = rest.strip_prefix(b".")?.split_first_chunk::<6>()?;
@@ -424,15 +428,31 @@ pub fn ttl_option(words: &[Vec<u8>], names: [&str; 2]) -> Option<usize> {
 /// Parses the arguments of a recorded command, which are in quotes. Special characters in them are escaped as `\n`,
 /// `\r`, `\t`, `\a`, `\b`, `\\`, `\"` or `\xHH`.
 fn unquote(mut rest: &[u8], arguments: &mut Arguments) -> Result<(), String> {
-    let Arguments { words, spare } = arguments;
-    // Otherwise each of many buffers could keep the size of the largest value in the log.
-    let reused = words.drain(..).rev();
-    spare.extend(reused.filter(|word| word.capacity() <= REUSED_BYTES_MAX));
+    let (Arguments { words, spare }, mut count) = (arguments, 0);
     while let [b'"', body @ ..] = rest {
-        let mut word = spare.pop().unwrap_or_default();
+        if count == WORDS_MAX {
+            return Err(format!(
+                "a command has more than {WORDS_MAX} words; split it into several commands, or remove the line"
+            ));
+        }
+        if count == words.len() {
+            words.push(spare.pop().unwrap_or_default());
+        }
+        let word = &mut words[count];
+        // Otherwise each of many buffers could keep the size of the largest value in the log.
+        if word.capacity() > REUSED_BYTES_MAX {
+            *word = Vec::new();
+        }
         word.clear();
-        rest = quoted(body, &mut word)?.trim_ascii_start();
-        words.push(word);
+        rest = quoted(body, word)?.trim_ascii_start();
+        count += 1;
+    }
+    while words.len() > count
+        && let Some(word) = words.pop()
+    {
+        if word.capacity() <= REUSED_BYTES_MAX && spare.len() < REUSED_WORDS_MAX {
+            spare.push(word);
+        }
     }
     match rest {
         [] => Ok(()),

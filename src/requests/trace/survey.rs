@@ -43,6 +43,7 @@ pub(super) struct Steps {
 }
 
 impl Steps {
+    #[inline]
     pub(super) fn add(&mut self, time_ns: i128) {
         match self.last_ns.replace(time_ns).map(|last| time_ns.cmp(&last)) {
             Some(Ordering::Greater) => self.up += 1,

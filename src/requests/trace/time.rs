@@ -3,6 +3,7 @@
 use super::{SinceFirst, shown};
 use crate::model::plan::TimeNotation;
 use crate::support::input::date::{self, DateOrder, billionths};
+use crate::support::input::number::leading_digits;
 
 const NS_PER_S: u128 = 1_000_000_000;
 const NS_PER_DAY: u128 = 86_400 * NS_PER_S;
@@ -16,6 +17,8 @@ pub(super) struct Times {
     undecided: Option<[[u128; 2]; 2]>,
     since: SinceFirst,
     previous_ns: i128,
+    /// The last cell with its time. Mostly the next one is equal.
+    last: (Vec<u8>, u128),
     /// Whether times of day without a date have jumped so far that the shorter way is over midnight.
     pub(super) may_pass_midnight: bool,
 }
@@ -30,12 +33,14 @@ impl Times {
     }
 
     /// Parses the time in `cell`, and returns the nanoseconds between the first time of the trace and this time.
+    #[inline(always)]
     pub(super) fn at(&mut self, cell: &[u8]) -> Result<u64, String> {
         let time_ns = self.parse(cell)?;
         self.since.at(time_ns)
     }
 
     /// Like [`at`](Self::at), for times in any order. A row without a time has that of the row before.
+    #[inline(always)]
     pub(super) fn in_any_order(&mut self, cell: Option<&[u8]>) -> Result<i128, String> {
         if let Some(cell) = cell {
             let time_ns = self.parse(cell)?;
@@ -49,7 +54,24 @@ impl Times {
         Ok(self.previous_ns)
     }
 
+    #[inline(always)]
     fn parse(&mut self, cell: &[u8]) -> Result<u128, String> {
+        if is_same(cell, &self.last.0) {
+            return Ok(self.last.1);
+        }
+        let plain = self
+            .notation
+            .and_then(|notation| plain_number(cell, notation));
+        self.last.1 = match plain {
+            Some(time_ns) => time_ns,
+            None => self.parse_any(cell)?,
+        };
+        self.last.0.clear();
+        self.last.0.extend_from_slice(cell);
+        Ok(self.last.1)
+    }
+
+    fn parse_any(&mut self, cell: &[u8]) -> Result<u128, String> {
         let text = std::str::from_utf8(cell).map_err(|_| unreadable(cell))?;
         if self.notation.is_none()
             && self.undecided.is_none()
@@ -124,6 +146,20 @@ impl Times {
     }
 }
 
+/// Whether two cells are equal and not empty. Times of the usual lengths need no call.
+#[inline(always)]
+fn is_same(one: &[u8], other: &[u8]) -> bool {
+    one.len() == other.len()
+        && match one.len() {
+            0 => false,
+            8..=16 => {
+                one.first_chunk::<8>() == other.first_chunk()
+                    && one.last_chunk::<8>() == other.last_chunk()
+            }
+            _ => one == other,
+        }
+}
+
 /// The advice to give the notation of times, in a workload or on the command line.
 pub(super) fn write_unit(word: &str) -> String {
     format!("write time_unit: {word} (or give --time-unit {word} with a trace)")
@@ -163,14 +199,9 @@ pub(super) fn instant(text: &str) -> Option<u128> {
 /// Converts a time to nanoseconds with integer arithmetic, because a float would lose the microseconds of a Unix time.
 pub(super) fn in_notation(text: &str, notation: TimeNotation) -> Option<u128> {
     let unit_ns = match notation {
-        TimeNotation::Days => NS_PER_DAY,
-        TimeNotation::S => NS_PER_S,
-        TimeNotation::Ms => 1_000_000,
-        TimeNotation::Us => 1_000,
-        TimeNotation::Ticks => 100,
-        TimeNotation::Ns => 1,
         TimeNotation::DayFirst => return date::nanoseconds(text, DateOrder::DayFirst),
         TimeNotation::MonthFirst => return date::nanoseconds(text, DateOrder::MonthFirst),
+        _ => decimals_of(notation).map_or(NS_PER_DAY, |decimals| 10_u128.pow(decimals)),
     };
     let (whole, billionths) = decimal(text)?;
     let time_ns = u128::from(whole) * unit_ns + u128::from(billionths) * unit_ns / NS_PER_S;
@@ -179,6 +210,32 @@ pub(super) fn in_notation(text: &str, notation: TimeNotation) -> Option<u128> {
         TimeNotation::Days => (time_ns + 500_000) / 1_000_000 * 1_000_000,
         _ => time_ns,
     })
+}
+
+/// The number of decimals at which a unit has whole nanoseconds.
+fn decimals_of(notation: TimeNotation) -> Option<u32> {
+    match notation {
+        TimeNotation::S => Some(9),
+        TimeNotation::Ms => Some(6),
+        TimeNotation::Us => Some(3),
+        TimeNotation::Ticks => Some(2),
+        TimeNotation::Ns => Some(0),
+        TimeNotation::Days | TimeNotation::DayFirst | TimeNotation::MonthFirst => None,
+    }
+}
+
+/// Like [`in_notation`] for digits with at most a decimal point, and several times faster.
+fn plain_number(cell: &[u8], notation: TimeNotation) -> Option<u128> {
+    let decimals = decimals_of(notation).filter(|_| matches!(cell, [b'0'..=b'9', ..]))?;
+    let (whole, fraction) = match leading_digits(cell) {
+        (whole, fraction @ [] | [b'.', fraction @ ..]) => (whole, fraction),
+        _ => return None,
+    };
+    let (part, []) = leading_digits(fraction) else {
+        return None;
+    };
+    let part_ns = part * 10_u64.pow(decimals.checked_sub(fraction.len() as u32)?);
+    Some(u128::from(whole) * u128::from(10_u64.pow(decimals)) + u128::from(part_ns))
 }
 
 pub(super) const EPOCH_S_1990: u64 = 631_152_000;
@@ -321,5 +378,16 @@ mod tests {
             Some(1_339_518_083_107_412_000)
         );
         assert_eq!(seconds_to_ns("0.1234567891"), Some(123_456_789));
+    }
+
+    #[test]
+    fn the_short_way_reads_numbers_like_the_general_one() {
+        use TimeNotation::{Ms, Ns, S, Ticks, Us};
+        for notation in [S, Ms, Us, Ticks, Ns] {
+            let mut times = Times::new(Some(notation));
+            for text in "0 7. 7.5 7.5 .5 1700000000.05 1700000000.06 1.0000000019 9999999999999999999 18446744073709551616 1,5 1e3 1.x".split(' ') {
+assert_eq!(times.parse(text.as_bytes()).ok(), in_notation(text, notation), "{text}");
+}
+        }
     }
 }

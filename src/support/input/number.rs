@@ -213,6 +213,19 @@ impl Decimal {
     }
 }
 
+/// Reads the digits at the start of `text`, up to 19, which always fit. Returns their value and the rest.
+#[inline(always)]
+pub(crate) fn leading_digits(text: &[u8]) -> (u64, &[u8]) {
+    let (mut value, mut count) = (0, 0);
+    while count < 19
+        && let Some(digit @ b'0'..=b'9') = text.get(count)
+    {
+        value = value * 10 + u64::from(digit - b'0');
+        count += 1;
+    }
+    (value, &text[count..])
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
