@@ -285,7 +285,7 @@ fn queue(context: &mut Context<'_>, arguments: &Arguments<'_>, command: &'static
 }
 
 /// Calls the handler of a command, and updates statistics, MONITOR clients and replicas.
-#[inline]
+#[inline(always)]
 pub(super) fn call(
     context: &mut Context<'_>,
     arguments: &Arguments<'_>,

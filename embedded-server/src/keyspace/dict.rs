@@ -108,6 +108,7 @@ fn is_same_key(a: &[u8], b: &[u8]) -> bool {
 struct Rehash<'a>(&'a KeyHasher);
 
 impl HashSource for Rehash<'_> {
+    #[inline(always)]
     fn hash(&self, payload: u64) -> u64 {
         // SAFETY: the hash table passes only payloads that it contains. Their entries are live while the table is
         // borrowed.
@@ -176,13 +177,17 @@ impl Dict {
     }
 
     /// Returns the position of `key` in the hash table, or `None` if it does not exist. `hash` is the hash of `key`.
-    #[inline]
+    #[inline(always)]
     pub(super) fn find(&self, hash: u64, key: &[u8]) -> Option<Spot> {
-        self.table.find(hash, |payload| {
-            // SAFETY: the hash table passes only payloads that it contains, so the entry is live. It is borrowed only for
-            // the comparison.
-            is_same_key(unsafe { view(payload) }.key(), key)
-        })
+        self.table.find(
+            hash,
+            #[inline(always)]
+            |payload| {
+                // SAFETY: the hash table passes only payloads that it contains, so the entry is live. It is borrowed only for
+                // the comparison.
+                is_same_key(unsafe { view(payload) }.key(), key)
+            },
+        )
     }
 
     /// Returns the position in the hash table of the key with this hash. All 64 bits of the hash are compared, but not
@@ -216,7 +221,7 @@ impl Dict {
     }
 
     /// Prefetches the hash table bucket of a key. Returns the hash of the key.
-    #[inline]
+    #[inline(always)]
     pub(super) fn prefetch(&self, key: &[u8]) -> u64 {
         let hash = self.hash(key);
         self.table.prefetch(hash);

@@ -317,7 +317,7 @@ impl<'a> EntryRef<'a> {
         })
     }
 
-    #[inline]
+    #[inline(always)]
     pub(super) fn key(self) -> &'a [u8] {
         let layout = self.layout();
         // SAFETY: the header of the entry contains the offset and the length of the key.
@@ -408,7 +408,7 @@ impl<'a> EntryRef<'a> {
     }
 
     /// Decodes the header of the entry.
-    #[inline]
+    #[inline(always)]
     fn layout(self) -> Layout {
         let flags = self.flags();
         let kind = flags & KIND_MASK;
@@ -530,7 +530,7 @@ impl<'a> EntryMut<'a> {
 
     /// Replaces a short string by another one, and sets the expiration time and the edited flag to those of `header`.
     /// Changes nothing and returns false if the entry would need another block or its parts other offsets.
-    #[inline]
+    #[inline(always)]
     pub(super) fn overwrite(&mut self, header: Header, value: &[u8]) -> bool {
         if self.0.expire_ms().is_some() != header.expire_ms.is_some() {
             return false;
@@ -548,7 +548,7 @@ impl<'a> EntryMut<'a> {
 
     /// Changes the length of a short string to `len` and returns its bytes. New bytes are 0. Returns `None` if the
     /// value is not a short string or the change is not possible within the block of the entry.
-    #[inline]
+    #[inline(always)]
     pub(super) fn resize_inline(&mut self, len: usize, edited: bool) -> Option<&mut [u8]> {
         let layout = self.0.layout();
         let size = (layout.size - layout.value_len).checked_add(len)?;

@@ -95,11 +95,15 @@ impl Bucket {
 
     /// Returns the slot that has this tag and `h16`, and whose payload `is_it` accepts.
     #[inline(always)]
-    fn lane_of(&self, tag: u8, h16: u64, mut is_it: impl FnMut(u64) -> bool) -> Option<usize> {
-        self.lanes_of(tag).find(|&lane| {
+    fn lane_of(&self, tag: u8, h16: u64, is_it: &mut impl FnMut(u64) -> bool) -> Option<usize> {
+        // The compiler does not inline `Iterator::find` here.
+        for lane in self.lanes_of(tag) {
             let slot = self.slots[lane];
-            slot >> 48 == h16 && is_it(slot & PAYLOAD)
-        })
+            if slot >> 48 == h16 && is_it(slot & PAYLOAD) {
+                return Some(lane);
+            }
+        }
+        None
     }
 
     /// Returns the used slots of the bucket.
@@ -293,6 +297,30 @@ impl Segment {
         }
     }
 
+    /// Returns the bucket and the lane of a key that is not in its `home` bucket. Few are, so the usual way stays short.
+    #[inline(never)]
+    fn find_overflowed(
+        &self,
+        home: usize,
+        (tag, h16): (u8, u64),
+        mut is_it: impl FnMut(u64) -> bool,
+    ) -> Option<(usize, usize)> {
+        // Most are in the next bucket, and looking there is cheaper than counting the keys that have passed.
+        if self.buckets[home].overflow() == 0 {
+            return None;
+        }
+        let next = self.after(home);
+        if let Some(lane) = self.buckets[next].lane_of(tag, h16, &mut is_it) {
+            return Some((next, lane));
+        }
+        for at in self.overflow_of(home) {
+            if let Some(lane) = self.buckets[at].lane_of(tag, h16, &mut is_it) {
+                return Some((at, lane));
+            }
+        }
+        None
+    }
+
     #[inline]
     fn prefetch_buckets(&self, buckets: Range<usize>) {
         buckets.for_each(|at| prefetch(self.buckets.as_ptr().wrapping_add(at)));
@@ -442,7 +470,7 @@ impl Table {
     }
 
     /// Returns the position of the key that has this hash and whose payload `is_it` accepts. `is_it` compares the keys.
-    #[inline]
+    #[inline(always)]
     pub(super) fn find(&self, hash: u64, mut is_it: impl FnMut(u64) -> bool) -> Option<Spot> {
         let number = self.number(hash);
         let segment = &self.segments[number as usize];
@@ -450,9 +478,7 @@ impl Table {
         let home = segment.home(h16);
         let (at, lane) = match segment.buckets[home].lane_of(tag(hash), h16, &mut is_it) {
             Some(lane) => (home, lane),
-            None => segment.overflow_of(home).find_map(|at| {
-                Some((at, segment.buckets[at].lane_of(tag(hash), h16, &mut is_it)?))
-            })?,
+            None => segment.find_overflowed(home, (tag(hash), h16), is_it)?,
         };
         Some(Spot {
             segment: number,
@@ -540,7 +566,7 @@ impl Table {
         let home = segment.home(h16);
         for at in [home, segment.after(home)] {
             let bucket = &segment.buckets[at];
-            if let Some(lane) = bucket.lane_of(tag(hash), h16, |_| true) {
+            if let Some(lane) = bucket.lane_of(tag(hash), h16, &mut |_| true) {
                 return Some(bucket.slots[lane] & PAYLOAD);
             }
             if bucket.overflow() == 0 {

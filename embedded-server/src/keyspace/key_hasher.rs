@@ -31,7 +31,7 @@ impl KeyHasher {
     }
 
     /// Returns the hash of `key`. All 64 bits are distributed evenly.
-    #[inline]
+    #[inline(always)]
     pub(super) fn hash(&self, key: &[u8]) -> u64 {
         let (a, b, state) = if key.len() <= 16 {
             let (a, b) = read_short(key);

@@ -69,8 +69,18 @@ impl Keyspace {
 
     /// Looks up a key. Returns `None` if it does not exist or has expired. `access` says how the lookup affects the
     /// statistics and the eviction policy.
-    #[inline]
     pub fn lookup(&mut self, db: Db, key: &[u8], access: Access) -> Option<Entry<'_>> {
+        self.lookup_inlined(db, key, access)
+    }
+
+    /// The same for the most frequent commands, which get a copy for their kind of access.
+    #[inline(always)]
+    pub(crate) fn lookup_inlined(
+        &mut self,
+        db: Db,
+        key: &[u8],
+        access: Access,
+    ) -> Option<Entry<'_>> {
         let number = self.number(db);
         let Some(spot) = self.locate_for_read(number, key) else {
             if matches!(access, Access::Read | Access::Peek) {

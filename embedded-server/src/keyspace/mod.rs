@@ -391,12 +391,12 @@ impl Keyspace {
 
     /// Returns the position of a key in the hash table if it exists, for a caller that only reads it. An expired key
     /// counts as missing, and is removed unless expiration is paused.
-    #[inline]
+    #[inline(always)]
     fn locate_for_read(&mut self, number: usize, key: &[u8]) -> Option<Spot> {
         self.locate_and(number, key, Self::expire_unless_paused).1
     }
 
-    #[inline]
+    #[inline(always)]
     fn locate_and(
         &mut self,
         number: usize,

@@ -109,12 +109,14 @@ impl Keyspace {
         Ok(self.put_at(number, (hash, spot), key, new))
     }
 
+    #[inline(always)]
     fn put(&mut self, number: usize, key: &[u8], new: New<'_>) -> WriteOutcome {
-        let place = self.locate(number, key);
+        let place = self.locate_and(number, key, Self::expire);
+        self.save_old_value(number, place.0, place.1);
         self.put_at(number, place, key, new)
     }
 
-    #[inline]
+    #[inline(always)]
     fn put_at(
         &mut self,
         number: usize,
@@ -135,6 +137,7 @@ impl Keyspace {
         }
     }
 
+    #[inline(never)]
     fn create(&mut self, number: usize, hash: u64, key: &[u8], new: New<'_>) {
         let expire_ms = new.expiry.after(None);
         let access = self.evictor.on_insert(Self::key_ref(number, hash));
@@ -147,6 +150,7 @@ impl Keyspace {
         self.recount(number, hash, Change::Replaced);
     }
 
+    #[inline(always)]
     fn overwrite(&mut self, number: usize, spot: Spot, new: New<'_>) {
         self.touch(number, spot);
         let Some(mut entry) = self.dicts[number].entry_mut(spot) else {

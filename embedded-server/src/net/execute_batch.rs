@@ -91,7 +91,10 @@ impl RecentCommands {
             return look_up();
         }
         // The leading 1 tells names apart that begin with zeros.
-        let word = (name.iter()).fold(1, |word, byte| word << 8 | u64::from(*byte));
+        let word = match *name {
+            [a, b, c] => u32::from_be_bytes([1, a, b, c]).into(),
+            _ => (name.iter()).fold(1, |word, byte| word << 8 | u64::from(*byte)),
+        };
         let recent = &mut self.0[(word.wrapping_mul(0x9e37_79b9_7f4a_7c15) >> 61) as usize];
         if recent.0 == word {
             return recent.1;
@@ -264,20 +267,17 @@ impl Turn<'_> {
     /// Looks up the commands of the batch in the command table, and prefetches their keys.
     fn resolve(&mut self, input: &[u8]) {
         let names = &self.server.config.renames;
-        self.commands.clear();
         let mut recent = RecentCommands::default();
-        let commands = self.batch.commands(input);
-        (self.commands).extend(
-            commands.map(|arguments| recent.resolve(&arguments[0], || names.resolve(&arguments))),
-        );
-        let ahead = Ahead {
-            keyspace: &self.server.keyspace,
-            db: self.client.db,
-            batch: self.batch,
-            commands: self.commands,
-            input,
-        };
-        ahead.fetch(self.hashes);
+        let mut ahead = Ahead::new(&self.server.keyspace, self.client.db, self.hashes);
+        self.commands.clear();
+        for arguments in self.batch.commands(input) {
+            let command = recent.resolve(&arguments[0], || names.resolve(&arguments));
+            self.commands.push(command);
+            if let Some(command) = command {
+                ahead.fetch_buckets(command, &arguments);
+            }
+        }
+        ahead.fetch_entries(self.batch, self.commands, input);
     }
 
     fn refuse(&mut self, message: &str) {

@@ -4,43 +4,56 @@
 
 use crate::command_info::Command;
 use crate::keyspace::{Db, Keyspace};
-use crate::resp::Batch;
+use crate::resp::{Arguments, Batch};
 use crate::types::{PrefetchStep, Value};
 
-/// A batch of commands, with everything that is needed to prefetch their keys.
-#[derive(Clone, Copy)]
+/// The keys of a batch whose buckets are on their way.
 pub(super) struct Ahead<'a> {
-    pub(super) keyspace: &'a Keyspace,
-    pub(super) db: Db,
-    pub(super) batch: &'a Batch,
-    pub(super) commands: &'a [Option<&'static Command>],
-    pub(super) input: &'a [u8],
+    keyspace: &'a Keyspace,
+    db: Db,
+    hashes: &'a mut Vec<u64>,
+    has_members: bool,
 }
 
 impl<'a> Ahead<'a> {
-    /// Prefetches the keys of the batch. For a single key only the hash table bucket is prefetched, since its entry is
-    /// needed at once. `hashes` is a buffer for the hashes of the keys.
-    pub(super) fn fetch(self, hashes: &mut Vec<u64>) {
+    /// `hashes` is a buffer for the hashes of the keys.
+    pub(super) fn new(keyspace: &'a Keyspace, db: Db, hashes: &'a mut Vec<u64>) -> Self {
         hashes.clear();
-        let mut has_members = false;
-        for (arguments, command) in self.batch.commands(self.input).zip(self.commands) {
-            let Some(command) = command else { continue };
-            has_members |= command.member.is_some();
-            match command.only_key() {
-                Some(at) => self.fetch_bucket(&arguments[at], hashes),
-                None => command.for_each_key(&arguments, |key| self.fetch_bucket(key, hashes)),
-            }
-        }
-        if hashes.len() > 1 {
-            self.keyspace.prefetch_entries(self.db, hashes);
-        }
-        if self.batch.len() > 1 && has_members {
-            self.fetch_members();
+        Self {
+            keyspace,
+            db,
+            hashes,
+            has_members: false,
         }
     }
 
-    fn fetch_members(self) {
-        let pairs = self.batch.commands(self.input).zip(self.commands);
+    #[inline(always)]
+    pub(super) fn fetch_buckets(&mut self, command: &Command, arguments: &Arguments<'_>) {
+        self.has_members |= command.member.is_some();
+        match command.only_key() {
+            Some(at) => self.fetch_bucket(&arguments[at]),
+            None => command.for_each_key(arguments, |key| self.fetch_bucket(key)),
+        }
+    }
+
+    /// The entry of a single key is not prefetched, since it is needed at once.
+    pub(super) fn fetch_entries(
+        &self,
+        batch: &Batch,
+        commands: &[Option<&'static Command>],
+        input: &[u8],
+    ) {
+        if self.hashes.len() > 1 {
+            self.keyspace.prefetch_entries(self.db, self.hashes);
+        }
+        if batch.len() > 1 && self.has_members {
+            self.fetch_members(batch, commands, input);
+        }
+    }
+
+    #[inline(never)]
+    fn fetch_members(&self, batch: &Batch, commands: &[Option<&'static Command>], input: &[u8]) {
+        let pairs = batch.commands(input).zip(commands);
         let mut before: (&[u8], Option<&Value>) = (b"", None);
         let members: Vec<(&Value, &[u8])> = pairs
             .filter_map(|(arguments, command)| {
@@ -61,16 +74,16 @@ impl<'a> Ahead<'a> {
     }
 
     /// Returns the value of a key if the value has a hash table of its own, as large hashes, sets and sorted sets do.
-    fn spread_value(self, key: &[u8]) -> Option<&'a Value> {
+    fn spread_value(&self, key: &[u8]) -> Option<&'a Value> {
         let value = self.keyspace.view(self.db, key)?.object().ok()?;
         value.needs_prefetch().then_some(value)
     }
 
     #[inline(always)]
-    fn fetch_bucket(self, key: &[u8], hashes: &mut Vec<u64>) {
+    fn fetch_bucket(&mut self, key: &[u8]) {
         let hash = self.keyspace.prefetch(self.db, key);
-        if hashes.last() != Some(&hash) {
-            hashes.push(hash);
+        if self.hashes.last() != Some(&hash) {
+            self.hashes.push(hash);
         }
     }
 }

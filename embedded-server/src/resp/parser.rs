@@ -302,6 +302,38 @@ impl Batch {
         self.ends.last().copied().unwrap_or(0)
     }
 
+    /// Adds the command at `at` and returns its end, if it is complete and has the form of a GET or of a SET of a short value.
+    #[inline(always)]
+    fn push_usual(&mut self, input: &[u8], at: usize) -> Option<usize> {
+        let [
+            b'*',
+            count @ (b'2' | b'3'),
+            b'\r',
+            _,
+            b'$',
+            name @ b'1'..=b'9',
+            b'\r',
+            _,
+        ] = *input.get(at..)?.first_chunk()?
+        else {
+            return None;
+        };
+        let after = |before: Span| {
+            short_header(input, before.end + 2, b'$')
+                .map(|(length, start)| Span::new(start, start + length))
+        };
+        let name = Span::new(at + 8, at + 8 + usize::from(name - b'0'));
+        let key = after(name)?;
+        let last = if count == b'3' { after(key)? } else { key };
+        let end = Some(last.end + 2).filter(|end| *end <= input.len())?;
+        let spans = self.spans.len() + usize::from(count - b'0');
+        self.spans.extend_from_slice(&[name, key, last]);
+        self.spans.truncate(spans);
+        self.ends.push(spans);
+        self.byte_ends.push(end);
+        Some(end)
+    }
+
     /// Ends the command whose arguments were added last. A command without arguments, from an empty line or `*0`, is
     /// ignored.
     fn close(&mut self) {
@@ -351,6 +383,13 @@ impl Parser {
         };
         let mut consumed = 0;
         while batch.len() < commands_max && consumed < input.len() {
+            if self.missing == 0
+                && limits.authenticated
+                && let Some(end) = batch.push_usual(input, consumed)
+            {
+                consumed = end;
+                continue;
+            }
             let is_inline = self.missing == 0 && input.get(consumed) != Some(&b'*');
             match self.command(input, consumed, limits, batch) {
                 Ok(Some(end)) => {
@@ -495,7 +534,7 @@ fn count(input: &[u8], at: usize, limits: Limits) -> Result<Option<(usize, usize
 
 /// Parses a line with a number of one or two digits quickly, since nearly all lines have one. Returns the number and the offset
 /// after the line, or `None` for any other line, valid or not. All limits are at least 100, so they need no check here.
-#[inline]
+#[inline(always)]
 fn short_header(input: &[u8], at: usize, mark: u8) -> Option<(usize, usize)> {
     let digit = |byte: u8| usize::from(byte - b'0');
     match *input.get(at..)?.first_chunk::<5>()? {

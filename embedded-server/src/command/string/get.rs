@@ -14,7 +14,11 @@ use crate::server::context::Context;
 /// Replies with the value of a string key, or with null if the key does not exist. Returns whether the key exists.
 pub(super) fn answer(context: &mut Context<'_>, key: &[u8]) -> Result<bool, Refusal> {
     let db = context.db();
-    let found = lookup(&mut context.server.keyspace, db, key, Access::Read)?;
+    let entry = context
+        .server
+        .keyspace
+        .lookup_inlined(db, key, Access::Read);
+    let found = entry.map(|entry| entry.string()).transpose()?;
     context.reply.bulk_or_null(found);
     let found = found.is_some();
     if !found {
