@@ -51,12 +51,15 @@ pub(crate) fn look(plan: &Plan) -> Result<Look, String> {
         let Some(recorded) = load.recorded.as_deref() else {
             continue;
         };
-        look.remarks.extend(read(recorded, load, &mut look.gaps)?);
+        let trace = open(recorded)?;
+        look.lacks_replies |= !trace.is_recorded();
+        look.remarks
+            .extend(read(trace, recorded, load, &mut look.gaps)?);
         let reactions = traces::reactions(load)?;
         look.remarks.extend(reactions.warnings(load));
         look.remarks
             .extend(default_sizes(plan).filter(|_| reactions.lacks_sizes(load)));
-        look.lacks_replies |= !open(recorded)?.is_recorded();
+
         let content = content(recorded);
         look.contents.push(content.map_err(|error| {
             let file = recorded.name();
@@ -94,11 +97,11 @@ impl Look {
 /// Reads the first requests of the trace that `load` replays. Returns notes for the user, for example if the trace may have been
 /// read differently than intended.
 fn read(
+    mut trace: trace::Trace,
     recorded: &RecordedTrace,
     load: &Load,
     gaps: &mut Vec<String>,
 ) -> Result<Vec<String>, String> {
-    let mut trace = open(recorded)?;
     let (mut requests, mut largest) = (0, 0);
     let (mut latest_ns, mut longest_wait) = (0, (0, 0));
     let (mut keys, mut reads) = (HashSet::new(), 0);

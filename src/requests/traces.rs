@@ -103,7 +103,6 @@ pub(crate) fn is_one_file(recorded: &RecordedTrace) -> bool {
 fn surveys(recorded: &RecordedTrace) -> Result<Vec<Arc<Survey>>, String> {
     let mut surveys = Vec::new();
     for path in &recorded.files {
-        bytes(path)?;
         if recorded.format != TraceFormat::Monitor && recorded.files.len() > 1 {
             return Err(format!(
                 "{}: only logs of MONITOR can be merged; join other traces to one file that is sorted by time",
@@ -126,6 +125,8 @@ fn survey(path: &Path, format: &TraceFormat) -> Result<Arc<Survey>, String> {
     if let Some(survey) = known().get(&version) {
         return Ok(Arc::clone(survey));
     }
+    // A missing file gets its own message.
+    bytes(path)?;
     let survey = Survey::of(
         &path.display().to_string(),
         &|| bytes(path).map_err(io::Error::other),

@@ -2,7 +2,7 @@
 
 const UUID: &[u8] = b"xxxxxxxx-xxxx-xxxx-xxxx-xxxxxxxxxxxx";
 const MAC_ADDRESS: &[u8] = b"xx-xx-xx-xx-xx-xx";
-const IPV6_GROUPS: usize = 8;
+pub(super) const IPV6_GROUPS: usize = 8;
 
 /// Replaces each UUID, IPv6 address and MAC address by a digit.
 pub(super) fn without_compound_ids(name: &[u8]) -> Vec<u8> {

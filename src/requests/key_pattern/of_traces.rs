@@ -5,7 +5,7 @@
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 
-use super::compound::{without_compound_ids, without_texts};
+use super::compound::{IPV6_GROUPS, without_compound_ids, without_texts};
 use super::random_text::without_random_text;
 use super::{
     COMMON_WORD_IN, NAME_BYTES_MAX, PATTERNS_MAX, WORDS_MAX, first_word, masked, without_addresses,
@@ -23,6 +23,8 @@ const ID_LETTERS_MIN: usize = 16;
 const PARTS_MAX: usize = 16;
 /// Further patterns are shortened to their first word.
 const DETAILED_MAX: usize = 3 * PATTERNS_MAX;
+/// Random names have an outline each, so only the first ones are kept.
+const OUTLINES_MAX: usize = 4096;
 /// The start of the names that Django gives its keys by default, with the version of the cache.
 const DJANGO: &str = ":*:";
 /// The pattern of the keys that fit no other.
@@ -31,18 +33,21 @@ const ANY: &str = "*";
 /// Collects the names of the keys.
 #[derive(Debug, Default)]
 pub(crate) struct KeyNames {
-    keys: HashMap<Box<[u8]>, Key>,
+    keys: foldhash::HashMap<Box<[u8]>, Key>,
     shapes: Shapes,
     django_versions: BTreeSet<Vec<u8>>,
+    /// The shape for each [`outline`] so far. Finding a shape takes long, and most names differ only in their digits.
+    outlines: foldhash::HashMap<Vec<u8>, usize>,
 }
 
 /// The pattern of each key.
 #[derive(Debug)]
 pub(crate) struct Patterns {
-    keys: HashMap<Box<[u8]>, Key>,
+    keys: foldhash::HashMap<Box<[u8]>, Key>,
     names: Vec<String>,
     /// For each pattern, whether most of its keys occur in only one trace.
     has_random_keys: Vec<bool>,
+    of_shapes: Vec<usize>,
 }
 
 #[derive(Debug)]
@@ -66,6 +71,42 @@ struct Shape {
     /// A bit for each length of a name. Names whose identifiers are numbers have none, because no word is mistaken for them.
     /// Those with a text have all, because a text can be any word.
     lengths: u64,
+}
+
+impl Shape {
+    /// The shape without any keys for a name that consists of `start` and `rest`.
+    fn of(start: &str, rest: &[u8], length: usize) -> Self {
+        let short = without_texts(rest);
+        let pattern = of_name(&short);
+        let letters = |text: &[u8]| text.iter().filter(|one| one.is_ascii_alphabetic()).count();
+        let has_only_numbers = pattern.ends_with('*')
+            && letters(pattern.as_bytes()) == letters(rest)
+            && !pattern.trim_end_matches('*').ends_with(char::is_alphabetic);
+        Self {
+            parts: std::iter::once(start.to_owned())
+                .chain(parts(&pattern))
+                .collect(),
+            lengths: match short == rest {
+                true => u64::from(!has_only_numbers) << (length % 64),
+                false => u64::MAX,
+            },
+            ..Self::default()
+        }
+    }
+}
+
+/// A name with zeros for its digits, followed by `length`. `None` if the values of digits can matter: in `%40` or an IPv6 address.
+fn outline(name: &[u8], length: u8) -> Option<Vec<u8>> {
+    let (mut outline, mut colons) = (Vec::with_capacity(name.len() + 1), 0);
+    for &byte in name {
+        colons += usize::from(byte == b':');
+        if byte == b'%' || byte == b':' && outline.ends_with(b":") || colons + 1 == IPV6_GROUPS {
+            return None;
+        }
+        outline.push(if byte.is_ascii_digit() { b'0' } else { byte });
+    }
+    outline.push(length);
+    (name.len() <= NAME_BYTES_MAX).then_some(outline)
 }
 
 #[derive(Debug, Default)]
@@ -98,32 +139,45 @@ impl KeyNames {
             traces[trace] = true;
             return;
         }
-        let (version, rest) = split_django_version(seen_as);
-        let short = without_texts(rest);
-        let pattern = of_name(&short);
-        let letters = |text: &[u8]| text.iter().filter(|one| one.is_ascii_alphabetic()).count();
-        let has_only_numbers = pattern.ends_with('*')
-            && letters(pattern.as_bytes()) == letters(rest)
-            && !pattern.trim_end_matches('*').ends_with(char::is_alphabetic);
-        if let Some(version) = version.filter(|_| self.django_versions.len() < 2) {
-            self.django_versions.insert(version.to_vec());
-        }
-        let start = version.map_or("", |_| DJANGO).to_owned();
-        let shape = self.shapes.add(Shape {
-            parts: std::iter::once(start).chain(parts(&pattern)).collect(),
-            keys: [usize::from(!is_second), trace],
-            commands: 1 << (xxhash_rust::xxh3::xxh3_64(command.as_bytes()) % 64),
-            lengths: match short == rest {
-                true => u64::from(!has_only_numbers) << (name.len() % 64),
-                false => u64::MAX,
-            },
-        });
         let key = Key {
             number: self.keys.len(),
-            index: shape,
+            index: self.add_new((name.len(), seen_as), command, is_second),
             traces: [!is_second, is_second],
         };
         self.keys.insert(name.into(), key);
+    }
+
+    /// Counts a key whose name has this `length`, without keeping the name. Returns the index of its shape.
+    pub(crate) fn add_new(
+        &mut self,
+        (length, seen_as): (usize, &[u8]),
+        command: &str,
+        is_second: bool,
+    ) -> usize {
+        let (version, rest) = split_django_version(seen_as);
+        if let Some(version) = version.filter(|_| self.django_versions.len() < 2) {
+            self.django_versions.insert(version.to_vec());
+        }
+        let outline = outline(seen_as, (length % 64) as u8);
+        let known = outline
+            .as_ref()
+            .and_then(|one| self.outlines.get(one))
+            .copied();
+        let index = known.unwrap_or_else(|| {
+            let index = self
+                .shapes
+                .add(Shape::of(version.map_or("", |_| DJANGO), rest, length));
+            self.outlines.extend(
+                outline
+                    .filter(|_| self.outlines.len() < OUTLINES_MAX)
+                    .zip(Some(index)),
+            );
+            index
+        });
+        let shape = &mut self.shapes.all[index];
+        shape.keys[usize::from(is_second)] += 1;
+        shape.commands |= 1 << (xxhash_rust::xxh3::xxh3_64(command.as_bytes()) % 64);
+        index
     }
 
     pub(crate) fn patterns(self) -> Patterns {
@@ -166,6 +220,7 @@ impl KeyNames {
         Patterns {
             keys,
             names,
+            of_shapes: merged_into.iter().map(|one| indices[*one]).collect(),
             has_random_keys: in_traces.into_iter().map(is_random).collect(),
         }
     }
@@ -179,6 +234,11 @@ impl Patterns {
             Some(key) => (key.number, key.index),
             None => (self.keys(), any().unwrap_or_default()),
         }
+    }
+
+    /// The index of the pattern for a result of [`KeyNames::add_new`].
+    pub(crate) fn of_shape(&self, shape: usize) -> usize {
+        self.of_shapes[shape]
     }
 
     pub(crate) fn keys(&self) -> usize {
@@ -620,5 +680,15 @@ mod tests {
         let keys: String = (0..2000).map(key).collect();
         let keys = keys.clone() + &keys.replace('7', "8");
         assert_eq!(found([&keys, ""]).len(), DETAILED_MAX + 18);
+    }
+
+    proptest::proptest! {
+        #[test]
+        fn names_with_the_same_outline_have_the_same_shape(name in "(user|fe80|2001|[0-9a-f]{1,4}|%40|%20|aB|::|[-:_/. ]){0,16}") {
+            if let Some(outline) = outline(name.as_bytes(), 0) {
+                let [own, other] = [name.as_bytes(), &outline[..name.len()]].map(|one| Shape::of("", one, name.len()));
+                proptest::prop_assert_eq!((own.parts, own.lengths), (other.parts, other.lengths));
+            }
+        }
     }
 }

@@ -1,7 +1,8 @@
 //! Gives each lookup the commands for its own key that answer it.
 
-use std::collections::{HashMap, HashSet};
 use std::iter::successors;
+
+use foldhash::{HashMap, HashSet};
 
 use super::State;
 use super::shares::{ENOUGH, Share, longest_usual};
@@ -137,7 +138,7 @@ fn mark_whole_groups(log: &mut Log) {
 
 /// Gives each of the `groups` the lookup that it most likely answers, if there is one.
 fn answer(log: &mut Log, groups: &[u32], is_answered: &mut [bool]) {
-    let (mut of_key, mut of_reader) = (log.for_keys(NONE), HashMap::new());
+    let (mut of_key, mut of_reader) = (log.for_keys(NONE), HashMap::default());
     // For each lookup, the previous one of its key.
     let mut previous = Vec::new();
     let mut last_groups = log.for_keys(0);

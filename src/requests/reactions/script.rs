@@ -452,7 +452,10 @@ impl Script {
         leader: Option<&[u8]>,
         send: &mut Send<'_>,
     ) {
-        let names: Vec<_> = one.looked_up().filter(|_| !fills.is_empty()).collect();
+        if fills.is_empty() {
+            return;
+        }
+        let names: Vec<_> = one.looked_up().collect();
         for &(lookup, index) in fills {
             let (Some(fill), Some(name)) = (one.fill(index), names.get(index)) else {
                 continue;

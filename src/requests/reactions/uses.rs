@@ -1,10 +1,10 @@
 //! Reads a log into a list of the uses of its keys. A server without a limit executes it, to tell which keys can exist at each use.
 
-use std::collections::{HashMap, HashSet};
+use std::collections::HashSet;
 use std::iter::successors;
 use std::ops::{Index, IndexMut, Range};
 
-use embedded_server::embed::socketless::{Executable, Socketless, Words};
+use embedded_server::embed::socketless::{DATABASES, Executable, Socketless, Words};
 
 use super::forms::{self, Forms};
 use super::{Shape, State};
@@ -137,12 +137,14 @@ pub(super) struct Log {
 impl Index<u32> for Log {
     type Output = Use;
 
+    #[inline]
     fn index(&self, place: u32) -> &Use {
         &self.uses[place as usize]
     }
 }
 
 impl IndexMut<u32> for Log {
+    #[inline]
     fn index_mut(&mut self, place: u32) -> &mut Use {
         &mut self.uses[place as usize]
     }
@@ -156,7 +158,9 @@ impl Log {
             words: Words::default(),
             names: KeyNames::default(),
             keys: Vec::new(),
-            connections: HashMap::new(),
+            connections: Default::default(),
+            shapes: Vec::new(),
+            databases: Vec::new(),
             samplers: HashSet::new(),
             flushed: Vec::new(),
         };
@@ -173,17 +177,17 @@ impl Log {
             commands.accept(&request, &exchange, &mut |one| reader.add(one));
         }
         reader.log.has_replies = trace.is_recorded();
-        reader.log.with_kinds(reader.names)
+        reader.log.with_kinds(reader.names, &reader.shapes)
     }
 
-    fn with_kinds(mut self, names: KeyNames) -> Self {
+    fn with_kinds(mut self, names: KeyNames, shapes: &[u32]) -> Self {
         let patterns = names.patterns();
-        let of_keys: Vec<usize> = (0..self.keys.len())
-            .map(|key| patterns.of(self.keys.name(key)).1)
-            .collect();
         let mut of_patterns = vec![Vec::new(); patterns.names().len()];
         for one in &mut self.uses {
-            let (pattern, command) = (of_keys[one.key as usize], self.forms.command(one.form));
+            let (pattern, command) = (
+                patterns.of_shape(shapes[one.key as usize] as usize),
+                self.forms.command(one.form),
+            );
             let is_it = |kind: &u32| std::ptr::eq(self.kinds[*kind as usize].command, command);
             one.kind = of_patterns[pattern]
                 .iter()
@@ -311,8 +315,11 @@ struct Reader {
     names: KeyNames,
     /// For each key, [`Use::is_known`] and the last length of its string.
     keys: Vec<(bool, u32)>,
+    /// For each key, its shape among the `names`.
+    shapes: Vec<u32>,
+    databases: Vec<u32>,
     /// The last use of each connection.
-    connections: HashMap<u64, u32>,
+    connections: foldhash::HashMap<u64, u32>,
     /// The connections that sample keys, as `cachebench capture` does.
     samplers: HashSet<u64>,
     /// The databases that the log has emptied; none stands for all.
@@ -322,12 +329,18 @@ struct Reader {
 impl Reader {
     fn is_sampling(&mut self, one: &Replayed<'_>) -> bool {
         let connection = one.exchange.connection;
-        match one.command.name.split('|').next() {
-            Some("randomkey" | "object") => {
+        match one
+            .command
+            .name
+            .as_bytes()
+            .split(|byte| *byte == b'|')
+            .next()
+        {
+            Some(b"randomkey" | b"object") => {
                 self.samplers.insert(connection);
                 true
             }
-            Some("memory" | "pttl" | "type") => self.samplers.contains(&connection),
+            Some(b"memory" | b"pttl" | b"type") => self.samplers.contains(&connection),
             _ => false,
         }
     }
@@ -417,7 +430,20 @@ impl Reader {
         let (key, own) = (log.keys.number(one.database, name), log.places().end);
         if key as usize == self.keys.len() {
             self.keys.push((false, NONE));
-            self.names.add(name, name, one.command.name, false);
+            if one.database < DATABASES && !self.databases.contains(&one.database) {
+                self.databases.push(one.database);
+            }
+            // A name counts once, in however many databases it is.
+            let twin = self
+                .databases
+                .iter()
+                .find_map(|other| self.shapes.get(log.keys.find(*other, name)? as usize))
+                .copied();
+            let new = || {
+                self.names
+                    .add_new((name.len(), name), one.command.name, false) as u32
+            };
+            self.shapes.push(twin.unwrap_or_else(new));
         }
         let (is_known, length) = &mut self.keys[key as usize];
         let is_stored = self.server.key_state(one.database, name).is_some();

@@ -175,7 +175,9 @@ impl<T> TableOf<T> {
         Self { items, table }
     }
 
-    fn each_row(mut self, change: impl Fn(&mut Row, &T)) -> Self {
+    /// Not generic over `change`, because hundreds of copies would lengthen the build.
+    #[inline(never)]
+    fn each_row(mut self, change: &dyn Fn(&mut Row, &T)) -> Self {
         let rows = self.table.rows.iter_mut().zip(&self.items);
         rows.for_each(|(row, item)| change(row, item));
         self
@@ -184,7 +186,7 @@ impl<T> TableOf<T> {
     /// Neighbouring rows of the same variant form a group.
     pub(crate) fn by_variant(mut self, label: impl Fn(&T) -> &str) -> Self {
         self.table.groups = Some("variant");
-        self.each_row(|row, item| label(item).clone_into(&mut row.group))
+        self.each_row(&|row, item| label(item).clone_into(&mut row.group))
     }
 
     pub(crate) fn column<C: Into<Cell>>(
@@ -193,7 +195,7 @@ impl<T> TableOf<T> {
         cell: impl Fn(&T) -> C,
     ) -> Self {
         self.table.columns.push(column.into());
-        self.each_row(|row, item| row.cells.push(cell(item).into()))
+        self.each_row(&|row, item| row.cells.push(cell(item).into()))
     }
 
     pub(crate) fn column_if<C: Into<Cell>>(
@@ -209,7 +211,7 @@ impl<T> TableOf<T> {
     }
 
     pub(crate) fn styles(self, style: impl Fn(&T) -> RowStyle) -> Self {
-        self.each_row(|row, item| row.style = style(item))
+        self.each_row(&|row, item| row.style = style(item))
     }
 
     /// For a table that cannot be read without its caption: the terminal prints a sentence for each row that is worth one.
