@@ -60,3 +60,4 @@ mod topology;
 mod trace_as_workload;
 mod trace_gates;
 mod tutorial;
+mod waiting;

@@ -139,28 +139,19 @@ expect: [mix.unanswered == 20, mix.errors == 20, mix.error_rate > 0%]
 #[test]
 fn requests_waiting_for_a_free_connection_are_not_late() {
     let Some(server) = redis(&[]) else { return };
-    let id = server.info("process_id").to_string();
-    let yaml = OPEN.replace("pipeline: 200", "pipeline: 1");
-    let yaml = yaml.replace("for: 3s, rate: 5k/s", "for: 4s, rate: 2k/s");
-    let plan = plan_for(&server, &yaml, Allow::Nothing);
-    let (mut phase, mut stopped) = (0, None::<Instant>);
-    let recording = run(&plan, |event| {
-        if let Event::PhaseBegan { phase: begun, .. } = event {
-            phase = begun;
-        }
-        match stopped {
-            None if is_midway(phase, &event) => {
-                signal(&id, "-STOP");
-                stopped = Some(Instant::now());
-            }
-            Some(at) if at.elapsed() > Duration::from_millis(2500) => signal(&id, "-CONT"),
-            _ => {}
-        }
+    let yaml = OPEN.replace("get, pipeline: 200", "set, pipeline: 1");
+    let yaml = yaml.replace("for: 3s, rate: 5k/s", "count: 6000, rate: 2k/s");
+    let mut plan = plan_for(&server, &yaml, Allow::Nothing);
+    plan.timeouts.request = Duration::from_secs(600);
+    // The pause begins before the first request and ends by a count, and the phase waits for all replies, however busy the machine is.
+    let recording = run(&plan, |event| match event {
+        Event::PhaseBegan { phase: 1, .. } => server.ask("CLIENT PAUSE 600000 WRITE"),
+        Event::Progress(progress) if progress.so_far.owed >= 5_000 => server.ask("CLIENT UNPAUSE"),
+        _ => {}
     })
     .expect("a recording");
     let mix = &phases(&recording)[1];
     assert_closed(mix);
-    // The server was paused for 2.5 seconds at 2,000 requests per second. The first request of each client did not wait.
     assert!(mix.queued >= 4_000, "{mix:#?}");
     let lateness = mix.lateness.as_ref().expect("an open loop");
     assert_eq!(lateness.count, mix.due);

@@ -227,8 +227,9 @@ impl Engine {
             for sent in &mut self.batch {
                 (sent.operation, sent.key) = source.request(&self.rules);
                 if let Some(rule) = self.rules.get(usize::from(sent.operation)) {
-                    self.drawn
-                        .extend((1..rule.keys).map(|_| source.further_key(*rule)));
+                    for _ in 1..rule.keys {
+                        self.drawn.push(source.further_key(*rule));
+                    }
                 }
             }
             return;

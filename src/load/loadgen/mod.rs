@@ -9,6 +9,7 @@ pub(crate) mod applied_writes;
 mod backoff;
 mod bulk;
 pub(crate) mod cluster;
+mod coalescing;
 mod connect;
 mod connection;
 pub(crate) mod counters;

@@ -123,6 +123,7 @@ pub(super) fn work(
 ) -> Result<WorkerResult, LoadError> {
     let runtime = Builder::new_current_thread()
         .enable_all()
+        .on_thread_park(super::coalescing::wait)
         .build_local(LocalOptions::default())?;
     runtime.block_on(async {
         let connections = connect(job, line).await?;

@@ -5,6 +5,7 @@ use std::task::{Context, Poll};
 use std::time::{Duration, Instant};
 
 use super::backoff::LONGEST;
+use super::coalescing;
 use super::connection::Connection;
 use super::counters::WorkerCounters;
 use super::cpu_time::ThreadUsage;
@@ -20,6 +21,7 @@ use super::socket_counters;
 use super::value_bytes::ValueBytes;
 use super::worker::WorkerResult;
 use crate::requests::phase::phase_traffic::Source;
+use crate::support::system::sleep_precisely;
 
 /// Size in bytes of the buffer for received data, which all connections of a worker share.
 const INPUT_BYTES: usize = 256 * 1024;
@@ -48,6 +50,8 @@ pub(super) struct State {
     pub(super) interrupted: bool,
     spin_ns: u64,
     value_bytes: ValueBytes,
+    /// See [`coalescing`].
+    coalesces: bool,
 }
 
 /// Why a connection was closed.
@@ -78,13 +82,12 @@ impl State {
         if verifies {
             tally.verify();
         }
-        let publisher = Publisher::new(job, number);
         if let Some(fan_out) = &job.traffic.load.fan_out {
             tally.publish(fan_out);
         }
         let engine = Engine {
-            reads_contents: verifies || publisher.is_some(),
-            publisher,
+            reads_contents: verifies || job.traffic.load.fan_out.is_some(),
+            publisher: Publisher::new(job, number),
             source,
             schedule,
             time: job.time_teller(),
@@ -126,6 +129,7 @@ impl State {
             interrupted: false,
             spin_ns: 0,
             value_bytes: ValueBytes::Unknown,
+            coalesces: false,
         }
         .with_options(job))
     }
@@ -145,6 +149,11 @@ impl State {
             engine.sequences = Sequences::new(operations, options, is_cluster, &mut engine.rules);
             engine.wanted = engine.sequences.as_ref().map(|_| Vec::new());
         }
+        // An open loop must not sleep past its schedule.
+        self.coalesces = job.access.wire().is_memcached()
+            && engine.pipeline > 1
+            && !engine.schedule.is_open_loop()
+            && sleep_precisely();
         self.value_bytes = match data.is_of_others {
             true => ValueBytes::Unknown,
             false => ValueBytes::of(traffic, data),
@@ -245,6 +254,12 @@ impl State {
             let bytes = self.input.get(..come).unwrap_or_default();
             self.engine
                 .handle_replies(connection, bytes, now_ns, &mut self.output)?;
+            if self.coalesces
+                && let Some(next) = connection.pending.front()
+            {
+                let latency = Duration::from_nanos(now_ns.saturating_sub(next.sent_ns));
+                coalescing::note(self.origin + Duration::from_nanos(now_ns), latency);
+            }
             self.lost_since_ns = None;
             self.engine.fill_pipeline(
                 connection,

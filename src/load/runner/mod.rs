@@ -61,6 +61,7 @@ use crate::model::recording::records::{
 use crate::model::recording::warning::Warning;
 use crate::requests::workload;
 use crate::verdicts::gate::expectations;
+use observer::Audience;
 use own_plans::OwnPlans;
 use repetition::End;
 
@@ -207,7 +208,7 @@ struct Run<'a> {
     /// The plan of the current variant.
     plan: &'a Plan,
     own_plans: OwnPlans<'a>,
-    observer: &'a mut dyn Observer,
+    observer: Audience<'a>,
     interrupt: &'a StopFlag,
     began: Instant,
     /// The other processes that run the same plan; `None` if this one runs it alone.
@@ -235,7 +236,10 @@ impl<'a> Run<'a> {
         Self {
             plan,
             own_plans: OwnPlans::default(),
-            observer,
+            observer: Audience {
+                observer,
+                is_muted: false,
+            },
             interrupt,
             began: Instant::now(),
             parts: None,
@@ -260,13 +264,14 @@ impl<'a> Run<'a> {
             false => None,
         };
         let variants = self.plan.variants.len();
-        for repetition in 0..self.plan.repeat.max(1) {
-            for place in 0..variants {
-                // Each repetition starts with another variant, so that none is always the first.
-                self.repeat((place + repetition as usize) % variants, repetition)?;
-            }
+        // Each repetition starts with another variant, so that none is always the first.
+        let mut order = (0..self.plan.repeat.max(1)).flat_map(|number| {
+            (0..variants).map(move |place| ((place + number as usize) % variants, number))
+        });
+        match self.plan.may_stagger() && self.parts.is_none() && self.all_plans().len() == 1 {
+            true => self.stagger(order.collect()),
+            false => order.try_for_each(|(variant, number)| self.repeat(variant, number)),
         }
-        Ok(())
     }
 
     /// Ends the meeting with the other parts, and returns why the run ended for all of them.

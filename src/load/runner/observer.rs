@@ -22,6 +22,26 @@ impl Observer for NoObserver {
     fn on(&mut self, _event: Event<'_>) {}
 }
 
+/// The observer of a run. It hears of one repetition after the other, so those that begin early are muted for a while.
+pub(super) struct Audience<'a> {
+    pub(super) observer: &'a mut dyn Observer,
+    pub(super) is_muted: bool,
+}
+
+impl Audience<'_> {
+    pub(super) fn on(&mut self, event: Event<'_>) {
+        if !self.is_muted || matches!(event, Event::Warning(_)) {
+            self.observer.on(event);
+        }
+    }
+
+    pub(super) fn on_step(&mut self, name: &str) {
+        if !self.is_muted {
+            self.observer.on_step(name);
+        }
+    }
+}
+
 /// An event of a run.
 #[derive(Debug, Clone, Copy)]
 pub(crate) enum Event<'a> {

@@ -6,6 +6,7 @@ mod guarded;
 mod in_parts;
 pub(super) mod jobs;
 mod phases;
+mod staggered;
 mod state;
 mod trials;
 
@@ -27,8 +28,8 @@ use super::{Event, Run, RunEnd, RunError, tell_failure, warnings};
 use crate::load::loadgen::acked_writes::AckedWrites;
 use crate::load::loadgen::applied_writes::AppliedWrites;
 use crate::load::loadgen::{KeyHistory, LoadError};
-use crate::load::targets::RunningTarget;
 use crate::load::targets::calibrate_maxmemory::directives;
+use crate::load::targets::{Info, Removals, RunningTarget, Watch};
 use crate::model::plan::{Directive, Load, Plan};
 use crate::model::recording::records::Repetition;
 use crate::model::recording::warning::Kind;
@@ -45,6 +46,14 @@ pub(super) struct End {
     pub(super) repetition: Option<Repetition>,
     /// Why the whole run must end; `None` if it can continue.
     pub(super) stop: Option<RunEnd>,
+}
+
+/// The sampler of a repetition, and the state of its server before the first phase.
+struct Sampling {
+    watch: Watch,
+    began_s: u64,
+    before: Vec<Info>,
+    removals: Option<Removals>,
 }
 
 impl Run<'_> {
@@ -68,6 +77,11 @@ impl Run<'_> {
             true => self.run_with_sampling(&mut state),
             false => self.run_as_part(&mut state),
         };
+        self.end(state, result)
+    }
+
+    /// Leaves the server of a repetition whose phases had this `result`.
+    fn end(&mut self, mut state: RepetitionState, result: Result<(), RunEnd>) -> End {
         let stop = match result {
             Err(failed @ RunEnd::Failed(_)) => Some(failed),
             result => {
@@ -156,13 +170,7 @@ impl Run<'_> {
             // Redis allocates 24 KB at the first use of a command, which would leave less room for keys only in the first variant.
             (server.identify(&self.plan.target)).map_err(|error| self.stop(error))?;
         }
-        let label = self.label(variant);
-        self.observer.on(Event::RepetitionBegan {
-            variant,
-            label: &label,
-            repetition: number,
-            repetitions: self.plan.repeat,
-        });
+        self.announce(variant, number);
         let repetition = Repetition {
             started_s: self.began.elapsed().as_secs_f64(),
             maxmemory_bytes: maxmemory_bytes.unwrap_or_default(),
@@ -183,6 +191,16 @@ impl Run<'_> {
             repetition,
             ..self.state(variant, number, server, origin)
         })
+    }
+
+    fn announce(&mut self, variant: usize, repetition: u32) {
+        let (label, repetitions) = (&self.label(variant), self.plan.repeat);
+        self.observer.on(Event::RepetitionBegan {
+            variant,
+            label,
+            repetition,
+            repetitions,
+        });
     }
 
     /// Returns the state at the start of a repetition on a server without keys.
@@ -232,6 +250,12 @@ impl Run<'_> {
 
     /// Runs all phases while INFO is sampled. Then looks up the surviving keys and analyses the requests.
     fn run_with_sampling(&mut self, state: &mut RepetitionState) -> Result<(), RunEnd> {
+        let sampling = self.begin_sampling(state)?;
+        let result = self.phases(state);
+        self.end_sampling(state, sampling, result)
+    }
+
+    fn begin_sampling(&mut self, state: &mut RepetitionState) -> Result<Sampling, RunEnd> {
         let watch = state
             .server
             .watch(state.origin, self.plan.min_duration())
@@ -240,9 +264,26 @@ impl Run<'_> {
             let failovers = state.server.watch_failovers();
             slot_load.record_failovers(failovers.map_err(|error| self.stop(error))?);
         }
-        let (began_s, before) = (unix_s(), info_if_evicting(state));
-        let removals = self.removals_before(state);
-        let result = self.phases(state);
+        Ok(Sampling {
+            watch,
+            began_s: unix_s(),
+            before: info_if_evicting(state),
+            removals: self.removals_before(state),
+        })
+    }
+
+    fn end_sampling(
+        &mut self,
+        state: &mut RepetitionState,
+        sampling: Sampling,
+        result: Result<(), RunEnd>,
+    ) -> Result<(), RunEnd> {
+        let Sampling {
+            watch,
+            began_s,
+            before,
+            removals,
+        } = sampling;
         record_slot_load(state);
         if let Some(parts) = self.parts.as_mut() {
             // They may be waiting for this part to start a phase, and it is going to wait for their results.

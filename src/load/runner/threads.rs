@@ -1,8 +1,8 @@
-//! Chooses the number of threads of the load generator, if the workload does not set it.
+//! Chooses the number of threads of the load generator, if the workload does not set it, and whether they share a core with the server.
 
 use std::thread::available_parallelism;
 
-use crate::model::plan::{Plan, Target, Threads};
+use crate::model::plan::{Load, Plan, Target, Threads};
 
 /// Returns the number of threads on which the clients of `plan` run.
 #[must_use]
@@ -12,6 +12,22 @@ pub(crate) fn threads(plan: &Plan) -> u64 {
         Threads::Fixed(count) => u64::from(count),
         Threads::Auto => suitable(&plan.target, cores),
     }
+}
+
+/// Whether only one request at a time is under way to a server with a virtual clock. The server and the load generator then never work
+/// at once, and waking a second core for each message would take longer than all their work.
+pub(super) fn needs_one_core(plan: &Plan) -> bool {
+    let takes_turns = |load: &Load| {
+        (load.clients, load.pipeline) == (1, 1)
+            && !load.is_open_loop()
+            && load.recorded.is_none()
+            && load.fan_out.is_none()
+    };
+    plan.target.has_virtual_clock()
+        && plan.application.is_none()
+        && plan.searches().next().is_none()
+        && !plan.phases.iter().any(|phase| phase.beside)
+        && plan.loads().all(takes_turns)
 }
 
 /// Returns the number of threads for a server `target` on a machine with `cores` available cores.

@@ -23,6 +23,8 @@ const SECONDS_PER_NS: f64 = 1e-9;
 /// phase.
 #[derive(Debug, Clone, Default)]
 pub(super) struct Seen {
+    /// Whether it ran on the core of the load generator.
+    pub(super) shared_core: bool,
     server_cpu_s: Option<f64>,
     cluster: Option<ClusterRecord>,
 }
@@ -49,6 +51,7 @@ impl Counters {
         let now = Self::of(server);
         let redirects = now.redirects.zip(self.redirects.as_ref());
         Seen {
+            shared_core: false,
             server_cpu_s: now.cpu.since_s(&self.cpu),
             cluster: redirects.map(|(after, before)| {
                 cluster(&after.since(before), &now.node_cpu_s, &self.node_cpu_s)
@@ -91,6 +94,11 @@ pub(super) fn phase(
 ) -> PhaseRecord {
     let measured = &driven.measured;
     let elapsed_s = driven.ended_ns.saturating_sub(driven.began_ns) as f64 * SECONDS_PER_NS;
+    // On a shared core, the load generator would have had to wait for the reply anyway.
+    let turns_of_server_s = seen
+        .server_cpu_s
+        .filter(|_| seen.shared_core)
+        .unwrap_or(0.0);
     let mut record = PhaseRecord {
         name: name.to_owned(),
         started_s: started_s(driven),
@@ -130,7 +138,8 @@ pub(super) fn phase(
         client_threads: driven.workers,
         client_cpu_s: driven.cpu_s,
         client_spin_s: driven.spin_s,
-        client_delayed_s: driven.delayed_s,
+        client_delayed_s: (driven.delayed_s - turns_of_server_s).max(0.0),
+        shared_core: seen.shared_core,
         reconnects: driven.reconnects,
         cluster: seen.cluster,
         server_cpu_s: seen.server_cpu_s,

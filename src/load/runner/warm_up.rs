@@ -5,18 +5,17 @@ use std::sync::mpsc::{RecvTimeoutError, Sender, channel};
 use std::thread;
 use std::time::{Duration, Instant};
 
-use super::repetition::End;
 use super::{NoObserver, Run, RunEnd};
 use crate::load::loadgen::StopFlag;
 use crate::model::plan::{Plan, Survival};
 
-/// Duration of the warm-up.
+/// Maximum duration of the warm-up.
 const LENGTH: Duration = Duration::from_millis(500);
 /// Time between two checks whether the user has stopped the run.
 const LOOK: Duration = Duration::from_millis(20);
 
 impl Run<'_> {
-    /// Runs the first variant for half a second if there are several variants. A cluster is not warmed up, because it
+    /// Runs the first variant once, up to [`LENGTH`], if there are several variants. A cluster is not warmed up, because it
     /// would take longer to start than the warm-up lasts, and neither is an application, which is limited by its
     /// database.
     pub(super) fn warm_up(&mut self) -> Result<(), RunEnd> {
@@ -55,7 +54,7 @@ impl Run<'_> {
     }
 }
 
-/// Repeats the first variant until `enough` is set. Returns the error if a repetition fails. Dropping `_done` at the
+/// Runs the first variant unless `enough` is set before. Returns the error if that fails. Dropping `_done` at the
 /// end tells the caller's timer thread to stop.
 fn drive(
     plan: &Plan,
@@ -63,15 +62,9 @@ fn drive(
     enough: &StopFlag,
     _done: Sender<()>,
 ) -> Option<RunEnd> {
-    while !enough.is_stopped() {
-        let mut silent = NoObserver;
-        let mut run = Run::new(plan, &mut silent, enough);
-        run.maxmemory_bytes
-            .extend(maxmemory_bytes.map(|bytes| (0, bytes)));
-        let End { stop, .. } = run.repetition(0, 0);
-        if stop.is_some() {
-            return stop;
-        }
-    }
-    None
+    let mut silent = NoObserver;
+    let mut run = Run::new(plan, &mut silent, enough);
+    run.maxmemory_bytes
+        .extend(maxmemory_bytes.map(|bytes| (0, bytes)));
+    run.repetition(0, 0).stop
 }

@@ -23,6 +23,7 @@ use crate::model::plan::{
 };
 use crate::requests::phase::own_data::OwnData;
 use crate::requests::phase::phase_traffic::PhaseTraffic;
+use crate::requests::traffic::ValueGenerator;
 
 /// Maximum number of trials in the search for a `maxmemory` setting.
 const TRIALS: u32 = 12;
@@ -38,6 +39,8 @@ const SPARE: f64 = 0.05;
 /// would distort the measured memory.
 const PIPELINE: u32 = 16;
 const MANY: u64 = 100_000;
+/// With this many bytes in flight, a deeper pipeline makes a trial no faster.
+const BATCH_BYTES: u64 = 64 << 10;
 /// TTL of keys during a trial. The keys must not expire before the end, but need a TTL because it takes memory too.
 const LASTING: Duration = Duration::from_secs(3600);
 
@@ -121,8 +124,13 @@ pub(crate) fn calibrate(
     if let Some(limit) = shared.filter(|_| wanted < count && !own_phases::may_be_needed(plan)) {
         let found = trial.count_remaining_keys(limit, wanted)?;
         // A server checks its limit before a write, so one that does not evict ends with one key more.
+        let mut off_max = 1;
+        if !plan.target.is_embedded() {
+            // The counts of a real server vary between trials, so a new search would end no closer than this.
+            off_max = off_max.max(wanted * TOLERANCE_PER_MILLE / 1000);
+        }
         if found.is_full
-            && found.off(wanted) as f64 <= (plan.capacity_tolerance * wanted as f64).min(1.0)
+            && found.off(wanted) <= off_max.min((plan.capacity_tolerance * wanted as f64) as u64)
         {
             return Ok(found);
         }
@@ -279,6 +287,12 @@ impl Trial<'_> {
         })
     }
 
+    /// Whether the buffers of connections and the histograms of commands count towards `maxmemory`.
+    fn counts_overhead(&self) -> bool {
+        !self.plan.target_of(self.variant).is_embedded()
+            || super::has_memory_like(&directives(self.plan, self.variant))
+    }
+
     /// Starts a server with the directives of the variant and the given `maxmemory` setting.
     fn start(&self, maxmemory: &str) -> Result<RunningTarget, TargetError> {
         let limit = Directive {
@@ -290,7 +304,7 @@ impl Trial<'_> {
         let target = self.plan.target_of(self.variant);
         let seed = self.plan.seed;
         let server = RunningTarget::launch(self.plan, &target, &directives, seed, self.interrupt)?;
-        if !target.is_embedded() || super::has_memory_like(&directives) {
+        if self.counts_overhead() {
             self.send_each_command(&server)?;
         }
         Ok(server)
@@ -394,6 +408,13 @@ impl Trial<'_> {
         load
     }
 
+    /// The pipeline for a server whose memory does not depend on it. Large values would gain nothing, and fill the load generator.
+    fn unnoticed_pipeline(&self) -> u32 {
+        let values = ValueGenerator::of(self.keys, &self.plan.values, self.plan.seed);
+        let bytes = self.plan.max_clients().max(1) * (values.length(0) as u64).max(1);
+        (BATCH_BYTES / bytes).clamp(1, 4 * u64::from(PIPELINE)) as u32
+    }
+
     /// Returns a load that writes `count` keys, with as many connections as the largest phase of the plan.
     fn load(&self, count: u64) -> Load {
         let loads = || {
@@ -409,14 +430,19 @@ impl Trial<'_> {
             .map(|load| load.ttl)
             .find(|ttl| *ttl != Ttl::None)
             .map_or(Ttl::None, lasting);
-        let own = loads().map(|load| load.pipeline).max();
+        let least = if self.counts_overhead() {
+            1
+        } else {
+            self.unnoticed_pipeline()
+        };
+        let own = loads().map(|load| load.pipeline).fold(least, u32::max);
         let operations = vec![Operation::set(ttl != Ttl::None)];
         Load {
             // If there are several key spaces, the load writes keys from all of them.
             scattered: !self.keys.spaces.is_empty(),
             until: PhaseEnd::Count(count),
             clients: loads().map(|load| load.clients).max().unwrap_or(1),
-            pipeline: pipeline(own.unwrap_or(1), count),
+            pipeline: pipeline(own, count),
             ttl,
             ..Load::of(operations, 0..self.keys.count)
         }

@@ -16,6 +16,7 @@ use super::error::TargetError;
 use super::local_cluster::Resume;
 use crate::load::loadgen::Access;
 use crate::model::plan::{ClockKind, Directive, Target};
+use crate::support::system;
 
 /// An embedded server on its own thread. It stops when this value is dropped.
 #[derive(Debug)]
@@ -46,6 +47,37 @@ impl ServerSwitch {
     /// A message if the server does not start.
     pub fn start(&self) -> Result<(), String> {
         lock(&self.0).restart().map_err(|error| error.to_string())
+    }
+}
+
+/// Keeps the embedded server, the calling thread and the threads that it starts on one core, until it is dropped.
+pub(crate) struct SharedCore {
+    server: Shared,
+    allowed: Vec<usize>,
+}
+
+impl SharedCore {
+    /// Takes the core on which the scheduler has put this thread, because that is most likely free. `None` if the system refuses.
+    pub(crate) fn with(server: ServerSwitch) -> Option<Self> {
+        let core = system::current_core()?;
+        let shared = Self {
+            server: server.0,
+            allowed: system::allowed_cores(),
+        };
+        shared.run_on(vec![core]);
+        (system::allowed_cores() == [core]).then_some(shared)
+    }
+
+    fn run_on(&self, cores: Vec<usize>) {
+        system::run_on(&cores);
+        // The phase reports a server that has ended.
+        let _ = lock(&self.server).visit(move |_| system::run_on(&cores));
+    }
+}
+
+impl Drop for SharedCore {
+    fn drop(&mut self) {
+        self.run_on(self.allowed.clone());
     }
 }
 

@@ -4,6 +4,8 @@
 //! interval doubles. This limits memory, and the disturbance by samples in a long phase. If the length of the run is
 //! known, sampling starts with the interval that it would end with.
 
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::mpsc::{self, RecvTimeoutError, Sender};
 use std::thread::{self, JoinHandle};
 use std::time::{Duration, Instant};
@@ -26,6 +28,7 @@ pub struct Watch {
     /// Dropping this sender ends the sampler's thread.
     stop: Sender<()>,
     thread: JoinHandle<Watched>,
+    is_held: Arc<AtomicBool>,
 }
 
 struct Watcher {
@@ -106,14 +109,25 @@ impl Watch {
             interval: first_interval(length_min),
         };
         let (stop, stopped) = mpsc::channel();
+        let is_held = Arc::<AtomicBool>::default();
+        let held = Arc::clone(&is_held);
         let thread = thread::Builder::new()
             .name("watch".to_owned())
-            .spawn(move || watcher.run(&stopped))
+            .spawn(move || watcher.run(&stopped, &held))
             .map_err(|source| TargetError::System {
                 doing: "starting a thread",
                 source,
             })?;
-        Ok(Self { stop, thread })
+        Ok(Self {
+            stop,
+            thread,
+            is_held,
+        })
+    }
+
+    /// While the sampler is held, it skips its samples, which would disturb the load on another server.
+    pub(crate) fn hold(&self, is_held: bool) {
+        self.is_held.store(is_held, Ordering::Relaxed);
     }
 
     /// Takes a last INFO sample, ends the sampler's thread and returns all samples.
@@ -135,11 +149,13 @@ fn first_interval(length: Duration) -> Duration {
 
 impl Watcher {
     /// Takes samples until `stopped` is closed. Samples are skipped while the server does not answer.
-    fn run(mut self, stopped: &mpsc::Receiver<()>) -> Watched {
+    fn run(mut self, stopped: &mpsc::Receiver<()>, is_held: &AtomicBool) -> Watched {
         // The load generator has priority over the sampler.
         set_idle_priority();
         loop {
-            self.sample();
+            if !is_held.load(Ordering::Relaxed) {
+                self.sample();
+            }
             if stopped.recv_timeout(self.interval) != Err(RecvTimeoutError::Timeout) {
                 break;
             }

@@ -26,6 +26,7 @@ mod scaling;
 pub(crate) mod search;
 pub(crate) mod servers;
 mod settings;
+mod staggering;
 mod survival_csv;
 mod target;
 pub(crate) mod text_bytes;

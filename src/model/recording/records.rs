@@ -242,6 +242,12 @@ pub(crate) struct LostKey {
 }
 
 impl Recording {
+    /// Whether `holds` is true of a phase in any repetition.
+    pub(crate) fn any_phase(&self, holds: fn(&PhaseRecord) -> bool) -> bool {
+        let repetitions = self.variants.iter().flat_map(|one| &one.repetitions);
+        repetitions.flat_map(|one| &one.phases).any(holds)
+    }
+
     pub(crate) fn commands_not_read_back(&self) -> Vec<String> {
         let mut repetitions = self.variants.iter().flat_map(|one| &one.repetitions);
         self.plan
@@ -493,6 +499,12 @@ pub(crate) struct PhaseRecord {
     /// of 100 ms; absent if unknown.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) client_stall_ns: Option<u64>,
+    /// Whether the load generator and the server took turns on one core, so that no latency includes the time for waking another.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub(crate) shared_core: bool,
+    /// Whether the phase ran while the servers of other repetitions were idle in their `settle`.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub(crate) staggered: bool,
     /// Number of lost connections that were established again. Their unanswered requests are included in `errors`.
     #[serde(default)]
     pub(crate) reconnects: u64,

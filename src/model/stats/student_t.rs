@@ -22,6 +22,9 @@ pub fn quantile(probability: f64, freedom: f64) -> Option<f64> {
     // Each step of the bisection halves the interval. 200 steps are enough for full precision from any start.
     for _ in 0..200 {
         let middle = f64::midpoint(low, high);
+        if middle == low || middle == high {
+            break;
+        }
         if cumulative(middle, freedom) < probability {
             low = middle
         } else {

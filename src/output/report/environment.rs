@@ -18,12 +18,13 @@ pub(super) fn section(recording: &Recording, is_page: bool) -> Section {
     let parts = parts::describe(&recording.parts);
     let repetitions = recording.variants.iter().map(|one| one.repetitions.len());
     let summary = format!(
-        "{}{}; seed {}; {} of {}; {processor}{}{}",
+        "{}{}; seed {}; {} of {}; {processor}{}{}{}",
         recording.of_all_servers(|server| format!("{}: {}", server.target, product(server))),
         policy(recording).map_or_else(String::new, |policy| format!(", {policy}")),
         recording.plan.seed,
         counted(repetitions.max().unwrap_or_default() as u64, "repetition"),
         counted(recording.variants.len() as u64, "variant"),
+        method(recording).map_or_else(String::new, |how| format!("; latencies {how}")),
         parts
             .as_ref()
             .map_or_else(String::new, |parts| format!("; {parts}")),
@@ -41,6 +42,7 @@ pub(super) fn section(recording: &Recording, is_page: bool) -> Section {
         "machine",
         format!("{processor}, {memory}, {}", machine.system).into(),
     ));
+    facts.extend(method(recording).map(|how| ("latencies", how.into())));
     facts.extend(not_measured.map(|what| ("not measured", what.into())));
     facts.extend(parts.map(|parts| ("load from", parts.into())));
     facts.extend([
@@ -58,6 +60,16 @@ pub(super) fn section(recording: &Recording, is_page: bool) -> Section {
         ),
         false => section,
     }
+}
+
+/// What was special about the measurement of latencies.
+fn method(recording: &Recording) -> Option<&'static str> {
+    if recording.any_phase(|one| one.shared_core) {
+        return Some("over TCP, with the server and the load generator on one core");
+    }
+    recording
+        .any_phase(|one| one.staggered)
+        .then_some("of one load at a time, while the servers of other repetitions were idle")
 }
 
 /// What the system did not tell. The recording has 0 or a placeholder for it.

@@ -52,7 +52,7 @@ pub(crate) struct Source {
 
 impl Source {
     /// Returns the operation and the first key of the next request.
-    #[inline]
+    #[inline(always)]
     pub(crate) fn request(&mut self, rules: &[Rule]) -> (u16, u64) {
         if let Some(cycle) = &mut self.cycle {
             return (cycle.operation(), cycle.key());

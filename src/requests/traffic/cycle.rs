@@ -115,7 +115,7 @@ impl CycleRequests {
     }
 
     /// Begins the next request, and returns the index of its operation.
-    #[inline]
+    #[inline(always)]
     pub(crate) fn operation(&mut self) -> u16 {
         if self.left_in_turn == 0 {
             self.next_turn();
@@ -133,7 +133,7 @@ impl CycleRequests {
     }
 
     /// Returns the next key of the request that has begun last.
-    #[inline]
+    #[inline(always)]
     pub(crate) fn key(&mut self) -> u64 {
         let cursor = self
             .cursors

@@ -1,5 +1,7 @@
 //! Writes values: either a text with the key's number, or generated data of a random size.
 
+use std::cell::Cell;
+
 use super::number_text::NumberedText;
 use super::rng::{derive, mix};
 use super::value_checksum::{SEAL_BYTES, write_checksum};
@@ -210,6 +212,18 @@ fn append_filler(filler: &[u8], key: u64, mut length: usize, buffer: &mut Vec<u8
 
 /// Generates [`FILLER_LENGTH`] bytes of data, from which values are copied.
 fn filler(contents: Contents, seed: u64) -> Box<[u8]> {
+    type Made = ((Contents, u64), Box<[u8]>);
+    thread_local! {
+        /// Each variant and each phase asks for the same bytes, and copying them is a hundred times faster.
+        static LAST: Cell<Option<Made>> = const { Cell::new(None) };
+    }
+    let last = LAST.take().filter(|(of, _)| *of == (contents, seed));
+    let bytes = last.map_or_else(|| new_filler(contents, seed), |(_, bytes)| bytes);
+    LAST.set(Some(((contents, seed), bytes.clone())));
+    bytes
+}
+
+fn new_filler(contents: Contents, seed: u64) -> Box<[u8]> {
     let seed = derive(seed, &[FILLER]);
     let random = |place: usize| mix(seed ^ mix(place as u64));
     let byte = |place: usize| match contents {

@@ -724,6 +724,8 @@ fn takes(plan: &Plan) -> String {
         _ if plan.searches().next().is_some() => {
             format!("at least {all}, plus about 20 trials for each search")
         }
+        _ if runs > 2 && plan.may_stagger() && !is_all => format!("up to {all}, plus {rest}"),
+        _ if runs > 2 && plan.may_stagger() => format!("up to {all}"),
         (true, _) => whole.to_owned(),
         (false, true) => format!("about {all}"),
         (false, false) => format!("about {all}, plus {rest}"),

@@ -34,6 +34,16 @@ pub(crate) fn run_on(cores: &[usize]) {
     let _ = sched_setaffinity(None, &allowed);
 }
 
+/// Returns the core on which the calling thread runs now.
+pub(crate) fn current_core() -> Option<usize> {
+    Some(rustix::thread::sched_getcpu())
+}
+
+/// Lets the sleeps of the calling thread end on time. By default they last 50 µs longer. Returns false if the system cannot do that.
+pub(crate) fn sleep_precisely() -> bool {
+    rustix::thread::set_current_timer_slack(Some(std::num::NonZeroU64::MIN)).is_ok()
+}
+
 /// Returns the model of the processor.
 pub(crate) fn processor() -> Option<String> {
     processor_in(&fs::read_to_string("/proc/cpuinfo").ok()?)

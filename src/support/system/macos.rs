@@ -29,6 +29,16 @@ pub(crate) fn allowed_cores() -> Vec<usize> {
 /// Does nothing, because macOS does not bind threads to cores.
 pub(crate) fn run_on(_: &[usize]) {}
 
+/// Returns no core, because macOS does not bind threads to them.
+pub(crate) fn current_core() -> Option<usize> {
+    None
+}
+
+/// Returns false, because macOS moves the end of a sleep to that of other timers.
+pub(crate) fn sleep_precisely() -> bool {
+    false
+}
+
 /// Returns the model of the processor.
 pub(crate) fn processor() -> Option<String> {
     let mut system = system();

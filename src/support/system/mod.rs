@@ -16,9 +16,9 @@ use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
 use rustix::time::{ClockId, clock_gettime};
 
 pub(crate) use os::{
-    Tether, Timer, allowed_cores, decline_huge_pages, listening_ports, memory_bytes,
+    Tether, Timer, allowed_cores, current_core, decline_huge_pages, listening_ports, memory_bytes,
     open_files_advice, process_cpu_time, processor, resident_bytes, run_on, set_idle_priority,
-    thread_delay,
+    sleep_precisely, thread_delay,
 };
 
 /// Returns the name of this machine.

@@ -158,6 +158,11 @@ fn of_setups(first: &Recording, other: &Recording) -> Vec<Difference> {
     let server = |one: &Recording| one.server.product();
     note(Aspect::Server, "server", server(a), server(b));
     note(Aspect::Server, "clock", clock(a), clock(b));
+    let core = |one: &Recording| match one.any_phase(|phase| phase.shared_core) {
+        true => "that of the load generator, which shortens latencies".to_owned(),
+        false => "any".to_owned(),
+    };
+    note(Aspect::Server, CORE, core(a), core(b));
     for name in configured(a, b) {
         let of = |one: &Recording| setting(one, &name);
         note(Aspect::Configuration, &name, of(a), of(b));
@@ -181,6 +186,8 @@ fn runs_difference(first: &Recording, other: &Recording) -> Option<Difference> {
         other: other.to_string(),
     })
 }
+
+pub(super) const CORE: &str = "core of the server";
 
 type OfMachine = (&'static str, fn(&Machine) -> String);
 

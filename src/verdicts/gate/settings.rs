@@ -49,7 +49,7 @@ pub(crate) fn of_recordings(baseline: &Recording, candidate: &Recording) -> Vec<
         Aspect::Workload => {
             one.what == comparable::RUNS || unjudged.iter().any(|other| other.what == one.what)
         }
-        _ => true,
+        _ => one.what != comparable::CORE,
     }));
     found
 }

@@ -303,7 +303,7 @@ impl Default for ErrorText {
 fn whole(bytes: &[u8]) -> Option<(usize, Reply)> {
     match bytes.first()? {
         b'$' => {
-            if bytes.starts_with(b"$-1\r\n") {
+            if bytes.first_chunk() == Some(b"$-1\r\n") {
                 return Some((5, Reply::Nil));
             }
             let (length, head) = short_number(bytes)?;
@@ -311,7 +311,7 @@ fn whole(bytes: &[u8]) -> Option<(usize, Reply)> {
             // If the line break after the value is missing, the general path reports the error.
             (bytes.get(total - 2..total)? == b"\r\n").then_some((total, Reply::Value))
         }
-        b'+' if bytes.starts_with(b"+OK\r\n") => Some((5, Reply::Value)),
+        b'+' if bytes.first_chunk() == Some(b"+OK\r\n") => Some((5, Reply::Value)),
         b':' => {
             let (value, head) = short_number(bytes)?;
             Some((
@@ -323,7 +323,7 @@ fn whole(bytes: &[u8]) -> Option<(usize, Reply)> {
                 },
             ))
         }
-        b'_' if bytes.starts_with(b"_\r\n") => Some((3, Reply::Nil)),
+        b'_' if bytes.first_chunk() == Some(b"_\r\n") => Some((3, Reply::Nil)),
         _ => None,
     }
 }

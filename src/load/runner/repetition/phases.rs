@@ -11,13 +11,14 @@ use crate::load::loadgen::{LoadError, PhaseProgress, PhaseResult, Share, TraceRe
 use crate::load::runner::events::{of_cluster, with_events};
 use crate::load::runner::last_second::LastSecond;
 use crate::load::runner::node_figures::NodeFigures;
+use crate::load::runner::threads::needs_one_core;
 use crate::load::runner::to_recording::{Counters, Seen};
 use crate::load::runner::unclear_reads::ServerReads;
 use crate::load::runner::{
     Event, PhaseLength, Progress, Run, RunEnd, detect_cluster, to_recording, warnings,
 };
 use crate::load::targets::calibrate_maxmemory::calibrated_start;
-use crate::load::targets::{ClusterControl, RunningTarget};
+use crate::load::targets::{ClusterControl, RunningTarget, SharedCore};
 use crate::model::plan::{Action, Capacity, Phase, PhaseEnd};
 use crate::model::recording::counts::Portion;
 use crate::model::recording::warning::{Kind, Warning};
@@ -33,16 +34,30 @@ const TICK: Duration = Duration::from_millis(100);
 impl Run<'_> {
     pub(super) fn phases(&mut self, state: &mut RepetitionState) -> Result<(), RunEnd> {
         let mut index = 0;
-        for together in self.plan.phases.chunk_by(|_, next| next.beside) {
+        while index < self.plan.phases.len() {
             if index > 0 {
                 self.wait(&mut state.server, self.plan.settle)?;
             }
-            let waited = guarded::waited(&state.server);
-            let ended = self.together(state, index, together);
-            self.look_at_allowance(state, index, waited, ended)?;
-            index += together.len();
+            index = self.step(state, index)?;
         }
         Ok(())
+    }
+
+    /// Runs the phase `index` and those beside it. Returns the index of the next phase.
+    pub(super) fn step(
+        &mut self,
+        state: &mut RepetitionState,
+        index: usize,
+    ) -> Result<usize, RunEnd> {
+        let rest = self.plan.phases.get(index..).unwrap_or_default();
+        let together = rest
+            .chunk_by(|_, next| next.beside)
+            .next()
+            .unwrap_or_default();
+        let waited = guarded::waited(&state.server);
+        let ended = self.together(state, index, together);
+        self.look_at_allowance(state, index, waited, ended)?;
+        Ok(index + together.len())
     }
 
     /// Runs the phases that start together with the phase `index`. Usually this is a single phase.
@@ -124,6 +139,7 @@ impl Run<'_> {
         state.subscribers = parts.map(|(parts, start)| parts.subscribers(start));
         state.has_uncounted = true;
         let nodes = NodeFigures::begin(self.plan, index, phases, &state.server, self.is_first());
+        let core = self.share_core(&state.server);
         let mut driven = self
             .drive(state, index, phases)
             .map_err(|fault| self.fault(state, &format!("phase `{}`", first.name), &fault))?;
@@ -131,10 +147,12 @@ impl Run<'_> {
         let late = self.late_start(state, &first.name, began.unwrap_or_default());
         self.warn(late);
         // The server's CPU time cannot be divided between parallel phases.
-        let seen = match driven.len() {
+        let mut seen = match driven.len() {
             1 => before.until_now(&mut state.server),
             _ => Seen::default(),
         };
+        seen.shared_core = core.is_some();
+        drop(core);
         if let Some(first) = driven.first_mut() {
             state.known = std::mem::take(&mut first.known);
         }
@@ -160,6 +178,15 @@ impl Run<'_> {
         }
         self.note_other_subscribers(state, index);
         end.and(self.hand_in(state))
+    }
+
+    /// All variants are measured alike, so the plan of each must allow it.
+    fn share_core(&self, server: &RunningTarget) -> Option<SharedCore> {
+        self.all_plans()
+            .into_iter()
+            .all(needs_one_core)
+            .then_some(())?;
+        SharedCore::with(server.server_switch()?)
     }
 
     /// Adds the results of a phase to the recording. Returns an error if the phase failed or was interrupted.
@@ -238,7 +265,7 @@ impl Run<'_> {
                 .or_else(|| calibrated_start(self.plan, maxmemory)),
             ..state.share()
         };
-        let (observer, mut recent) = (&mut *self.observer, LastSecond::default());
+        let (observer, mut recent) = (&mut self.observer, LastSecond::default());
         let (end, hand) = (index + phases.len(), state.server.cluster_control());
         let events = self.plan.events.iter();
         let events = events.filter(|event| is_first && (index..end).contains(&event.phase));
@@ -289,7 +316,11 @@ impl Run<'_> {
     }
 
     /// Waits for `length`. If the server has a virtual clock, advances that clock instead.
-    fn wait(&mut self, server: &mut RunningTarget, length: Duration) -> Result<(), RunEnd> {
+    pub(super) fn wait(
+        &mut self,
+        server: &mut RunningTarget,
+        length: Duration,
+    ) -> Result<(), RunEnd> {
         if length.is_zero() || server.advance(length) {
             return Ok(());
         }
@@ -321,7 +352,7 @@ fn by_number(own: &[u64], taken: &[u64], workers: u64) -> Vec<u64> {
 }
 
 /// Returns the common length of phases that start together, for the progress display.
-fn extent(phases: &[Phase]) -> PhaseLength {
+pub(super) fn extent(phases: &[Phase]) -> PhaseLength {
     let one = |phase: &Phase| match &phase.action {
         Action::Pause(length) => PhaseLength::Pause(length.as_secs_f64()),
         Action::Load(load) => match load.until {

@@ -1,0 +1,43 @@
+//! Decides whether other repetitions may run during the `settle` of one.
+
+use super::{Directive, Load, Operation, Plan, Target};
+use crate::model::command_table::{Command, Flag};
+
+impl Plan {
+    /// Whether a waiting server has nothing to do, and no key of it expires if a phase begins late.
+    pub(crate) fn may_stagger(&self) -> bool {
+        let mut directives = self
+            .variants
+            .iter()
+            .flat_map(|one| &one.directives)
+            .chain(&self.directives);
+        let steers_eviction =
+            |one: &Directive| one.name.starts_with("maxmemory") || one.name.starts_with("lfu-");
+        let is_lasting = |load: &Load| {
+            load.recorded.is_none()
+                && load.options.space_ttls.is_empty()
+                && load.operations.iter().all(sets_no_ttl)
+        };
+        let has_pauses = !self.settle.is_zero()
+            && self.phases.len() > 1
+            && !self.phases.iter().any(|one| one.beside);
+        let is_alone = !self.has_own_plans() && self.application.is_none();
+        // memcached moves items between its lists in the background.
+        matches!(self.target, Target::Spawn { .. })
+            && !self.is_on_memcached()
+            && has_pauses
+            && is_alone
+            && directives.all(steers_eviction)
+            && self.loads().all(is_lasting)
+    }
+}
+
+fn sets_no_ttl(operation: &Operation) -> bool {
+    let cannot = |command: &Command| {
+        command.has_keys()
+            && !command.has(Flag::Scripting)
+            && (command.in_ms, command.date, command.ttl_option) == (None, None, None)
+    };
+    operation.words == Operation::set(false).words
+        || Command::named(operation.command()).is_some_and(cannot)
+}
