@@ -11,7 +11,7 @@ use cachebench::recording::model::PhaseRecord;
 use cachebench::recording::read::read;
 
 use crate::common::{Kind, Server};
-use crate::ratio::Spread;
+use crate::ratio::{Spread, alternate};
 use crate::{command, on_core, peer};
 
 const CONNECTIONS: u64 = 50;
@@ -19,7 +19,7 @@ const MANY_CONNECTIONS: u64 = 10_000;
 const KEYS: u64 = 100_000;
 const VALUE_BYTES: u64 = 32;
 /// The measured pipeline depths, each with the number of requests in one measurement.
-const SLICES: [(u32, u64); 3] = [(1, 400_000), (16, 4_000_000), (64, 8_000_000)];
+pub(crate) const SLICES: [(u32, u64); 3] = [(1, 400_000), (16, 4_000_000), (64, 8_000_000)];
 /// Interval for reading the memory use of a load generator.
 const LOOK: Duration = Duration::from_millis(5);
 
@@ -66,14 +66,10 @@ pub(crate) fn measure(rounds: usize) {
         };
         for theirs in &peers {
             let ours = Generator::cachebench(theirs.options);
-            let round = |_| (ours.cpu_us(&server, load), theirs.cpu_us(&server, load));
-            let (own, other): (Vec<_>, Vec<_>) = (0..rounds).map(round).unzip();
-            println!(
-                "pipeline {pipeline:>2}   cachebench {:6.3}   {:<17} {:6.3} / {}",
-                Spread::of(own.iter().copied()).median(),
-                theirs.name,
-                Spread::of(other.iter().copied()).median(),
-                Spread::of_ratios(&own, &other)
+            alternate(
+                &format!("{}, pipeline {pipeline}", theirs.name),
+                rounds,
+                |is_ours| if is_ours { &ours } else { theirs }.cpu_us(&server, load),
             );
         }
     }
@@ -81,6 +77,17 @@ pub(crate) fn measure(rounds: usize) {
     if let Some(memtier) = peers.iter().find(|one| one.options == Options::Memtier) {
         print_memory(&server, memtier);
     }
+}
+
+pub(crate) fn own_cpu_us(server: &Server, pipeline: u32, requests: u64) -> f64 {
+    Generator::cachebench(Options::Memtier).cpu_us(
+        server,
+        Load {
+            connections: CONNECTIONS,
+            pipeline,
+            requests,
+        },
+    )
 }
 
 /// Compares a run that has to protect a key of others with one on the same server without a memory limit.

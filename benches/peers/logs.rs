@@ -84,7 +84,7 @@ pub(crate) fn measure(rounds: usize, commands: u64) {
 }
 
 /// Writes a log with 10,000 commands per second.
-fn write_log(path: &Path, lines: &[&str], commands: u64) -> io::Result<()> {
+pub(crate) fn write_log(path: &Path, lines: &[&str], commands: u64) -> io::Result<()> {
     let mut out = BufWriter::new(File::create(path)?);
     let (keys, mut stream) = (Zipfian::new(&(0..KEYS), 0.99), Stream::new(1, 0, 0, 0));
     let quoted = |line: &&str| line.replace(' ', "\" \"").replace('*', &"v".repeat(100));

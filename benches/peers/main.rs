@@ -6,7 +6,7 @@
 //! machine:
 //!
 //! ```text
-//! cargo bench --bench peers                                  everything, about ten minutes
+//! cargo bench --bench peers                                  everything but `sale` and `build`
 //! cargo bench --bench peers -- --rounds 9 --keys 1000000 cpu memory client lateness cluster simulate
 //! cargo bench --bench peers -- sale                          only on request: a plan and its sale with a cache of 4 GB
 //! ```
@@ -22,12 +22,14 @@ mod client;
 mod cluster;
 mod cpu;
 mod flood;
+mod floor;
 mod lateness;
 mod logs;
 mod memcached;
 mod memory;
 mod proxy;
 mod ratio;
+mod release;
 mod sale;
 mod simulate;
 
@@ -38,6 +40,8 @@ use std::process::Command;
 
 use common::{program, program_or_skip};
 
+const PARTS: &str = "job floor names cpu server flood memory client lateness cluster simulate proxy logs memcached sale build";
+
 /// The command line options of this benchmark.
 struct Options {
     /// Number of rounds in which each measurement is repeated.
@@ -46,8 +50,7 @@ struct Options {
     keys: u64,
     /// The size of the cache in the measurement `sale`.
     sale_mb: u64,
-    /// The measurements to run: `cpu`, `server`, `flood`, `memory`, `client`, `lateness`, `cluster`, `simulate`, `proxy`, `logs`, `memcached`, `sale`. Empty for
-    /// all but `sale`.
+    /// Some of [`PARTS`]; empty for all but `sale` and `build`, which take long.
     parts: Vec<String>,
 }
 
@@ -72,13 +75,10 @@ impl Options {
                         .filter(|n| *n >= 32)
                         .ok_or("--sale-mb N, at least 32")?
                 }
-                "cpu" | "server" | "flood" | "memory" | "client" | "lateness" | "cluster"
-                | "simulate" | "proxy" | "logs" | "memcached" | "sale" => {
-                    options.parts.push(argument)
-                }
+                name if PARTS.split(' ').any(|part| part == name) => options.parts.push(argument),
                 other => {
                     return Err(format!(
-                        "{other}: [--rounds N] [--keys N] [--sale-mb N] [cpu] [server] [flood] [memory] [client] [lateness] [cluster] [simulate] [proxy] [logs] [memcached] [sale]"
+                        "{other}: [--rounds N] [--keys N] [--sale-mb N] and any of: {PARTS}"
                     ));
                 }
             }
@@ -105,6 +105,18 @@ fn main() {
             std::process::exit(2);
         }
     };
+    if options.parts.iter().any(|part| part == "build") {
+        release::measure_build(options.rounds);
+    }
+    if options.wants("job") {
+        release::measure_main_job(options.rounds);
+    }
+    if options.wants("names") {
+        simulate::measure_names(options.rounds);
+    }
+    if options.wants("floor") {
+        floor::measure(options.rounds);
+    }
     if options.wants("memory") {
         memory::measure(options.keys);
     }

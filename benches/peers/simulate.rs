@@ -9,8 +9,10 @@ use std::time::Instant;
 
 use cachebench::traffic::{Stream, Zipfian};
 
+use crate::client::succeed;
 use crate::common::Kind;
-use crate::ratio::Spread;
+use crate::logs::write_log;
+use crate::ratio::{Spread, alternate};
 use crate::{command, on_core, peer};
 
 /// The policies that both simulators have, with the names in libCacheSim.
@@ -30,12 +32,30 @@ const SIZES: [u64; 8] = [1000, 2000, 5000, 10_000, 20_000, 50_000, 100_000, 200_
 /// Number of keys in the generated trace.
 const KEYS: u64 = 1_000_000;
 
+const STRINGS_AND_HASHES: &[&str] = &[
+    "GET page:#",
+    "HGET user:# name",
+    "GET page:#",
+    "SET page:# *",
+    "HGETALL user:#",
+    "HSET user:# name *",
+];
+
 /// A trace with the size of the cache for comparing policies.
 struct Input {
     name: &'static str,
     path: PathBuf,
     requests: u64,
     size: u64,
+}
+
+impl Input {
+    fn print(&self) {
+        println!(
+            "\n{}, {} requests, {} keys fit: requests/s of cachebench, and its advantage over libCacheSim (minimum, median, maximum)",
+            self.name, self.requests, self.size
+        );
+    }
 }
 
 /// Measures both simulators and prints the ratios of their times. `requests` is the length of the generated trace.
@@ -59,10 +79,7 @@ pub(crate) fn measure(rounds: usize, requests: u64) {
         .expect("built for this benchmark");
     let folder = tempfile::tempdir().expect("a temporary folder");
     for input in inputs(folder.path(), requests) {
-        println!(
-            "\n{}, {} requests, {} keys fit: requests/s of cachebench, and its advantage over libCacheSim (minimum, median, maximum)",
-            input.name, input.requests, input.size
-        );
+        input.print();
         for (policy, their_policy) in POLICIES {
             let size = input.size.to_string();
             compare(rounds, &input, policy, &mut |is_ours| match is_ours {
@@ -87,18 +104,66 @@ pub(crate) fn measure(rounds: usize, requests: u64) {
     }
 }
 
+/// Measures a CSV file with names beside libCacheSim, and a log of MONITOR beside that file.
+pub(crate) fn measure_names(rounds: usize) {
+    const COMMANDS: u64 = 1_000_000;
+    let Some(theirs) = peer(
+        "cachesim",
+        "CACHEBENCH_CACHESIM",
+        "the speed of simulations",
+    ) else {
+        return;
+    };
+    let (ours, folder) = (
+        Path::new(env!("CARGO_BIN_EXE_cachebench")),
+        tempfile::tempdir().expect("a temporary folder"),
+    );
+    let table = Input {
+        name: "CSV with names",
+        path: folder.path().join("names.csv"),
+        requests: 5_000_000,
+        size: 100_000,
+    };
+    let (log, size) = (folder.path().join("traffic.log"), table.size.to_string());
+    write_names(&table.path, table.requests)
+        .and(write_log(&log, STRINGS_AND_HASHES, COMMANDS))
+        .expect("room for the traces");
+    table.print();
+    let columns = [
+        "-t",
+        "time-col=1,obj-id-col=2,obj-size-col=3,has-header=true,obj-id-is-num=false",
+    ];
+    for (policy, their_policy) in POLICIES
+        .into_iter()
+        .filter(|(name, _)| ["lru", "sieve", "s3-fifo"].contains(name))
+    {
+        compare(rounds, &table, policy, &mut |is_ours| match is_ours {
+            true => simulate(ours, &table.path, policy, &size, folder.path()),
+            false => cachesim(&theirs, &table.path, their_policy, &size, &columns),
+        });
+    }
+    println!(
+        "\nMicroseconds for a command of a log and for a row of that file; their ratio within a round: min median max"
+    );
+    alternate("strings and hashes", rounds, |is_log| {
+        let (path, count) = if is_log {
+            (&log, COMMANDS)
+        } else {
+            (&table.path, table.requests)
+        };
+        seconds(simulate(ours, path, "lru", &size, folder.path())) * 1e6 / count as f64
+    });
+}
+
+fn seconds(mut command: Command) -> f64 {
+    let began = Instant::now();
+    succeed(command.stdout(Stdio::null()).stderr(Stdio::null()));
+    began.elapsed().as_secs_f64()
+}
+
 /// Runs both simulators in alternation, and prints how much faster the first one is.
 fn compare(rounds: usize, input: &Input, what: &str, run: &mut dyn FnMut(bool) -> Command) {
-    let mut timed = |is_ours| {
-        let mut command = run(is_ours);
-        let began = Instant::now();
-        let status = command.stdout(Stdio::null()).stderr(Stdio::null()).status();
-        assert!(
-            status.is_ok_and(|status| status.success()),
-            "{command:?} failed"
-        );
-        began.elapsed().as_secs_f64()
-    };
+    let mut timed = |is_ours| seconds(run(is_ours));
     let pairs: Vec<(f64, f64)> = (0..rounds).map(|_| (timed(true), timed(false))).collect();
     let (ours, theirs): (Vec<_>, Vec<_>) = pairs.into_iter().unzip();
     let speed = Spread::of(
@@ -125,7 +190,12 @@ fn cachesim(program: &Path, trace: &Path, policy: &str, sizes: &str, options: &[
     let mut command = command(&on_core("1"), program);
     command
         .arg(trace)
-        .args(["oracleGeneral", policy, sizes, "--ignore-obj-size", "1"]);
+        .arg(if trace.extension().is_some_and(|end| end == "csv") {
+            "csv"
+        } else {
+            "oracleGeneral"
+        })
+        .args([policy, sizes, "--ignore-obj-size", "1"]);
     command.args(options).current_dir(std::env::temp_dir());
     command
 }
@@ -179,6 +249,21 @@ fn write_zipf(path: &Path, requests: u64) -> std::io::Result<()> {
         out.write_all(&keys.draw(&mut stream).to_le_bytes())?;
         out.write_all(&100_u32.to_le_bytes())?;
         out.write_all(&(-1_i64).to_le_bytes())?;
+    }
+    out.flush()
+}
+
+fn write_names(path: &Path, requests: u64) -> std::io::Result<()> {
+    let mut out = BufWriter::new(File::create(path)?);
+    let (keys, mut stream) = (Zipfian::new(&(0..KEYS), 0.9), Stream::new(1, 0, 0, 0));
+    writeln!(out, "time,key,size")?;
+    for request in 0..requests {
+        writeln!(
+            out,
+            "{},user:{:06}:profile,100",
+            1_700_000_000 + request / 10_000,
+            keys.draw(&mut stream)
+        )?;
     }
     out.flush()
 }

@@ -1,0 +1,76 @@
+//! Compares the CPU time per request of the embedded server and of the load generator with that of `floor.c`, which only makes the
+//! system calls that no server or client can do without.
+
+use std::net::{Ipv4Addr, TcpStream};
+use std::path::Path;
+use std::process::{Child, Command};
+
+use crate::client::{SLICES, cpu_of_children, own_cpu_us, succeed};
+use crate::common::wait::wait_until;
+use crate::common::{Kind, Server, cpu_of, free_port, program_or_skip};
+use crate::ratio::alternate;
+use crate::{command, on_core};
+
+struct FloorServer(Child);
+
+impl Drop for FloorServer {
+    fn drop(&mut self) {
+        let _ = self.0.kill();
+        let _ = self.0.wait();
+    }
+}
+
+pub(crate) fn measure(rounds: usize) {
+    let Some(compiler) = program_or_skip("cc", "CPU time beside the floor") else {
+        return;
+    };
+    let folder = tempfile::tempdir().expect("a temporary folder");
+    let (floor, port) = (folder.path().join("floor"), free_port());
+    let source = Path::new(env!("CARGO_MANIFEST_DIR")).join("benches/peers/floor.c");
+    succeed(
+        Command::new(compiler)
+            .args(["-O2", "-o"])
+            .args([&floor, &source]),
+    );
+    let theirs = FloorServer(
+        command(&on_core("0"), &floor)
+            .args(["server", &port.to_string()])
+            .spawn()
+            .expect("the floor runs"),
+    );
+    wait_until("the floor listens", || {
+        TcpStream::connect((Ipv4Addr::LOCALHOST, port)).is_ok()
+    });
+    let ours = Server::start_behind(&on_core("0"), Kind::Cachebench, &["--maxmemory", "0"])
+        .expect("built for this benchmark");
+    println!(
+        "\nCPU microseconds per request of cachebench and of the floor; their ratio within a round: min median max"
+    );
+    for (pipeline, requests) in SLICES {
+        let cpu_us = |port: u16, cpu_s: &dyn Fn() -> f64| {
+            let before = cpu_s();
+            succeed(
+                command(&on_core("1"), &floor)
+                    .args(format!("client {port} {pipeline} {requests}").split(' ')),
+            );
+            (cpu_s() - before) * 1e6 / requests as f64
+        };
+        ours.ask::<()>("FLUSHALL");
+        alternate(
+            &format!("server, pipeline {pipeline}"),
+            rounds,
+            |is_ours| match is_ours {
+                true => cpu_us(ours.port, &|| ours.cpu().as_secs_f64()),
+                false => cpu_us(port, &|| cpu_of(theirs.0.id()).as_secs_f64()),
+            },
+        );
+        alternate(
+            &format!("client, pipeline {pipeline}"),
+            rounds,
+            |is_ours| match is_ours {
+                true => own_cpu_us(&ours, pipeline, requests),
+                false => cpu_us(ours.port, &cpu_of_children),
+            },
+        );
+    }
+}

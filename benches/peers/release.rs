@@ -1,0 +1,112 @@
+//! Compares what users wait for with an earlier release: the first build, and the main job.
+
+use std::fs;
+use std::path::{Path, PathBuf};
+use std::process::{Command, Stdio};
+use std::time::Instant;
+
+use crate::client::{cpu_of_children, succeed};
+use crate::common::program_or_skip;
+use crate::ratio::alternate;
+
+const RELEASE: &str = "5480c5a";
+const ROOT: &str = env!("CARGO_MANIFEST_DIR");
+
+fn program_of(commit: &str) -> PathBuf {
+    Path::new(ROOT).join(format!("target/peers/bin/cachebench-{commit}"))
+}
+
+/// Builds a commit in an empty folder, keeps its program, and returns the CPU time in seconds.
+fn build(commit: &str) -> f64 {
+    let folder = tempfile::tempdir().expect("a temporary folder");
+    let run = |program: &str, words: &[&str]| {
+        succeed(Command::new(program).args(words).current_dir(folder.path()))
+    };
+    run("git", &["clone", "--quiet", ROOT, "."]);
+    run("git", &["checkout", "--quiet", "--detach", commit]);
+    run("cargo", &["fetch", "--quiet", "--locked"]);
+    let before = cpu_of_children();
+    run(
+        "cargo",
+        &[
+            "build",
+            "--quiet",
+            "--locked",
+            "--release",
+            "--target-dir",
+            "target",
+        ],
+    );
+    fs::copy(
+        folder.path().join("target/release/cachebench"),
+        program_of(commit),
+    )
+    .expect("the folder of scripts/peers.sh");
+    cpu_of_children() - before
+}
+
+pub(crate) fn measure_build(rounds: usize) {
+    println!("\nCPU seconds of HEAD and of {RELEASE}; their ratio within a round: min median max");
+    alternate("first release build", rounds, |is_ours| {
+        build(if is_ours { "HEAD" } else { RELEASE })
+    });
+}
+
+pub(crate) fn measure_main_job(rounds: usize) {
+    if !program_of(RELEASE).is_file() {
+        build(RELEASE);
+    }
+    let folder = tempfile::tempdir().expect("a temporary folder");
+    let run = |target: &str, is_ours: bool| {
+        let mut run = Command::new(if is_ours {
+            env!("CARGO_BIN_EXE_cachebench").into()
+        } else {
+            program_of(RELEASE)
+        });
+        run.args([
+            "run",
+            "lru_flood.yaml",
+            "--target",
+            target,
+            "--out",
+            &is_ours.to_string(),
+        ]);
+        let began = Instant::now();
+        succeed(
+            run.current_dir(folder.path())
+                .stdout(Stdio::null())
+                .stderr(Stdio::null()),
+        );
+        began.elapsed().as_secs_f64()
+    };
+    println!(
+        "\nSeconds for lru_flood.yaml now and with {RELEASE}; their ratio within a round: min median max"
+    );
+    alternate("embedded", rounds, |is_ours| run("embedded", is_ours));
+    let [ours, theirs] =
+        [true, false].map(|is_ours| survivors(&folder.path().join(is_ours.to_string())));
+    assert!(
+        ours == theirs,
+        "other keys have survived than with {RELEASE}"
+    );
+    if program_or_skip("redis-server", "the main job on Redis").is_some() {
+        alternate("spawn:redis-server", rounds, |is_ours| {
+            run("spawn:redis-server", is_ours)
+        });
+    }
+}
+
+/// Whether each key of each repetition was present at the end.
+fn survivors(results: &Path) -> Vec<String> {
+    let mut table = csv::Reader::from_path(results.join("survival.csv")).expect("a table");
+    let column = table
+        .headers()
+        .expect("headings")
+        .iter()
+        .position(|name| name == "present")
+        .expect("the column");
+    table
+        .records()
+        .map(|row| row.expect("a row")[column].to_owned())
+        .collect()
+}
