@@ -7,7 +7,7 @@
 const { setTimeout: sleep } = require("node:timers/promises");
 const { Cluster } = require("ioredis");
 
-const PERIOD_MS = 20;
+const PERIOD_MS = 250;
 
 async function main(port, key) {
   const cluster = new Cluster([{ host: "127.0.0.1", port: Number(port) }]);

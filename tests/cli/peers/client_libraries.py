@@ -2,7 +2,7 @@
 
     python client_libraries.py PORT KEY
 
-Increments KEY 50 times per second, one call after the other, until its standard input is closed, but at least once. A call that is due
+Increments KEY 4 times per second, one call after the other, until its standard input is closed, but at least once. A call that is due
 while another one lasts is sent right after it. Prints the results as one line of JSON, with times in seconds. `duplicates` is the number
 of increments that the server executed without acknowledging them.
 """
@@ -14,7 +14,7 @@ import time
 
 import redis
 
-PERIOD = 0.02
+PERIOD = 0.25
 
 port, key = sys.argv[1:]
 cluster = redis.RedisCluster(host="127.0.0.1", port=int(port))

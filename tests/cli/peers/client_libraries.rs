@@ -24,7 +24,9 @@ use crate::common::program_or_skip;
 /// Number of failovers. In each of them, every library has one caller.
 const REPETITIONS: usize = 3;
 /// Number of calls for which the test waits before and after a failover.
-const CALLS: u64 = 10;
+const CALLS: u64 = 3;
+/// The rate of the real callers. A busy machine must keep up with it, or else their delays would grow without any failure.
+const LOAD: &str = "rate: 4/s, for: 10m";
 /// Time limit for these calls, and for creating a cluster. It is only reached if a client or a node does not work.
 const LIMIT: Duration = Duration::from_secs(60);
 
@@ -221,7 +223,7 @@ fn failover(libraries: &[Library]) -> (Vec<[Noticed; 2]>, f64) {
         let start = |library| {
             let (_, number) = emulated(library);
             let stop = &stop;
-            scope.spawn(move || emulate(library, port, number, "rate: 50/s, for: 10m", stop))
+            scope.spawn(move || emulate(library, port, number, LOAD, stop))
         };
         let runs: Vec<_> = libraries.iter().map(start).collect();
         let keys = || {
