@@ -166,6 +166,7 @@ impl Records {
     }
 
     /// Reads the next row that is not empty. Returns false at the end of the trace.
+    #[inline(always)]
     fn read_row(&mut self) -> Result<bool, Fault> {
         let mut gap = Gap::default();
         while self.rows.next(self.header.len())? {
@@ -193,6 +194,7 @@ impl Records {
     }
 
     /// Returns the time and the place of the next row, or `None` if the table has no times. A row that is `to_sort` is checked in full.
+    #[inline(always)]
     pub(super) fn next_row(&mut self, to_sort: bool) -> Result<Option<Row>, Fault> {
         if self.layout.places.time.is_none() || !self.read_row()? {
             return Ok(None);

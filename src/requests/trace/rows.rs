@@ -5,6 +5,7 @@ use std::io::{self, Read};
 use std::ops::Range;
 
 use csv::ByteRecord;
+use wide::u8x16;
 
 use super::csv_layout::{Layout, is_empty, reader, trim};
 use super::decompress::{BUFFER_BYTES, Bytes, LONGEST_LINE};
@@ -41,8 +42,12 @@ impl<'a> Cells<'a> {
     /// Whether all cells together are `text`.
     #[inline(always)]
     pub(super) fn spell(self, text: &[u8]) -> bool {
-        !matches!(self.get(0), Some([own, ..]) if Some(own) != text.first())
-            && self.iter().flatten().eq(text)
+        !matches!(self.get(0), Some([own, ..]) if Some(own) != text.first()) && self.spell_all(text)
+    }
+
+    #[cold]
+    fn spell_all(self, text: &[u8]) -> bool {
+        self.iter().flatten().eq(text)
     }
 }
 
@@ -80,17 +85,14 @@ fn split(text: &[u8], layout: &Layout, places: &mut Vec<Range<usize>>) -> Option
 }
 
 /// Returns a bit for each byte, which is set for all separators, quotes, spaces and line breaks, and for few others.
-#[inline(never)]
+#[inline(always)]
 fn marks(block: &[u8; BLOCK], separator: u8) -> u64 {
-    // The compiler turns this loop into vector instructions.
-    let mut flags = [0; BLOCK];
-    for at in 0..BLOCK {
-        flags[at] = u8::from((block[at] <= b'"') | (block[at] == separator));
-    }
     let mut marks = 0;
-    for eight in std::hint::black_box(&flags).as_chunks().0.iter().rev() {
-        // The product has the eight flags in its highest byte.
-        marks = marks << 8 | u64::from_le_bytes(*eight).wrapping_mul(0x0102_0408_1020_4080) >> 56;
+    for (index, bytes) in block.as_chunks().0.iter().enumerate() {
+        let bytes = u8x16::new(*bytes);
+        let found = bytes.min(u8x16::new([b'"'; 16])).cmp_eq(bytes)
+            | bytes.cmp_eq(u8x16::new([separator; 16]));
+        marks |= u64::from(found.move_mask() as u16) << (16 * index);
     }
     marks
 }

@@ -17,8 +17,8 @@ pub(super) struct Times {
     undecided: Option<[[u128; 2]; 2]>,
     since: SinceFirst,
     previous_ns: i128,
-    /// The last cell with its time. Mostly the next one is equal.
-    last: (Vec<u8>, u128),
+    /// The last cell. Mostly the next one is equal.
+    last: Vec<u8>,
     /// Whether times of day without a date have jumped so far that the shorter way is over midnight.
     pub(super) may_pass_midnight: bool,
 }
@@ -35,6 +35,9 @@ impl Times {
     /// Parses the time in `cell`, and returns the nanoseconds between the first time of the trace and this time.
     #[inline(always)]
     pub(super) fn at(&mut self, cell: &[u8]) -> Result<u64, String> {
+        if is_same(cell, &self.last) {
+            return Ok(self.latest_ns());
+        }
         let time_ns = self.parse(cell)?;
         self.since.at(time_ns)
     }
@@ -42,7 +45,9 @@ impl Times {
     /// Like [`at`](Self::at), for times in any order. A row without a time has that of the row before.
     #[inline(always)]
     pub(super) fn in_any_order(&mut self, cell: Option<&[u8]>) -> Result<i128, String> {
-        if let Some(cell) = cell {
+        if let Some(cell) = cell
+            && !is_same(cell, &self.last)
+        {
             let time_ns = self.parse(cell)?;
             let since_ns =
                 time_ns.cast_signed() - self.since.first_ns.get_or_insert(time_ns).cast_signed();
@@ -54,21 +59,17 @@ impl Times {
         Ok(self.previous_ns)
     }
 
-    #[inline(always)]
     fn parse(&mut self, cell: &[u8]) -> Result<u128, String> {
-        if is_same(cell, &self.last.0) {
-            return Ok(self.last.1);
-        }
         let plain = self
             .notation
             .and_then(|notation| plain_number(cell, notation));
-        self.last.1 = match plain {
+        let time_ns = match plain {
             Some(time_ns) => time_ns,
             None => self.parse_any(cell)?,
         };
-        self.last.0.clear();
-        self.last.0.extend_from_slice(cell);
-        Ok(self.last.1)
+        self.last.clear();
+        self.last.extend_from_slice(cell);
+        Ok(time_ns)
     }
 
     fn parse_any(&mut self, cell: &[u8]) -> Result<u128, String> {
@@ -126,6 +127,7 @@ impl Times {
 
     /// Returns the time of the previous record in nanoseconds since the first one. It is used for a record without a
     /// time.
+    #[inline]
     pub(super) fn latest_ns(&self) -> u64 {
         self.since.latest_ns
     }

@@ -1,6 +1,6 @@
 //! Writes values: either a text with the key's number, or generated data of a random size.
 
-use std::cell::Cell;
+use std::sync::{Mutex, PoisonError};
 
 use super::number_text::NumberedText;
 use super::rng::{derive, mix};
@@ -213,14 +213,13 @@ fn append_filler(filler: &[u8], key: u64, mut length: usize, buffer: &mut Vec<u8
 /// Generates [`FILLER_LENGTH`] bytes of data, from which values are copied.
 fn filler(contents: Contents, seed: u64) -> Box<[u8]> {
     type Made = ((Contents, u64), Box<[u8]>);
-    thread_local! {
-        /// Each variant and each phase asks for the same bytes, and copying them is a hundred times faster.
-        static LAST: Cell<Option<Made>> = const { Cell::new(None) };
-    }
-    let last = LAST.take().filter(|(of, _)| *of == (contents, seed));
-    let bytes = last.map_or_else(|| new_filler(contents, seed), |(_, bytes)| bytes);
-    LAST.set(Some(((contents, seed), bytes.clone())));
-    bytes
+    /// Each variant, phase and worker asks for the same bytes, and copying them is a hundred times faster.
+    static LAST: Mutex<Option<Made>> = Mutex::new(None);
+    let mut last = LAST.lock().unwrap_or_else(PoisonError::into_inner);
+    last.take_if(|(of, _)| *of != (contents, seed));
+    last.get_or_insert_with(|| ((contents, seed), new_filler(contents, seed)))
+        .1
+        .clone()
 }
 
 fn new_filler(contents: Contents, seed: u64) -> Box<[u8]> {
