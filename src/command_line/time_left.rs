@@ -24,6 +24,10 @@ pub(super) struct TimeLeft {
     began: Option<(f64, Vec<(usize, f64)>)>,
     /// How long the repetition before took, and how long from the start of each phase.
     before: Option<(f64, Vec<(usize, f64)>)>,
+    /// Whether repetitions can end in quick succession, so that only their mean distance says something.
+    is_staggered: bool,
+    /// The start of the first repetition, and how many have begun after it.
+    first: Option<(f64, u32)>,
     /// Pauses take no time with a virtual clock.
     pub(super) skips_pauses: bool,
 }
@@ -36,12 +40,17 @@ impl TimeLeft {
                 .map(|phase| (!phase.beside).then(|| planned(phase)))
                 .collect(),
             waiting: repetitions,
+            is_staggered: plan.may_stagger(),
             ..Self::default()
         }
     }
 
     pub(super) fn repetition_began(&mut self, now_s: f64) {
         self.waiting = self.waiting.saturating_sub(1);
+        self.first = Some(
+            self.first
+                .map_or((now_s, 0), |(at_s, later)| (at_s, later + 1)),
+        );
         let ended = self.began.replace((now_s, Vec::new()));
         self.before = ended.map(|(at_s, phases)| {
             let rests = phases
@@ -66,6 +75,10 @@ impl TimeLeft {
     ) -> Option<f64> {
         let (began_s, phases) = self.began.as_ref()?;
         let (phase, _) = *phases.last()?;
+        if let Some((first_s, ended @ 1..)) = self.first.filter(|_| self.is_staggered) {
+            let mean_s = (began_s - first_s) / f64::from(ended);
+            return Some((began_s + mean_s * (self.waiting + 1) as f64 - now_s).max(0.0));
+        }
         if let Some((whole_s, rests)) = &self.before {
             let rest_from = |first: usize| {
                 let mut rests = rests.iter();
@@ -142,5 +155,19 @@ mod tests {
         left.repetition_began(40.0);
         left.phase_began(0, 40.0);
         assert_eq!(left.seconds(save, &progress, 41.0), Some(3.0 + 36.0 + 40.0));
+    }
+
+    #[test]
+    fn staggered_repetitions_count_with_their_mean_distance() {
+        let yaml = "target: spawn:redis-server\nkeys: 10\nsettle: 3s\nphases: [ save, read ]";
+        let mut left = TimeLeft::new(&crate::requests::workload::parse(yaml).unwrap(), 10);
+        for at_s in [0.0, 4.0, 7.5, 7.75, 8.0] {
+            left.repetition_began(at_s);
+            left.phase_began(0, at_s);
+        }
+        assert_eq!(
+            left.seconds(PhaseLength::Requests(10), &Progress::default(), 9.0),
+            Some(6.0 * 2.0 - 1.0)
+        );
     }
 }

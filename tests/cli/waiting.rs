@@ -58,6 +58,37 @@ fn a_core_is_shared_only_if_every_variant_takes_turns_with_the_server() {
 }
 
 #[test]
+#[cfg(target_os = "linux")]
+fn speeds_with_and_without_a_shared_core_are_not_compared() {
+    let place = Place::with("name: a\nkeys: 20\nphases: [ save, read ]");
+    for name in ["a", "b", "c"] {
+        place.must_end(0, &format!("run workload.yaml --out all/{name}"));
+    }
+    let mut older = place.json("all/a/recording.json");
+    for phase in older["cells"][0]["repetitions"][0]["phases"]
+        .as_array_mut()
+        .unwrap()
+    {
+        phase["shared_core"] = false.into();
+    }
+    fs::write(
+        place.folder().join("all/a/recording.json"),
+        older.to_string(),
+    )
+    .unwrap();
+    let says = |line: &str, text: &str| {
+        place
+            .must_end(0, &format!("{line} --output-format json"))
+            .stdout
+            .contains(text)
+    };
+    assert!(says("compare all/a all/b", "Speed is not comparable"));
+    assert!(!says("compare all/c all/b", "Speed is not comparable"));
+    assert!(says("trend all --metric read.p50", "on the core of"));
+    assert!(!says("trend all --metric read.hit_ratio", "on the core of"));
+}
+
+#[test]
 fn repetitions_share_their_pauses_but_never_the_time_of_a_load() {
     if program_or_skip("redis-server", "staggered repetitions").is_none() {
         return;

@@ -242,6 +242,10 @@ pub(crate) struct LostKey {
 }
 
 impl Recording {
+    pub(crate) fn shares_core(&self) -> bool {
+        self.any_phase(|one| one.shared_core)
+    }
+
     /// Whether `holds` is true of a phase in any repetition.
     pub(crate) fn any_phase(&self, holds: fn(&PhaseRecord) -> bool) -> bool {
         let repetitions = self.variants.iter().flat_map(|one| &one.repetitions);

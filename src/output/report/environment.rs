@@ -64,7 +64,7 @@ pub(super) fn section(recording: &Recording, is_page: bool) -> Section {
 
 /// What was special about the measurement of latencies.
 fn method(recording: &Recording) -> Option<&'static str> {
-    if recording.any_phase(|one| one.shared_core) {
+    if recording.shares_core() {
         return Some("over TCP, with the server and the load generator on one core");
     }
     recording

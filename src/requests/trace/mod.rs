@@ -46,6 +46,7 @@ pub use monitor::ttl_option;
 pub use operation::Kind;
 pub(crate) use recognize::is_workload;
 pub(crate) use recognize::recognize;
+use time::SinceFirst;
 
 /// A request in a trace. It borrows from the trace's reader until the next request is read.
 #[derive(Debug, Clone, Copy, PartialEq)]
@@ -518,35 +519,6 @@ fn located(file: &str, record: u64, fault: Fault) -> TraceError {
             offset,
             what,
         },
-    }
-}
-
-/// Servers with several threads may log requests slightly out of order. If a time is earlier by more than this, the trace is not sorted.
-const DISORDER_MAX_NS: u128 = 10_000_000_000;
-
-/// Converts the times of a trace to nanoseconds since the first record. A time that is slightly earlier than the previous one is
-/// replaced by the previous one.
-#[derive(Debug, Default)]
-struct SinceFirst {
-    first_ns: Option<u128>,
-    latest_ns: u64,
-}
-
-impl SinceFirst {
-    #[inline]
-    fn at(&mut self, time_ns: u128) -> Result<u64, String> {
-        let first_ns = *self.first_ns.get_or_insert(time_ns);
-        let latest_ns = first_ns.saturating_add(u128::from(self.latest_ns));
-        let back_ns = latest_ns.saturating_sub(time_ns);
-        if back_ns > DISORDER_MAX_NS {
-            let back_s = back_ns / 1_000_000_000;
-            return Err(format!(
-                "its time is {back_s} s before that of an earlier record; sort the trace by time, for example with `sort -n`"
-            ));
-        }
-        let since_ns = u64::try_from(time_ns.saturating_sub(first_ns)).unwrap_or(u64::MAX);
-        self.latest_ns = self.latest_ns.max(since_ns);
-        Ok(self.latest_ns)
     }
 }
 

@@ -1,6 +1,6 @@
 //! Parses the times in a trace, which may be numbers in any unit, or dates.
 
-use super::{SinceFirst, shown};
+use super::fault::shown;
 use crate::model::plan::TimeNotation;
 use crate::support::input::date::{self, DateOrder, billionths};
 use crate::support::input::number::leading_digits;
@@ -145,6 +145,35 @@ impl Times {
             Some(TimeNotation::MonthFirst) => "as dates with the month first",
             None => "as dates",
         }
+    }
+}
+
+/// Servers with several threads may log requests slightly out of order. If a time is earlier by more than this, the trace is not sorted.
+const DISORDER_MAX_NS: u128 = 10_000_000_000;
+
+/// Converts the times of a trace to nanoseconds since the first record. A time that is slightly earlier than the previous one is
+/// replaced by the previous one.
+#[derive(Debug, Default)]
+pub(super) struct SinceFirst {
+    first_ns: Option<u128>,
+    latest_ns: u64,
+}
+
+impl SinceFirst {
+    #[inline]
+    pub(super) fn at(&mut self, time_ns: u128) -> Result<u64, String> {
+        let first_ns = *self.first_ns.get_or_insert(time_ns);
+        let latest_ns = first_ns.saturating_add(u128::from(self.latest_ns));
+        let back_ns = latest_ns.saturating_sub(time_ns);
+        if back_ns > DISORDER_MAX_NS {
+            let back_s = back_ns / 1_000_000_000;
+            return Err(format!(
+                "its time is {back_s} s before that of an earlier record; sort the trace by time, for example with `sort -n`"
+            ));
+        }
+        let since_ns = u64::try_from(time_ns.saturating_sub(first_ns)).unwrap_or(u64::MAX);
+        self.latest_ns = self.latest_ns.max(since_ns);
+        Ok(self.latest_ns)
     }
 }
 

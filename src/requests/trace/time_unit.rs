@@ -1,6 +1,6 @@
 //! Finds the unit of the times in a table from the heading of their column, or else from the first rows.
 
-use super::shown;
+use super::fault::shown;
 use super::time::{EPOCH_S_1990, in_notation, number, unit_of, write_unit};
 use crate::model::plan::TimeNotation;
 use crate::support::input::heading;

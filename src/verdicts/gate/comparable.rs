@@ -158,9 +158,9 @@ fn of_setups(first: &Recording, other: &Recording) -> Vec<Difference> {
     let server = |one: &Recording| one.server.product();
     note(Aspect::Server, "server", server(a), server(b));
     note(Aspect::Server, "clock", clock(a), clock(b));
-    let core = |one: &Recording| match one.any_phase(|phase| phase.shared_core) {
-        true => "that of the load generator, which shortens latencies".to_owned(),
-        false => "any".to_owned(),
+    let core = |one: &Recording| match one.shares_core() {
+        true => "shared with the load generator".to_owned(),
+        false => "not shared".to_owned(),
     };
     note(Aspect::Server, CORE, core(a), core(b));
     for name in configured(a, b) {
@@ -187,7 +187,7 @@ fn runs_difference(first: &Recording, other: &Recording) -> Option<Difference> {
     })
 }
 
-pub(super) const CORE: &str = "core of the server";
+pub(super) const CORE: &str = "CPU core";
 
 type OfMachine = (&'static str, fn(&Machine) -> String);
 

@@ -9,7 +9,9 @@ use std::time::{Duration, Instant};
 use super::phases::extent;
 use super::{End, RepetitionState, Sampling};
 use crate::load::runner::{Event, Run, RunEnd};
+use crate::model::recording::warning::Warning;
 use crate::support::system::memory_limit;
+use crate::support::words::counted;
 
 /// The distance between repetitions, as a multiple of the longest step.
 const DISTANCE: f64 = 1.2;
@@ -84,9 +86,11 @@ impl Run<'_> {
             self.observer.is_muted = !group.is_empty();
             let state = self.begin(variant, number);
             self.observer.is_muted = false;
-            let mut state = state?;
+            let mut state = state.inspect_err(|_| self.leave_out(&group))?;
             let one = Waiting {
-                sampling: self.begin_sampling(&mut state)?,
+                sampling: self
+                    .begin_sampling(&mut state)
+                    .inspect_err(|_| self.leave_out(&group))?,
                 state,
                 begun: self.begun,
                 is_announced: group.is_empty(),
@@ -129,10 +133,24 @@ impl Run<'_> {
                     ..one
                 });
             }
-            result => needed.bytes = needed.bytes.max(self.end_waiting(one, result.map(drop))?),
+            result => {
+                let ended = self.end_waiting(one, result.map(drop));
+                needed.bytes = needed
+                    .bytes
+                    .max(ended.inspect_err(|_| self.leave_out(others))?);
+            }
         }
         needed.step = needed.step.max(began.elapsed());
         Ok(())
+    }
+
+    /// With only their first phases, these repetitions would distort the figures of their variants.
+    fn leave_out(&mut self, group: &VecDeque<Waiting>) {
+        let text = format!(
+            "the results lack {} that had begun during a `settle` and had not ended",
+            counted(group.len() as u64, "repetition")
+        );
+        self.warn((!group.is_empty()).then(|| Warning::remark(&text)));
     }
 
     /// Keeps the results of a repetition, and returns the peak memory of its server.

@@ -15,6 +15,7 @@ use crate::verdicts::gate::comparable::matching_variants;
 
 /// Equal servers that are measured one after the other differ by about 15% in speed, however often each run repeats.
 const SPEED_FACTOR: f64 = 1.3;
+const OTHER_CORES: &str = "Speed is not comparable, because only some servers shared a core with the load generator; `clock: real` prevents that.";
 
 /// A metric that differs by more than chance between two variants.
 struct Finding {
@@ -30,6 +31,8 @@ struct Findings {
     /// The most important first.
     all: Vec<Finding>,
     is_starved: bool,
+    /// Whether only one side had its server on the core of the load generator.
+    has_other_cores: bool,
     /// Whether a speed differs, but the runs do not say enough about it.
     has_open_speed: bool,
     is_doubted: bool,
@@ -85,6 +88,7 @@ pub(super) fn verdict(recordings: &[(String, Recording)]) -> String {
             any(|one| one.is_starved),
             "Speed is inconclusive, because the machine was too busy.",
         ),
+        (any(|one| one.has_other_cores), OTHER_CORES),
         (
             any(|one| one.has_open_speed) && !any(|one| one.is_starved),
             match any(|one| one.all.iter().any(|one| one.is_speed)) {
@@ -207,6 +211,10 @@ impl Findings {
         let either = |is: &dyn Fn(&Recording, &VariantRecord) -> bool| {
             sides.iter().any(|(run, variant)| is(run, variant))
         };
+        if subject.is_speed() && sides[0].0.shares_core() != sides[1].0.shares_core() {
+            self.has_other_cores = true;
+            return None;
+        }
         if suffers(definition)
             && either(&|run, variant| run.starved(variant, subject.phase).is_some())
         {
