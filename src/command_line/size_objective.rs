@@ -62,7 +62,7 @@ pub(super) fn search(
     Ok(last.map_err(BadInput::from)?)
 }
 
-/// The sizes that a search finds are round in their unit, but not in bytes.
+/// Labels variants with rounded sizes, because the search ends at odd numbers of bytes.
 pub(super) fn round_labels(plan: &mut Plan, settings: &[CacheSetting]) {
     for (variant, setting) in plan.variants.iter_mut().zip(settings) {
         if let CacheSize::Bytes { bytes, .. } = setting.size {

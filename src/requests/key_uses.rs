@@ -46,7 +46,7 @@ impl<'a> KeyUse<'a> {
         Self::hashed(access, number)
     }
 
-    /// The same with another `hash` of names.
+    /// Like [`Self::of`], but `hash` computes the id from the key's name.
     #[inline(always)]
     pub(crate) fn hashed(access: Access<'a>, hash: impl Fn(&[u8]) -> u64) -> Self {
         Self {

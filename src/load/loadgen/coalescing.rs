@@ -8,7 +8,7 @@ use std::cell::Cell;
 use std::thread;
 use std::time::{Duration, Instant};
 
-/// A reply is noticed at most one of so many parts of a latency later.
+/// Waiting adds at most the latency divided by this number.
 const LOOKS_PER_ROUND_TRIP: u32 = 32;
 /// A shorter sleep costs more than it saves.
 const SLEEP_MIN: Duration = Duration::from_micros(15);

@@ -422,7 +422,7 @@ fn request((at_ms, batch): (u64, u8), key: u32, kind: Kind) -> Request {
 #[derive(Default)]
 pub(super) struct Unlimited {
     is_present: Vec<bool>,
-    /// Whether the write after a miss becomes a part of its read, as in requests that need no execution.
+    /// Whether a miss and its cache-aside write count as one request, a [`Kind::ReadAndFill`].
     joins_refills: bool,
     pub(super) requests: Vec<Request>,
 }

@@ -47,7 +47,7 @@ pub(super) struct Records {
     left: u32,
     /// The operation of the current row.
     kind: Kind,
-    /// The number of columns that a deletion needs, and that all other rows need.
+    /// Minimum number of columns in a row that deletes its key, and in any other row.
     columns: (usize, usize),
     key: Vec<u8>,
 }

@@ -39,7 +39,7 @@ impl<'a> Cells<'a> {
         self.places.iter().map(|place| &self.text[place.clone()])
     }
 
-    /// Whether all cells together are `text`.
+    /// Whether the concatenated cells equal `text`.
     #[inline(always)]
     pub(super) fn spell(self, text: &[u8]) -> bool {
         !matches!(self.get(0), Some([own, ..]) if Some(own) != text.first()) && self.spell_all(text)
@@ -127,13 +127,13 @@ pub(super) struct Rows {
     layout: Layout,
     /// Whether the CSV reader has used all the bytes that it got, apart from the LF after a CR.
     is_between_lines: bool,
-    /// The numbers of bytes that it got, and that it did not get.
+    /// Bytes that went to the CSV reader, and bytes that [`split`] has handled instead.
     fed: u64,
     split_bytes: u64,
     /// The length of the current row at the start of the buffer; 0 if it is in `record`.
     line: usize,
     places: Vec<Range<usize>>,
-    /// The place of the current row in the text.
+    /// Byte offsets of the current row in the decompressed trace.
     pub(super) bytes: Range<u64>,
     /// Whether the current row has no content.
     pub(super) is_empty: bool,

@@ -39,7 +39,7 @@ pub(crate) fn current_core() -> Option<usize> {
     Some(rustix::thread::sched_getcpu())
 }
 
-/// Lets the sleeps of the calling thread end on time. By default they last 50 µs longer. Returns false if the system cannot do that.
+/// Removes the calling thread's timer slack, which lengthens each sleep by up to 50 µs. Returns false if the system refuses.
 pub(crate) fn sleep_precisely() -> bool {
     rustix::thread::set_current_timer_slack(Some(std::num::NonZeroU64::MIN)).is_ok()
 }

@@ -254,7 +254,7 @@ impl<'a> Tables<'a> {
             .filter_map(|(is_met, text)| is_met.then_some(text))
     }
 
-    /// The heading and the text of each column after the first, in their widths.
+    /// The header line and the line of `row`, padded to the column widths and without the first column.
     fn cells(&self, row: &Row) -> (String, String) {
         let totals = &row.totals;
         let is_waits = row.title == "Waits" && !self.has_own_commands();

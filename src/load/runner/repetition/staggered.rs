@@ -1,5 +1,6 @@
 //! Runs the phases of other repetitions while a spawned server waits for its `settle`.
 //!
+//! A step is one phase; the first also starts the server, and the last stops it.
 //! One thread takes all steps, so there is one load at a time. The first repetition runs alone, and shows how long a step takes. The
 //! others run in groups that fit into one `settle` and keep their distance, so that a phase is due when the load before it has ended.
 
@@ -13,9 +14,9 @@ use crate::model::recording::warning::Warning;
 use crate::support::system::memory_limit;
 use crate::support::words::counted;
 
-/// The distance between repetitions, as a multiple of the longest step.
+/// The time between the starts of two repetitions, as a multiple of the longest step.
 const DISTANCE: f64 = 1.2;
-/// The servers of a group take at most one of so many parts of the machine's memory.
+/// The servers of a group may use the machine's memory divided by this number.
 const MEMORY_PARTS: u64 = 4;
 
 /// A repetition between two of its phases.
@@ -29,7 +30,7 @@ struct Waiting {
     due: Instant,
 }
 
-/// The most that a repetition of a group has needed.
+/// The longest step, and the highest RSS of a server, in a group of repetitions.
 #[derive(Clone, Copy, Default)]
 struct Needed {
     step: Duration,
@@ -153,7 +154,7 @@ impl Run<'_> {
         self.warn((!group.is_empty()).then(|| Warning::remark(&text)));
     }
 
-    /// Keeps the results of a repetition, and returns the peak memory of its server.
+    /// Adds a repetition to the recording, and returns the peak RSS of its server.
     fn end_waiting(&mut self, one: Waiting, result: Result<(), RunEnd>) -> Result<u64, RunEnd> {
         let (variant, mut state) = (one.state.variant, one.state);
         if !one.is_announced {
