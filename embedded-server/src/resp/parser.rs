@@ -327,7 +327,10 @@ impl Batch {
         let last = if count == b'3' { after(key)? } else { key };
         let end = Some(last.end + 2).filter(|end| *end <= input.len())?;
         let spans = self.spans.len() + usize::from(count - b'0');
-        self.spans.extend_from_slice(&[name, key, last]);
+        // An array would be copied through the stack, where the processor has to wait for it.
+        self.spans.push(name);
+        self.spans.push(key);
+        self.spans.push(last);
         self.spans.truncate(spans);
         self.ends.push(spans);
         self.byte_ends.push(end);
