@@ -216,6 +216,15 @@ impl Records {
         Ok(Some(Row { time_ns, bytes }))
     }
 
+    /// Passes over some of the next rows with the time of the current one. Returns their number.
+    #[inline(always)]
+    pub(super) fn skip_simultaneous(&mut self) -> u64 {
+        self.layout
+            .places
+            .time
+            .map_or(0, |place| self.rows.skip_alike(place))
+    }
+
     /// Like [`kind`](Self::kind), with an error if the row lacks a column.
     #[inline(always)]
     fn kind_of_whole_row(&mut self) -> Result<Option<Kind>, String> {

@@ -196,6 +196,30 @@ impl Rows {
         self.read(width)
     }
 
+    /// Passes over some of the next lines that equal the current row up to its cell at `place`. Returns their number.
+    #[inline(always)]
+    pub(super) fn skip_alike(&mut self, place: usize) -> u64 {
+        let (line, mut rest) = self.buffer.unread().split_at(self.line);
+        let start = self
+            .places
+            .get(place)
+            .and_then(|cell| line.get(..=cell.end));
+        let Some(start) = start.filter(|start| start.last() == Some(&self.layout.separator)) else {
+            return 0;
+        };
+        let (before, mut lines) = (rest.len(), 0);
+        // After a quote, a line break may not end the row.
+        while rest.starts_with(start)
+            && let Some(end) = memchr::memchr3(b'\n', b'\r', b'"', rest)
+            && let [b'\n', next @ ..] | [b'\r', b'\n', next @ ..] = &rest[end..]
+        {
+            (rest, lines) = (next, lines + 1);
+        }
+        self.line += before - rest.len();
+        self.split_bytes += (before - rest.len()) as u64;
+        lines
+    }
+
     #[inline(never)]
     fn read(&mut self, width: usize) -> Result<bool, Fault> {
         let feed = self.reader.get_mut();
@@ -344,6 +368,20 @@ mod tests {
     use super::*;
 
     proptest! {
+        #[test]
+        fn skipped_rows_have_the_cell_of_the_one_before(
+            text in r#"((1|1|1|12|"1"),(a|a|ab|"a\n2,b"|"a\n1,b"),c(\n|\n|\r\n|\r)){0,80}"#,
+            place in 0..3_usize,
+        ) {
+            let expected = Vec::from_iter(rows(text.as_bytes(), b',').iter().map(|row| row[place].to_vec()));
+            let (mut split, mut found) = (Rows::new(Box::new(io::Cursor::new(text)), Layout { separator: b',', ..Layout::twitter(b"") }), Vec::new());
+            while split.next(usize::MAX).ok().unwrap() {
+                let cell = split.cells().get(place).unwrap().to_vec();
+                found.extend(std::iter::repeat_n(cell, 1 + split.skip_alike(place) as usize));
+            }
+            prop_assert_eq!(found, expected);
+        }
+
         #[test]
         fn rows_are_those_of_the_csv_reader(
             text in r#"(([a-c1é]{1,9}|"[a ,]{0,4}"|""|---|```|\(2 rows\)|[ !"]|)(,|,|,|\n|\n|\r\n|\r|)){0,60}"#,

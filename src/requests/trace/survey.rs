@@ -131,6 +131,7 @@ impl Survey {
 }
 
 /// Returns the number of other lines. Rows that are `to_sort` are checked in full, because afterwards an error could not name their place.
+/// Otherwise a row with the time of the one before may be left out.
 fn for_each_row(
     bytes: Bytes,
     format: &Format,
@@ -154,6 +155,9 @@ fn for_each_row(
             return Err(Fault::malformed(row.bytes.start, what));
         }
         accept(row);
+        if !to_sort && let Records::Columns(table) = &mut records {
+            count += table.skip_simultaneous();
+        }
     }
 }
 
