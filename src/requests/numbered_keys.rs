@@ -1,5 +1,6 @@
 //! The names and numbers of the keys in a log of commands.
 
+use eviction::prefetch::prefetch;
 use xxhash_rust::xxh3::xxh3_64;
 
 use super::key_numbers::KeyNumbers;
@@ -36,12 +37,20 @@ impl Keys {
         self.numbers.find(hash(database, name))
     }
 
+    /// Starts to load the database of a key and the place of its name into the processor's cache.
+    #[inline]
+    pub(crate) fn prefetch(&self, key: u32) {
+        prefetch(self.keys.as_ptr().wrapping_add(key as usize));
+    }
+
+    #[inline]
     pub(crate) fn name(&self, key: u32) -> &[u8] {
         let end = |number: usize| self.keys.get(number).map_or(0, |(end, _)| *end);
         let start = (key as usize).checked_sub(1).map_or(0, end);
         self.names.get(start..end(key as usize)).unwrap_or_default()
     }
 
+    #[inline]
     pub(crate) fn database(&self, key: u32) -> u32 {
         let key = self.keys.get(key as usize);
         key.map_or(0, |(_, database)| *database)

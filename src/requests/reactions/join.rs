@@ -210,7 +210,9 @@ fn find_kinds_by_field(log: &mut Log) {
             Share::of(found.map(|one| log.reaction(*one).any(|write| log[write].act == Act::Store)))
         };
         let is_by_field = stores(false).all > 0 && stores(true).is_clearly_above(stores(false));
-        log.kinds[kind].is_by_field = is_by_field;
+        if is_by_field {
+            log.refill_by_field(kind);
+        }
         for place in lookups {
             let one = &mut log[place];
             match (std::mem::take(&mut one.lacks_field), is_by_field) {

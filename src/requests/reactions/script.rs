@@ -18,6 +18,8 @@ use crate::requests::traffic::ValueGenerator;
 
 /// An added lookup has added reactions itself, up to this depth.
 const DEPTH_MAX: u8 = 3;
+/// The memory for a use is requested so many uses earlier.
+const PREFETCH_DISTANCE: u32 = 8;
 
 /// Receives a command, its cue, and the first key of the unconditional command from which it follows.
 type Send<'a> = dyn FnMut(&Replayed<'_>, Cue, Option<&[u8]>) + 'a;
@@ -25,6 +27,12 @@ type Send<'a> = dyn FnMut(&Replayed<'_>, Cue, Option<&[u8]>) + 'a;
 #[derive(Debug)]
 pub(crate) struct Script {
     reactions: Arc<Reactions>,
+    position: Position,
+    settings: Settings,
+}
+
+#[derive(Debug)]
+struct Settings {
     mode: Mode,
     /// The value and the TTL for a key that the log never writes. A TTL of 0 means none.
     values: ValueGenerator,
@@ -33,6 +41,10 @@ pub(crate) struct Script {
     is_table: bool,
     /// For each pattern, whether its keys can turn stale.
     can_be_stale: Vec<bool>,
+}
+
+#[derive(Debug, Default)]
+struct Position {
     /// The place of the first use that was not passed on yet.
     next: u32,
     now_ns: u64,
@@ -41,6 +53,13 @@ pub(crate) struct Script {
     /// Counts what is added. Lookups of the log have even numbers, and the others odd ones.
     added: u64,
     words: Vec<Vec<u8>>,
+}
+
+/// The parts of a [`Script`], borrowed apart, so that its position can change while its log is read.
+struct Playing<'a> {
+    reactions: &'a Reactions,
+    settings: &'a Settings,
+    position: &'a mut Position,
 }
 
 /// A lookup that is sent.
@@ -73,8 +92,7 @@ impl Script {
         for (kind, stale_ms) in reactions.log.kinds.iter().zip(&reactions.inferred.stale_ms) {
             can_be_stale[kind.pattern] |= stale_ms.is_some();
         }
-        Self {
-            reactions,
+        let settings = Settings {
             mode: Mode::of(load),
             values,
             ttl_ms: match load.ttl {
@@ -86,28 +104,49 @@ impl Script {
                 .as_ref()
                 .is_some_and(|trace| trace.format != TraceFormat::Monitor),
             can_be_stale,
-            next: 0,
-            now_ns: 0,
-            due: BTreeMap::new(),
-            added: 0,
-            words: Vec::new(),
+        };
+        Self {
+            reactions,
+            settings,
+            position: Position::default(),
         }
     }
 
     /// Passes on the next command of the log, and the added ones up to its time.
     pub(crate) fn accept(&mut self, one: &Replayed<'_>, send: &mut Send<'_>) {
+        self.playing().accept(one, send);
+    }
+
+    /// Passes on the commands that are added after the end of the log, at the time of that end.
+    pub(crate) fn finish(&mut self, send: &mut Send<'_>) {
+        while let Some((_, added)) = self.position.due.pop_first() {
+            self.playing().send_added(added, send);
+        }
+    }
+
+    fn playing(&mut self) -> Playing<'_> {
+        Playing {
+            reactions: &self.reactions,
+            settings: &self.settings,
+            position: &mut self.position,
+        }
+    }
+}
+
+impl Playing<'_> {
+    fn accept(&mut self, one: &Replayed<'_>, send: &mut Send<'_>) {
         self.send_due(one.at_ns, send);
-        self.now_ns = one.at_ns;
-        let reactions = Arc::clone(&self.reactions);
-        let log = &reactions.log;
+        self.position.now_ns = one.at_ns;
+        let log = &self.reactions.log;
         let from = |start: u32, number: u64| {
             (start..log.places().end)
                 .find(|place| u64::from(log[*place].command) >= number)
                 .unwrap_or(log.places().end)
         };
-        let first = from(self.next, one.number);
-        self.next = from(first, one.number + 1);
-        let uses = first..self.next;
+        let first = from(self.position.next, one.number);
+        self.position.next = from(first, one.number + 1);
+        log.prefetch(first + PREFETCH_DISTANCE);
+        let uses = first..self.position.next;
         if one.command.split.is_some()
             && uses
                 .clone()
@@ -137,20 +176,14 @@ impl Script {
         self.send_due(one.at_ns, send);
     }
 
-    /// Passes on the commands that are added after the end of the log, at the time of that end.
-    pub(crate) fn finish(&mut self, send: &mut Send<'_>) {
-        while let Some((_, added)) = self.due.pop_first() {
-            self.send_added(added, send);
-        }
-    }
-
     fn send_due(&mut self, until_ns: u64, send: &mut Send<'_>) {
         while let Some(first) = self
+            .position
             .due
             .first_entry()
             .filter(|first| first.key().0 <= until_ns)
         {
-            self.now_ns = first.key().0;
+            self.position.now_ns = first.key().0;
             let added = first.remove();
             self.send_added(added, send);
         }
@@ -163,8 +196,7 @@ impl Script {
         is_counted: bool,
         send: &mut Send<'_>,
     ) {
-        let reactions = Arc::clone(&self.reactions);
-        let log = &reactions.log;
+        let log = &self.reactions.log;
         let (mut cue, mut fills) = (
             Cue {
                 is_counted,
@@ -197,7 +229,7 @@ impl Script {
                     .extend((look.adds || log.reaction(like).next().is_some()).then_some(look));
             }
         }
-        if one.number >= log.commands && self.mode != Mode::Nothing {
+        if one.number >= log.commands && self.settings.mode != Mode::Nothing {
             for index in (0..one.looked_up().count()).filter(|index| one.fill(*index).is_some()) {
                 let number = self.next_number();
                 cue.looks.push(Look {
@@ -220,7 +252,7 @@ impl Script {
         let (one, all) = (&self.reactions.log[lookup], self.reactions.states(lookup));
         let kept = all.iter().filter(|state| {
             self.reactions
-                .choose((lookup, one.key), **state, self.mode)
+                .choose((lookup, one.key), **state, self.settings.mode)
                 .keeps
         });
         let states: u8 = kept.map(|state| state.bit()).sum();
@@ -241,20 +273,19 @@ impl Script {
 
     fn renewal(&self, like: u32, key: u32) -> Option<(u32, u64)> {
         let log = &self.reactions.log;
-        (log[like].act == Act::Store && self.can_be_stale[log.kind(like).pattern])
-            .then_some((key, self.now_ns))
+        (log[like].act == Act::Store && self.settings.can_be_stale[log.kind(like).pattern])
+            .then_some((key, self.position.now_ns))
     }
 
     fn next_number(&mut self) -> u64 {
-        self.added += 1;
-        2 * self.added + 1
+        self.position.added += 1;
+        2 * self.position.added + 1
     }
 
     /// Schedules what is added for a lookup in each state. If that is a [`Source::Fill`], its number and `index` go into `fills`.
     fn look(&mut self, asked: Asked, index: usize, fills: &mut Vec<(u64, usize)>) -> Look {
-        let reactions = Arc::clone(&self.reactions);
-        let log = &reactions.log;
-        let stale_ms = reactions.inferred.stale_ms[log[asked.like].kind as usize];
+        let log = &self.reactions.log;
+        let stale_ms = self.reactions.inferred.stale_ms[log[asked.like].kind as usize];
         let mut look = Look {
             number: asked.number,
             index,
@@ -262,22 +293,27 @@ impl Script {
             stale: stale_ms.map(|ms| {
                 (
                     asked.key,
-                    (self.now_ns + 1).saturating_sub((u64::from(ms) + 1) * 1_000_000),
+                    (self.position.now_ns + 1).saturating_sub((u64::from(ms) + 1) * 1_000_000),
                 )
             }),
             ..Look::default()
         };
-        for &state in reactions.states(asked.like) {
-            let choice = reactions.choose((asked.like, asked.key), state, self.mode);
+        for &state in self.reactions.states(asked.like) {
+            let choice = self
+                .reactions
+                .choose((asked.like, asked.key), state, self.settings.mode);
 
             let own = (choice.keeps && asked.depth > 0).then_some(Source::Reaction(asked.like));
             for source in choice.adds.into_iter().chain(own) {
                 look.adds = true;
                 let mut schedule =
                     |like: u32, example: u32, delay_ns: u64, refill: Option<Origin>| {
-                        self.added += 1;
-                        self.due.insert(
-                            (self.now_ns.saturating_add(delay_ns), self.added),
+                        self.position.added += 1;
+                        self.position.due.insert(
+                            (
+                                self.position.now_ns.saturating_add(delay_ns),
+                                self.position.added,
+                            ),
                             Added {
                                 asked,
                                 state,
@@ -319,10 +355,12 @@ impl Script {
     }
 
     fn send_added(&mut self, added: Added, send: &mut Send<'_>) {
-        let reactions = Arc::clone(&self.reactions);
-        let (log, Added { asked, like, .. }) = (&reactions.log, added);
-        let (mut words, mut keys, mut fills) =
-            (std::mem::take(&mut self.words), Vec::new(), Vec::new());
+        let (log, Added { asked, like, .. }) = (&self.reactions.log, added);
+        let (mut words, mut keys, mut fills) = (
+            std::mem::take(&mut self.position.words),
+            Vec::new(),
+            Vec::new(),
+        );
         let key = self.imitate(added, &mut words, &mut keys);
         let mut cue = Cue {
             is_added: true,
@@ -343,7 +381,7 @@ impl Script {
         }
         let one = Replayed {
             number: log[like].command.into(),
-            at_ns: self.now_ns,
+            at_ns: self.position.now_ns,
             database: log.keys.database(key.unwrap_or(log[like].key)),
             words: &words,
             command: log.kind(like).command,
@@ -353,7 +391,7 @@ impl Script {
         let leader = Some(log.keys.name(asked.leader));
         self.send_sized(&one, cue, leader, send);
         self.send_fills(&one, &fills, leader, send);
-        self.words = words;
+        self.position.words = words;
     }
 
     /// Writes an added command into `words`, and the places of its keys into `keys`. Returns its key, unless the log lacks that.
@@ -427,11 +465,14 @@ impl Script {
     }
 
     fn send_sized(&self, one: &Replayed<'_>, cue: Cue, leader: Option<&[u8]>, send: &mut Send<'_>) {
-        if !self.is_table || one.whole_value(1) != Some(b"") {
+        if !self.settings.is_table || one.whole_value(1) != Some(b"") {
             return send(one, cue, leader);
         }
         let mut words = one.words.to_vec();
-        forms::resize(&mut words[2], self.values.length(number(&one.words[1])));
+        forms::resize(
+            &mut words[2],
+            self.settings.values.length(number(&one.words[1])),
+        );
         send(
             &Replayed {
                 words: &words,
@@ -462,14 +503,18 @@ impl Script {
             };
             let value = |length| {
                 let mut value = Vec::with_capacity(length);
-                self.values
+                self.settings
+                    .values
                     .append_of_length(number(name), length, &mut value);
                 value
             };
             let mut refill = Some(Origin::MadeUp);
             fill.commands(
                 name,
-                (self.values.length(number(name)), self.ttl_ms),
+                (
+                    self.settings.values.length(number(name)),
+                    self.settings.ttl_ms,
+                ),
                 value,
                 &mut |words| {
                     let words: Vec<_> = words.iter().map(|word| word.to_vec()).collect();

@@ -5,7 +5,7 @@
 
 use super::State;
 use super::shares::{Draw, ENOUGH, Rise, Share};
-use super::uses::{Act, Log, NONE, Use, some};
+use super::uses::{Act, Log, NONE, some};
 use crate::model::command_table::KeyType;
 
 /// What was concluded about a whole log.
@@ -143,18 +143,22 @@ fn pasts(log: &mut Log) -> Vec<Past> {
 
 impl Evidence {
     fn of(log: &Log, lookups: &[u32], pasts: &[Past]) -> Self {
-        let all = lookups
-            .iter()
-            .map(|one| (*one, &log[*one], pasts[*one as usize]))
-            .filter(|(_, one, _)| !one.overlaps);
-        let stored = all
-            .clone()
-            .filter(|(_, one, _)| one.is_stored && !one.is_sure_miss());
-        let sample = |(_, one, past): (u32, &Use, Past)| {
-            let idle = if one.replied.is_some() { 0 } else { past.idle };
-            (Past { idle, ..past }, one.refills())
-        };
-        let stored: Vec<_> = stored.map(sample).collect();
+        let (mut stored, mut first, mut missed) = (Vec::new(), Vec::new(), Share::default());
+        for &place in lookups.iter().filter(|one| !log[**one].overlaps) {
+            let (one, past) = (&log[place], pasts[place as usize]);
+            if one.is_sure_miss() {
+                missed.add(one.refills());
+            } else if one.is_stored {
+                let idle = if one.replied.is_some() { 0 } else { past.idle };
+                stored.push((Past { idle, ..past }, one.refills()));
+            }
+            if one.replied.is_none()
+                && !one.is_known
+                && (past.idle == NONE || log.kind(place).is_by_field)
+            {
+                first.push((place, one.refills()));
+            }
+        }
         let (idle_max, stale_ms) = limits(&stored);
         let refills = |is_idle: bool| {
             let own = stored.iter().filter(|(past, _)| {
@@ -162,23 +166,14 @@ impl Evidence {
             });
             Share::of(own.map(|(_, refills)| *refills))
         };
-        let first = all.clone().filter(|(place, one, past)| {
-            one.replied.is_none()
-                && !one.is_known
-                && (past.idle == NONE || log.kind(*place).is_by_field)
-        });
-        let first = first.map(|(place, one, _)| (place, one.refills()));
         Self {
             idle_max,
             stale_ms,
             fresh: refills(false),
             idle: refills(true),
-            missed: Share::of(
-                all.filter(|(_, one, _)| one.is_sure_miss())
-                    .map(|(_, one, _)| one.refills()),
-            ),
-            first: Share::of(first.clone().map(|(_, refills)| refills)),
-            is_rising: Rise::among(first).is_some(),
+            missed,
+            first: Share::of(first.iter().map(|(_, refills)| *refills)),
+            is_rising: Rise::among(first.iter().copied()).is_some(),
         }
     }
 

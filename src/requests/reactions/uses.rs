@@ -3,8 +3,10 @@
 use std::collections::HashSet;
 use std::iter::successors;
 use std::ops::{Index, IndexMut, Range};
+use std::sync::OnceLock;
 
 use embedded_server::embed::socketless::{DATABASES, Executable, Socketless, Words};
+use eviction::prefetch::prefetch;
 
 use super::forms::{self, Forms};
 use super::{Shape, State};
@@ -132,6 +134,9 @@ pub(super) struct Log {
     /// The number of commands that were read, and whether a limit of memory has ended the reading.
     pub(super) commands: u64,
     pub(super) is_cut: bool,
+    /// Whether [`Self::link`] has nothing to do. Most steps of learning find nothing in a given log.
+    is_linked: bool,
+    lookups: OnceLock<Vec<Vec<u32>>>,
 }
 
 impl Index<u32> for Log {
@@ -231,6 +236,10 @@ impl Log {
 
     /// The lookups of each kind.
     pub(super) fn lookups(&self) -> Vec<Vec<u32>> {
+        self.lookups.get_or_init(|| self.find_lookups()).clone()
+    }
+
+    fn find_lookups(&self) -> Vec<Vec<u32>> {
         let mut all = vec![Vec::new(); self.kinds.len()];
         for place in self
             .places()
@@ -275,6 +284,7 @@ impl Log {
     /// Gives a read, or a write with the rest of its group, another cause. [`Self::link`] must follow.
     pub(super) fn attach(&mut self, mut place: u32, cause: u32) {
         while place != NONE {
+            self.is_linked &= self[place].cause == cause;
             self[place].cause = cause;
             place = if self[place].reads() {
                 NONE
@@ -290,10 +300,33 @@ impl Log {
             self[one].cause = earlier;
         }
         self[place].act = Act::Repeat;
+        self.is_linked = false;
+        self.lookups.take();
+    }
+
+    /// Sets [`Kind::is_by_field`]. [`Self::link`] must follow.
+    pub(super) fn refill_by_field(&mut self, kind: usize) {
+        self.kinds[kind].is_by_field = true;
+        self.is_linked = false;
+    }
+
+    /// Starts to load what a replay reads for a use, which lies anywhere in memory.
+    #[inline]
+    pub(super) fn prefetch(&self, place: u32) {
+        if let Some(one) = self.uses.get(place as usize) {
+            self.keys.prefetch(one.key);
+            if let Some(write) = self.uses.get(one.group as usize) {
+                prefetch(&raw const write.at_ns);
+                prefetch(&raw const write.act);
+            }
+        }
     }
 
     /// Renews the reactions and their shapes from the causes.
     pub(super) fn link(&mut self) {
+        if std::mem::replace(&mut self.is_linked, true) {
+            return;
+        }
         self.uses.iter_mut().for_each(|one| one.reaction = NONE);
         for place in self.places().rev() {
             if let Some(cause) = some(self[place].cause) {
