@@ -45,10 +45,14 @@ impl std::fmt::Display for Spread {
     }
 }
 
-/// Measures cachebench (`true`) and a peer in turn, and prints both medians and the ratios.
-pub(crate) fn alternate(what: &str, rounds: usize, mut measure: impl FnMut(bool) -> f64) {
-    let (ours, theirs): (Vec<_>, Vec<_>) =
-        (0..rounds).map(|_| (measure(true), measure(false))).unzip();
+/// Measures cachebench (`true`) and a peer in turn, and returns the figures of each.
+pub(crate) fn in_turn(rounds: usize, mut measure: impl FnMut(bool) -> f64) -> (Vec<f64>, Vec<f64>) {
+    (0..rounds).map(|_| (measure(true), measure(false))).unzip()
+}
+
+/// Measures like [`in_turn`], and prints both medians and the ratios.
+pub(crate) fn alternate(what: &str, rounds: usize, measure: impl FnMut(bool) -> f64) {
+    let (ours, theirs) = in_turn(rounds, measure);
     let ratios = Spread::of_ratios(&ours, &theirs);
     let [ours, theirs] = [ours, theirs].map(|all| Spread::of(all).median());
     println!("{what:<32} {ours:8.3} {theirs:8.3}   {ratios}");

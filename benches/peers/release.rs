@@ -48,7 +48,11 @@ fn build(commit: &str) -> f64 {
 pub(crate) fn measure_build(rounds: usize) {
     println!("\nCPU seconds of HEAD and of {RELEASE}; their ratio within a round: min median max");
     alternate("first release build", rounds, |is_ours| {
-        build(if is_ours { "HEAD" } else { RELEASE })
+        let commit = if is_ours { "HEAD" } else { RELEASE };
+        let cpu_s = build(commit);
+        // A round takes many minutes.
+        println!("  {commit}: {cpu_s:.0}");
+        cpu_s
     });
 }
 

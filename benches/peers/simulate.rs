@@ -12,7 +12,7 @@ use cachebench::traffic::{Stream, Zipfian};
 use crate::client::succeed;
 use crate::common::Kind;
 use crate::logs::write_log;
-use crate::ratio::{Spread, alternate};
+use crate::ratio::{Spread, alternate, in_turn};
 use crate::{command, on_core, peer};
 
 /// The policies that both simulators have, with the names in libCacheSim.
@@ -60,11 +60,7 @@ impl Input {
 
 /// Measures both simulators and prints the ratios of their times. `requests` is the length of the generated trace.
 pub(crate) fn measure(rounds: usize, requests: u64) {
-    let Some(theirs) = peer(
-        "cachesim",
-        "CACHEBENCH_CACHESIM",
-        "the speed of simulations",
-    ) else {
+    let Some(theirs) = find_cachesim() else {
         return;
     };
     let Some(profiler) = peer(
@@ -107,11 +103,7 @@ pub(crate) fn measure(rounds: usize, requests: u64) {
 /// Measures a CSV file with names beside libCacheSim, and a log of MONITOR beside that file.
 pub(crate) fn measure_names(rounds: usize) {
     const COMMANDS: u64 = 1_000_000;
-    let Some(theirs) = peer(
-        "cachesim",
-        "CACHEBENCH_CACHESIM",
-        "the speed of simulations",
-    ) else {
+    let Some(theirs) = find_cachesim() else {
         return;
     };
     let (ours, folder) = (
@@ -155,6 +147,14 @@ pub(crate) fn measure_names(rounds: usize) {
     });
 }
 
+fn find_cachesim() -> Option<PathBuf> {
+    peer(
+        "cachesim",
+        "CACHEBENCH_CACHESIM",
+        "the speed of simulations",
+    )
+}
+
 fn seconds(mut command: Command) -> f64 {
     let began = Instant::now();
     succeed(command.stdout(Stdio::null()).stderr(Stdio::null()));
@@ -163,9 +163,7 @@ fn seconds(mut command: Command) -> f64 {
 
 /// Runs both simulators in alternation, and prints how much faster the first one is.
 fn compare(rounds: usize, input: &Input, what: &str, run: &mut dyn FnMut(bool) -> Command) {
-    let mut timed = |is_ours| seconds(run(is_ours));
-    let pairs: Vec<(f64, f64)> = (0..rounds).map(|_| (timed(true), timed(false))).collect();
-    let (ours, theirs): (Vec<_>, Vec<_>) = pairs.into_iter().unzip();
+    let (ours, theirs) = in_turn(rounds, |is_ours| seconds(run(is_ours)));
     let speed = Spread::of(
         ours.iter()
             .map(|seconds| input.requests as f64 / seconds / 1e6),
