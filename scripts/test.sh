@@ -69,6 +69,9 @@ cargo_test=(cargo test --locked --workspace)
 # none. A change of the setting compiles a crate again, which is why only the root crate, where most edits are, gets them later.
 cargo_test+=(--config profile.dev.incremental=false)
 if [ -e target/build.log ]; then cargo_test+=(--config profile.dev.package.cachebench.incremental=true); fi
+# Debug assertions make the standard library check each of its own pointers. The server has unsafe code, and keeps them.
+cargo_test+=(--config 'profile.dev.package."*".debug-assertions=false' --config profile.dev.package.cachebench.debug-assertions=false)
+export CACHEBENCH_ASSERTIONS=1
 
 if $is_quick; then programs=(--lib --test pure --test tidy); else programs=(--all-targets); fi
 "${cargo_test[@]}" --quiet "${programs[@]}" --no-run 2>&1 | tee target/build.log

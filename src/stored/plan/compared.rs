@@ -57,8 +57,10 @@ pub(super) fn notes(whole: &Plan, Compared { matrix, plans }: &Compared) -> Vec<
         [stored_single(&alone), stored_single(&alone.masked())].map(|one| as_json(&one))
     };
     let [base, masked_base] = both(whole);
-    debug_assert!(
-        plans.first().is_none_or(|first| both(first)[0] == base),
+    // scripts/test.sh leaves out the slow debug assertions of the standard library, and asks for this one.
+    let is_checked = cfg!(debug_assertions) || option_env!("CACHEBENCH_ASSERTIONS").is_some();
+    assert!(
+        !is_checked || plans.first().is_none_or(|first| both(first)[0] == base),
         "a setting was changed without `change_all`"
     );
     let dimensions = matrix
