@@ -89,6 +89,27 @@ fn speeds_with_and_without_a_shared_core_are_not_compared() {
 }
 
 #[test]
+#[cfg(target_os = "linux")]
+fn the_report_says_when_replies_were_collected() {
+    if program_or_skip("memcached", "collected replies").is_none() {
+        return;
+    }
+    for (load, is_said) in [("pipeline: 4", true), ("pipeline: 1", false)] {
+        let place = Place::with(&format!(
+            "target: spawn:memcached\nkeys: 20\nphases: [ save: {{ keys: all, {load} }} ]"
+        ));
+        place.must_end(0, RUN);
+        assert_eq!(
+            place
+                .text("out/report.html")
+                .contains("replies to a pipeline"),
+            is_said,
+            "{load}"
+        );
+    }
+}
+
+#[test]
 fn repetitions_share_their_pauses_but_never_the_time_of_a_load() {
     if program_or_skip("redis-server", "staggered repetitions").is_none() {
         return;

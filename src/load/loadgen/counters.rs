@@ -99,6 +99,8 @@ pub(crate) struct Totals {
     pub(crate) refills: Refills,
     /// The longest time between two turns of the timers of a worker.
     pub(crate) stall_ns: Option<u64>,
+    /// Whether a worker was allowed to [collect replies](super::coalescing).
+    pub(crate) coalesced: bool,
     /// `None` if the requests were not sent by the load generator's connections.
     pub(crate) sockets: Option<SocketCounts>,
 }
@@ -111,6 +113,7 @@ impl Totals {
         self.aborts += other.aborts;
         self.refills = self.refills.zip(other.refills, u64::saturating_add);
         self.stall_ns = self.stall_ns.max(other.stall_ns);
+        self.coalesced |= other.coalesced;
         if let Some(theirs) = other.sockets {
             self.sockets.get_or_insert_default().add(theirs);
         }

@@ -254,6 +254,7 @@ impl State {
             let bytes = self.input.get(..come).unwrap_or_default();
             self.engine
                 .handle_replies(connection, bytes, now_ns, &mut self.output)?;
+            self.engine.tally.totals.coalesced = self.coalesces;
             if self.coalesces
                 && let Some(next) = connection.pending.front()
             {

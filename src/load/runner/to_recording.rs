@@ -152,6 +152,7 @@ pub(super) fn phase(
 
 fn add_totals(record: &mut PhaseRecord, totals: &Totals, load: &Load) {
     record.client_stall_ns = totals.stall_ns;
+    record.coalesced = totals.coalesced;
     record.refills = load.reacts().then_some(totals.refills);
     let (count, aborts) = (totals.transactions, totals.aborts);
     record.transactions = load

@@ -509,6 +509,9 @@ pub(crate) struct PhaseRecord {
     /// Whether the phase ran while the servers of other repetitions were idle in their `settle`.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub(crate) staggered: bool,
+    /// Whether an idle load generator was allowed to wait for further replies of a pipeline, which its latencies include.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub(crate) coalesced: bool,
     /// Number of lost connections that were established again. Their unanswered requests are included in `errors`.
     #[serde(default)]
     pub(crate) reconnects: u64,

@@ -67,9 +67,14 @@ fn method(recording: &Recording) -> Option<&'static str> {
     if recording.shares_core() {
         return Some("over TCP, with the server and the load generator on one core");
     }
+    if recording.any_phase(|one| one.coalesced) {
+        return Some(
+            "with short waits in which the load generator collected memcached's replies to a pipeline",
+        );
+    }
     recording
         .any_phase(|one| one.staggered)
-        .then_some("of one load at a time, while the servers of other repetitions were idle")
+        .then_some("of one load at a time, while the servers of other repetitions were idle; a slow load can lengthen their settle")
 }
 
 /// What the system did not tell. The recording has 0 or a placeholder for it.

@@ -24,7 +24,7 @@ use self::metrics::{MetricSpec, specs};
 use super::ReportError;
 use super::unit::Unit;
 use crate::model::plan::metric::AnyMetric;
-use crate::model::recording::records::{Recording, VariantRecord};
+use crate::model::recording::records::{FigureKind, Recording, VariantRecord};
 use crate::model::recording::starved::suffers;
 use crate::model::stats::format;
 use crate::output::plot;
@@ -304,7 +304,9 @@ fn rows(recordings: &[(String, Recording)]) -> Vec<Row> {
                 let theirs = others.iter().zip(&alike).zip(&mut row.changes);
                 for (((_, other), theirs), change) in theirs {
                     let is_open = is_starved(first, variant)
-                        || theirs.is_some_and(|one| is_starved(other, one));
+                        || theirs.is_some_and(|one| is_starved(other, one))
+                        || spec.kind() == FigureKind::Speed
+                            && first.shares_core() != other.shares_core();
                     change
                         .iter_mut()
                         .filter(|one| is_open && one.is_clear())
@@ -486,7 +488,7 @@ fn change_texts(row: &Row, other: usize) -> ChangeTexts {
 mod tests {
     use super::*;
     use crate::model::recording::fixture::{deliveries, failover, hostile, lru_flood, zipf_read};
-    use crate::model::recording::records::{AppliedRecord, FigureKind};
+    use crate::model::recording::records::AppliedRecord;
 
     fn compared(a: Recording, b: Recording) -> (Vec<(String, Recording)>, ComparisonFigures) {
         let recordings = vec![
@@ -541,6 +543,21 @@ mod tests {
             plain.lines().all(|line| line.chars().count() <= 80),
             "{plain}"
         );
+    }
+
+    #[test]
+    fn a_shared_core_is_no_gain_in_speed() {
+        let mut b = lru_flood();
+        for repetition in &mut b.variants[0].repetitions {
+            repetition.phases[1].throughput *= 1.5;
+            repetition.phases[1].shared_core = true;
+        }
+        let (_, figures) = compared(lru_flood(), b);
+        let row = figures
+            .rows
+            .iter()
+            .find(|row| row.figure == "read: requests/s");
+        assert_eq!(row.unwrap().changes[0].unwrap().verdict, Verdict::Unclear);
     }
 
     /// A warning about the speed of one phase makes only the speed metrics of that phase doubtful.
