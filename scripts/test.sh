@@ -56,9 +56,9 @@ else
 fi
 
 step "build"
-# Clippy's compiler also produces the programs. With it, the code is compiled once and not twice.
+export RUSTC_WORKSPACE_WRAPPER=$PWD/scripts/test-compiler.sh
 if command -v clippy-driver >/dev/null && clippy-driver --version >/dev/null 2>&1; then
-    export RUSTC_WORKSPACE_WRAPPER=clippy-driver
+    export CACHEBENCH_LINTS=1
 else
     skip "lints: the component is missing; rustup component add clippy"
 fi
