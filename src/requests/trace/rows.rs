@@ -11,6 +11,7 @@ use super::csv_layout::{Layout, is_empty, reader, trim};
 use super::decompress::{BUFFER_BYTES, Bytes, LONGEST_LINE};
 use super::drawn_table::{is_footer, is_in_rule};
 use super::fault::Fault;
+use super::time::is_same;
 
 /// Maximum number of separators in a row, because each cell needs memory.
 const SEPARATORS_MAX: usize = 1 << 20;
@@ -209,7 +210,9 @@ impl Rows {
         };
         let (before, mut lines) = (rest.len(), 0);
         // After a quote, a line break may not end the row.
-        while rest.starts_with(start)
+        while rest
+            .get(..start.len())
+            .is_some_and(|own| is_same(own, start))
             && let Some(end) = memchr::memchr3(b'\n', b'\r', b'"', rest)
             && let [b'\n', next @ ..] | [b'\r', b'\n', next @ ..] = &rest[end..]
         {

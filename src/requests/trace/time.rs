@@ -179,7 +179,7 @@ impl SinceFirst {
 
 /// Whether two cells are equal and not empty. Times of the usual lengths need no call.
 #[inline(always)]
-fn is_same(one: &[u8], other: &[u8]) -> bool {
+pub(super) fn is_same(one: &[u8], other: &[u8]) -> bool {
     one.len() == other.len()
         && match one.len() {
             0 => false,
