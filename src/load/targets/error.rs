@@ -191,7 +191,7 @@ fn connection_error(command: &str, source: &io::Error) -> String {
             "the server did not reply to `{command}` in time; a slow command may block the server: find it with SLOWLOG GET"
         ),
         io::ErrorKind::InvalidData | io::ErrorKind::FileTooLarge => format!(
-            "the reply to `{command}` cannot be used: {source}; check that the target is a Redis server, and not a faulty proxy"
+            "the reply to `{command}` cannot be used: {source}; check that the target is the kind of server that its address names, and not a faulty proxy"
         ),
         _ => format!(
             "the connection to the server was lost during `{command}`: {source}; check whether the server is still running"
