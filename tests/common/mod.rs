@@ -332,3 +332,11 @@ pub(crate) fn verbose_cachebench() -> std::process::Command {
     command.envs(VERBOSE);
     command
 }
+
+/// Keeps the thread of a test, and all that it starts, on one core.
+#[cfg(target_os = "linux")]
+pub(crate) fn stay_on_one_core() {
+    let mut cores = rustix::thread::CpuSet::new();
+    cores.set(rustix::thread::sched_getcpu());
+    rustix::thread::sched_setaffinity(None, &cores).expect("the current core is allowed");
+}

@@ -24,6 +24,9 @@ fn hit_ratio(place: &Place, folder: &str) -> f64 {
 /// caches are so large that the connections and latency histograms of `cachebench run` hardly take room from keys. The test mostly waits.
 #[test]
 fn a_plan_comes_true_with_the_shop_and_with_its_workload() {
+    // With a spare core, the load generator would poll the clock for minutes.
+    #[cfg(target_os = "linux")]
+    crate::common::stay_on_one_core();
     let experiment = Experiment {
         server: Kind::Redis,
         today: Shop {
