@@ -57,6 +57,31 @@ fn a_core_is_shared_only_if_every_variant_takes_turns_with_the_server() {
     }
 }
 
+/// A fair scheduler gives three busy threads 60% of the core or more. Other load on the machine only adds to that.
+#[test]
+#[cfg(target_os = "linux")]
+fn other_programs_on_the_shared_core_count_as_a_delay() {
+    crate::common::stay_on_one_core();
+    let place = Place::with("keys: 20k\nphases: [ save: { keys: all } ]");
+    std::thread::scope(|scope| {
+        let run = std::sync::Arc::new(scope.spawn(|| place.must_end(0, RUN)));
+        for run in std::iter::repeat_n(run, 3) {
+            scope.spawn(move || {
+                while !run.is_finished() {
+                    std::hint::spin_loop()
+                }
+            });
+        }
+    });
+    let phase = &repetitions(&place)[0].1[0];
+    let [delayed_s, elapsed_s] =
+        ["client_delayed_s", "elapsed_s"].map(|name| phase[name].as_f64().unwrap());
+    assert!(
+        (0.4..1.0).contains(&(delayed_s / elapsed_s)),
+        "{delayed_s} of {elapsed_s}"
+    );
+}
+
 #[test]
 #[cfg(target_os = "linux")]
 fn speeds_with_and_without_a_shared_core_are_not_compared() {

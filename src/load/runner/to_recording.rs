@@ -23,8 +23,8 @@ const SECONDS_PER_NS: f64 = 1e-9;
 /// phase.
 #[derive(Debug, Clone, Default)]
 pub(super) struct Seen {
-    /// Whether it ran on the core of the load generator.
-    pub(super) shared_core: bool,
+    /// If it ran on the core of the load generator, the time for which it has waited for that.
+    pub(super) shared_delay_s: Option<f64>,
     server_cpu_s: Option<f64>,
     cluster: Option<ClusterRecord>,
 }
@@ -51,7 +51,7 @@ impl Counters {
         let now = Self::of(server);
         let redirects = now.redirects.zip(self.redirects.as_ref());
         Seen {
-            shared_core: false,
+            shared_delay_s: None,
             server_cpu_s: now.cpu.since_s(&self.cpu),
             cluster: redirects.map(|(after, before)| {
                 cluster(&after.since(before), &now.node_cpu_s, &self.node_cpu_s)
@@ -84,6 +84,18 @@ fn cluster(
     }
 }
 
+/// The time for which other threads have kept a phase from running.
+fn delayed_s(driven: &PhaseResult, seen: &Seen, elapsed_s: f64) -> f64 {
+    let Some(of_server_s) = seen.shared_delay_s else {
+        return driven.delayed_s;
+    };
+    // On a shared core, a wait of either side stops both, except that the side which is preempted waits for the other's turn.
+    let server_s = seen.server_cpu_s.unwrap_or(0.0);
+    let waits_s = driven.delayed_s + of_server_s - server_s.max(driven.cpu_s);
+    // Both can also wait at once.
+    waits_s.min(elapsed_s - driven.cpu_s - server_s).max(0.0)
+}
+
 /// Creates the record of a phase that sent requests.
 pub(super) fn phase(
     name: &str,
@@ -94,11 +106,6 @@ pub(super) fn phase(
 ) -> PhaseRecord {
     let measured = &driven.measured;
     let elapsed_s = driven.ended_ns.saturating_sub(driven.began_ns) as f64 * SECONDS_PER_NS;
-    // On a shared core, the load generator would have had to wait for the reply anyway.
-    let turns_of_server_s = seen
-        .server_cpu_s
-        .filter(|_| seen.shared_core)
-        .unwrap_or(0.0);
     let mut record = PhaseRecord {
         name: name.to_owned(),
         started_s: started_s(driven),
@@ -138,8 +145,8 @@ pub(super) fn phase(
         client_threads: driven.workers,
         client_cpu_s: driven.cpu_s,
         client_spin_s: driven.spin_s,
-        client_delayed_s: (driven.delayed_s - turns_of_server_s).max(0.0),
-        shared_core: seen.shared_core,
+        client_delayed_s: delayed_s(driven, &seen, elapsed_s),
+        shared_core: seen.shared_delay_s.is_some(),
         reconnects: driven.reconnects,
         cluster: seen.cluster,
         server_cpu_s: seen.server_cpu_s,

@@ -54,6 +54,7 @@ impl ServerSwitch {
 pub(crate) struct SharedCore {
     server: Shared,
     allowed: Vec<usize>,
+    delay_before: Duration,
 }
 
 impl SharedCore {
@@ -61,11 +62,19 @@ impl SharedCore {
     pub(crate) fn with(server: ServerSwitch) -> Option<Self> {
         let core = system::current_core()?;
         let shared = Self {
+            delay_before: delay(&server.0),
             server: server.0,
             allowed: system::allowed_cores(),
         };
         shared.run_on(vec![core]);
         (system::allowed_cores() == [core]).then_some(shared)
+    }
+
+    /// The time in seconds for which the server has waited for this core.
+    pub(crate) fn server_delayed_s(&self) -> f64 {
+        delay(&self.server)
+            .saturating_sub(self.delay_before)
+            .as_secs_f64()
     }
 
     fn run_on(&self, cores: Vec<usize>) {
@@ -79,6 +88,13 @@ impl Drop for SharedCore {
     fn drop(&mut self) {
         self.run_on(self.allowed.clone());
     }
+}
+
+/// The time for which the server's thread has waited for a core; 0 if it has ended.
+fn delay(server: &Shared) -> Duration {
+    lock(server)
+        .visit(|_| system::thread_delay().unwrap_or_default())
+        .unwrap_or_default()
 }
 
 fn lock(handle: &Shared) -> MutexGuard<'_, Handle> {

@@ -110,7 +110,12 @@ impl<'a> Delay<'a> {
 
     fn speedup(self) -> f64 {
         let own = 1.0 / (1.0 - self.share()).max(RUNNING_MIN);
-        let of_server = if self.is_local { own.min(2.0) } else { 1.0 };
+        // The delay on a shared core includes that of the server.
+        let of_server = if self.is_local && !self.phase.shared_core {
+            own.min(2.0)
+        } else {
+            1.0
+        };
         // Each place in a pipeline serves one request at a time.
         let service = self.service();
         let least_s = (service.mean_s - self.direct_s(PhaseMeasure::LatencyMax)).max(service.min_s);

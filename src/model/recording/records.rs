@@ -496,7 +496,7 @@ pub(crate) struct PhaseRecord {
     /// part of `client_cpu_s`.
     pub(crate) client_spin_s: f64,
     /// Time in seconds in which the load generator's threads were ready, but other threads used their cores; 0 if
-    /// unknown.
+    /// unknown. With `shared_core`, the time for which other threads kept it or the server from running.
     #[serde(default)]
     pub(crate) client_delayed_s: f64,
     /// An upper bound in nanoseconds for a single one of these waits: the longest time between two ticks of a timer with a period

@@ -75,7 +75,10 @@ impl Recording {
 
     /// Returns the CPU time that the servers and the database of a phase took on the machine of the load generator.
     fn own_cpu_s(&self, phase: &PhaseRecord, is_local: bool) -> f64 {
-        let server_s = phase.server_cpu_s.filter(|_| is_local);
+        // The delay on a shared core is without the server's turns already.
+        let server_s = phase
+            .server_cpu_s
+            .filter(|_| is_local && !phase.shared_core);
         let database = self
             .plan
             .application

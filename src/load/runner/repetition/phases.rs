@@ -151,8 +151,7 @@ impl Run<'_> {
             1 => before.until_now(&mut state.server),
             _ => Seen::default(),
         };
-        seen.shared_core = core.is_some();
-        drop(core);
+        seen.shared_delay_s = core.map(|core| core.server_delayed_s());
         if let Some(first) = driven.first_mut() {
             state.known = std::mem::take(&mut first.known);
         }
