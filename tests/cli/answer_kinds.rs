@@ -269,7 +269,8 @@ fn applications_are_compared_by_their_own_memory() {
 
 #[test]
 fn a_starved_machine_makes_only_reachable_limits_inconclusive() {
-    let yaml = "keys: { count: 200 }\nrepeat: 2\nphases: [ save ]\nexpect: [ save.p99 < 1h, save.p99 < 1ns, save.errors == 1 ]";
+    // With this clock the server can use any core, as the last case assumes.
+    let yaml = "target: { embedded: { clock: real } }\nkeys: { count: 200 }\nrepeat: 2\nphases: [ save ]\nexpect: [ save.p99 < 1h, save.p99 < 1ns, save.errors == 1 ]";
     let mut idle = run(yaml);
     // The first limit is missed by less than a single wait for a core.
     let first = &mut idle.expectations[0];
