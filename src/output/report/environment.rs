@@ -69,7 +69,7 @@ fn method(recording: &Recording) -> Option<&'static str> {
     }
     if recording.any_phase(|one| one.coalesced) {
         return Some(
-            "with short waits in which the load generator collected memcached's replies to a pipeline",
+            "can include short waits in which the load generator collects memcached's replies to a pipeline",
         );
     }
     recording
