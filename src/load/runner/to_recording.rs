@@ -23,7 +23,7 @@ const SECONDS_PER_NS: f64 = 1e-9;
 /// phase.
 #[derive(Debug, Clone, Default)]
 pub(super) struct Seen {
-    /// If it ran on the core of the load generator, the time for which it has waited for that.
+    /// The server's time in the run queue, if it shared a core with the load generator.
     pub(super) shared_delay_s: Option<f64>,
     server_cpu_s: Option<f64>,
     cluster: Option<ClusterRecord>,
@@ -89,7 +89,7 @@ fn delayed_s(driven: &PhaseResult, seen: &Seen, elapsed_s: f64) -> f64 {
     let Some(of_server_s) = seen.shared_delay_s else {
         return driven.delayed_s;
     };
-    // On a shared core, a wait of either side stops both, except that the side which is preempted waits for the other's turn.
+    // Client and server take turns, so the run-queue time of both counts, less the time that one of them waited for the other.
     let server_s = seen.server_cpu_s.unwrap_or(0.0);
     let waits_s = driven.delayed_s + of_server_s - server_s.max(driven.cpu_s);
     // Both can also wait at once.

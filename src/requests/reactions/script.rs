@@ -55,7 +55,7 @@ struct Position {
     words: Vec<Vec<u8>>,
 }
 
-/// The parts of a [`Script`], borrowed apart, so that its position can change while its log is read.
+/// Borrows the fields of a [`Script`] separately, which saves cloning its `Arc` for each command.
 struct Playing<'a> {
     reactions: &'a Reactions,
     settings: &'a Settings,

@@ -134,7 +134,7 @@ pub(super) struct Log {
     /// The number of commands that were read, and whether a limit of memory has ended the reading.
     pub(super) commands: u64,
     pub(super) is_cut: bool,
-    /// Whether [`Self::link`] has nothing to do. Most steps of learning find nothing in a given log.
+    /// Whether nothing has changed since the last [`Self::link`], which can then skip its pass over the log.
     is_linked: bool,
     lookups: OnceLock<Vec<Vec<u32>>>,
 }

@@ -216,7 +216,7 @@ impl Records {
         Ok(Some(Row { time_ns, bytes }))
     }
 
-    /// Passes over some of the next rows with the time of the current one. Returns their number.
+    /// Skips following rows with the same timestamp, though not always all of them. Returns their number.
     #[inline(always)]
     pub(super) fn skip_simultaneous(&mut self) -> u64 {
         self.layout

@@ -197,7 +197,7 @@ impl Rows {
         self.read(width)
     }
 
-    /// Passes over some of the next lines that equal the current row up to its cell at `place`. Returns their number.
+    /// Skips the next buffered lines without quotes whose columns up to `place` equal those of the current row. Returns their number.
     #[inline(always)]
     pub(super) fn skip_alike(&mut self, place: usize) -> u64 {
         let (line, mut rest) = self.buffer.unread().split_at(self.line);
