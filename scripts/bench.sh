@@ -31,7 +31,7 @@ cd "$(dirname "$0")/.."
 scripts/peers.sh
 case ${1-} in
 replay) scorings=(redis:applications redis8:applications valkey:applications redis:further) ;;
-plan) scorings=(redis:applications redis:further) ;;
+plan) scorings=(redis:applications redis:further redis:held_out) ;;
 start) scorings=(redis:days) ;;
 warm) scorings=(redis:warm_applications) ;;
 half) scorings=(redis:high_hits valkey:high_hits) ;;

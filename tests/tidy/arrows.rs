@@ -35,7 +35,7 @@ const ROOT: &[Arrows] = &[
     ("prediction", &["model", "requests", "support"]),
     ("prediction::execution", &["model", "requests::key_numbers", "requests::numbered_keys", "requests::trace", "requests::traffic", "support"]),
     ("prediction::sizing", &["model", "requests::workload::bytes", "requests::workload::duration", "requests::workload::number", "support"]),
-    ("prediction::simulate", &["model", "prediction::execution", "prediction::sizing::scaled_traffic", "prediction::sizing::touches", "requests", "support", "verdicts"]),
+    ("prediction::simulate", &["model", "prediction::execution", "prediction::sizing::capture", "prediction::sizing::scaled_traffic", "prediction::sizing::touches", "requests", "support", "verdicts"]),
     ("prediction::usage", &["model", "prediction::execution", "requests::key_pattern", "requests::reactions", "requests::trace", "support"]),
     ("prediction::capture", &["load::loadgen", "load::targets", "model", "prediction::sizing::capture", "prediction::sizing::key_sample", "requests", "support"]),
     ("prediction::record", &["load::loadgen", "load::targets", "model", "requests", "support"]),

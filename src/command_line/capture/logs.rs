@@ -9,7 +9,8 @@ use crate::command_line::terminal;
 use crate::load::runner::StopFlag;
 use crate::model::stats::format;
 use crate::prediction::capture::CaptureError;
-use crate::prediction::capture::monitor::{Prepared, USUAL_SHARE_MIN};
+use crate::prediction::capture::hot_keys::KeyReads;
+use crate::prediction::capture::monitor::{Prepared, Recorded, USUAL_SHARE_MIN};
 use crate::prediction::capture::topology::Topology;
 use crate::prediction::sizing::capture::{Capture, LogCost};
 use crate::stored::write::Saved;
@@ -37,6 +38,7 @@ pub(super) fn beside(
     let (sample, results) = std::thread::scope(|scope| {
         let recorders = Vec::from_iter(logs.into_iter().enumerate().map(|(index, log)| {
             let path = log_path(path, index, topology.masters());
+            let master = log.master().unwrap_or(index);
             let record = move |file: &mut std::fs::File| {
                 let recorded = log.record(length, stop, file);
                 // An old sample that stays needs its old logs.
@@ -46,7 +48,7 @@ pub(super) fn beside(
                     recorded
                 }
             };
-            scope.spawn(move || files::save_log(&path, record))
+            scope.spawn(move || (master, files::save_log(&path, record)))
         }));
         let sample = sample().inspect_err(|_| stop.end_run());
         keeps_old.get_or_init(|| sample.is_err() && files::has_content(path));
@@ -55,11 +57,28 @@ pub(super) fn beside(
             Vec::from_iter(recorders.into_iter().flat_map(|recorder| recorder.join())),
         )
     });
-    let (mut capture, mut files, mut costs) = (sample?, Vec::new(), Vec::new());
-    for result in results {
+    let mut capture = sample?;
+    let files = add_logs(&mut capture, results, topology);
+    warn_of_older_logs(path, &files);
+    Ok((capture, files))
+}
+
+/// The index of a master, with the log of that server or of one of its replicas.
+type Logged = (usize, anyhow::Result<(Saved, Recorded, LogCost)>);
+
+/// Adds to the sample what the logs have cost, and the sizes of their hottest keys.
+fn add_logs(capture: &mut Capture, results: Vec<Logged>, topology: &Topology) -> Vec<Saved> {
+    let (mut files, mut costs, mut reads) = (Vec::new(), Vec::new(), KeyReads::default());
+    for (master, result) in results {
         match result {
             Ok((file, recorded, cost)) => {
                 capture.sample.remarks.extend(recorded.remarks);
+                if !capture.lacks_sizes
+                    && file.path.is_file()
+                    && let Ok(log) = std::fs::File::open(&file.path)
+                {
+                    reads.count(master, log);
+                }
                 files.push(file);
                 costs.push(cost);
             }
@@ -78,8 +97,11 @@ pub(super) fn beside(
             .map(of_sample)
             .filter(|share| *share < USUAL_SHARE_MIN);
     }
-    warn_of_older_logs(path, &files);
-    Ok((capture, files))
+    match reads.sizes(topology) {
+        Ok(keys) => capture.hot_keys = keys,
+        Err(remark) => capture.sample.remarks.push(remark),
+    }
+    files
 }
 
 /// The logs of replicas follow those of the `masters`.

@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::io;
 use std::net::SocketAddr;
 use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
@@ -40,6 +41,7 @@ pub struct Control {
     /// The map of a master with replicas. After a failover, commands go to its new master.
     followed: Option<Arc<Map>>,
     reply_limit: Duration,
+    transferred_bytes: Arc<AtomicU64>,
 }
 
 struct Connection {
@@ -48,6 +50,8 @@ struct Connection {
     address: Option<SocketAddr>,
     /// Received bytes that no reply has used yet.
     received: Vec<u8>,
+    /// The bytes of the replies that are not counted yet.
+    reply_bytes: usize,
 }
 
 impl Control {
@@ -85,6 +89,7 @@ impl Control {
             closing: BTreeSet::new(),
             followed,
             reply_limit: TIMEOUT,
+            transferred_bytes: Arc::default(),
         })
     }
 
@@ -98,6 +103,14 @@ impl Control {
     pub(crate) fn with_reply_limit(self, reply_limit: Duration) -> Self {
         Self {
             reply_limit,
+            ..self
+        }
+    }
+
+    /// Adds the bytes of all further commands and replies to a counter.
+    pub(crate) fn counting(self, transferred_bytes: Arc<AtomicU64>) -> Self {
+        Self {
+            transferred_bytes,
             ..self
         }
     }
@@ -125,6 +138,7 @@ impl Control {
             stream: self.runtime.block_on(open_unguarded(&self.access))?,
             address: self.access.peer.last_address(),
             received: Vec::new(),
+            reply_bytes: 0,
         })
     }
 
@@ -251,6 +265,9 @@ impl Control {
             command: name.to_owned(),
             source,
         })?;
+        let bytes = requests.len() + std::mem::take(&mut connection.reply_bytes);
+        self.transferred_bytes
+            .fetch_add(bytes as u64, Ordering::Relaxed);
         self.connection = Some(connection);
         Ok(replies)
     }
@@ -355,6 +372,7 @@ impl Connection {
             match scanner.next(rest).map_err(invalid)? {
                 Step::Reply(used, _) => {
                     let reply: Vec<_> = self.received.drain(..scanned + used).collect();
+                    self.reply_bytes += reply.len();
                     return Value::parse(&reply).map_err(invalid);
                 }
                 Step::More(used) => scanned += used,

@@ -4,8 +4,8 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use thiserror::Error;
 
-use super::key_memory;
 use super::node::Reads;
+use super::{bandwidth, key_memory};
 use crate::load::targets::{Info, usable_limit};
 use crate::prediction::sizing::capture::Activity;
 
@@ -157,6 +157,8 @@ pub(crate) struct Saved {
     pub(crate) policy: String,
     pub(crate) reads_per_s: f64,
     pub(crate) misses_per_s: f64,
+    /// The traffic of the clients in both directions; absent if a node hides it.
+    pub(crate) network_bytes_per_s: Option<f64>,
     /// The replicas that the servers count, minus those whose outputs are there.
     pub(crate) missing_replicas: i64,
     /// Absent unless there are two outputs of each node. The rates are then means since the start of the server.
@@ -168,6 +170,7 @@ pub(crate) fn saved(texts: &[String]) -> Result<Saved, InfoError> {
     let uptime_s = |info: &Info| info.count("uptime_in_seconds");
     let (mut all, mut activities) = (Saved::default(), Vec::new());
     all.maxmemory_bytes = Some(0);
+    all.network_bytes_per_s = Some(0.0);
     for outputs in by_server(texts)? {
         let ends = outputs
             .iter()
@@ -185,6 +188,11 @@ pub(crate) fn saved(texts: &[String]) -> Result<Saved, InfoError> {
         let reads = reads.ok_or(InfoError::Reset)?;
         all.reads_per_s += (reads.hits as f64 + reads.misses as f64) / seconds;
         all.misses_per_s += reads.misses as f64 / seconds;
+        let bytes = bandwidth::client_bytes(before.unwrap_or(&Info::default()), last);
+        all.network_bytes_per_s = all
+            .network_bytes_per_s
+            .zip(bytes)
+            .map(|(sum, bytes)| sum + bytes as f64 / seconds);
         all.missing_replicas += last.count("connected_slaves").min(u32::MAX.into()) as i64;
         if last.text("role") == "slave" {
             all.missing_replicas -= 1;

@@ -4,7 +4,9 @@
 //! rate, and none of them changes the idle time of a key: [`server`] lists them. [`monitor`] records the commands of all clients
 //! instead, which is a burden for the server and therefore has to be asked for.
 
+mod bandwidth;
 mod error;
+pub(crate) mod hot_keys;
 pub(crate) mod info;
 mod key_memory;
 pub(crate) mod key_sizes;

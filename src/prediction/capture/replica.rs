@@ -2,6 +2,7 @@
 
 use std::time::Instant;
 
+use super::bandwidth::Meter;
 use super::node::{Answers, Reads};
 use super::read_counts::ReadCounts;
 use super::topology::{REPLICA_TIMEOUT, Server, without_advice};
@@ -11,6 +12,7 @@ use crate::load::targets::{Control, Info};
 pub(super) struct Replica<'a> {
     pub(super) server: &'a Server,
     control: Control,
+    meter: Meter<'a>,
     is_cluster_node: bool,
     /// The server's counters after our last commands, which it counts as reads too.
     counted: Reads,
@@ -25,7 +27,8 @@ impl<'a> Replica<'a> {
     /// Errors name the replica and the reason.
     pub(super) fn connect(server: &'a Server) -> Result<Self, String> {
         let lost = |error| failure(server, &without_advice(&error));
-        let mut control = Control::open(&server.access)
+        let mut control = server
+            .connect()
             .map_err(lost)?
             .with_reply_limit(REPLICA_TIMEOUT);
         let info = control.info().map_err(lost)?;
@@ -38,7 +41,17 @@ impl<'a> Replica<'a> {
             served: Reads::default(),
             reads: ReadCounts::default(),
             has_failed: false,
+            meter: Meter::start(server, info),
         })
+    }
+
+    /// The network traffic of its clients since the start of the capture, unless it can no longer be asked.
+    pub(super) fn client_bytes(&mut self) -> Option<u64> {
+        if self.served == Reads::default() {
+            return Some(0);
+        }
+        let info = (!self.has_failed).then(|| self.control.info())?;
+        self.meter.bytes_until(&info.ok()?)
     }
 
     /// Counts the reads since the last call, and shortens the idle times of those `keys` that were last read here.

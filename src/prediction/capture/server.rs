@@ -7,13 +7,14 @@
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
 
+use super::bandwidth::Meter;
 use super::node::{Answers, Node, Question, Reads};
 use super::read_counts::ReadCounts;
 use super::replica::Replica;
-use super::topology::Topology;
+use super::topology::{Server, Topology};
 use super::{CaptureError, info, key_memory, names};
 use crate::load::loadgen::StopFlag;
-use crate::load::targets::{Control, Info, product};
+use crate::load::targets::{Info, product};
 use crate::model::plan::Endpoint;
 use crate::model::stats::format;
 use crate::prediction::sizing::capture::{Activity, Capture, unreached_replicas};
@@ -23,7 +24,7 @@ use crate::requests::key_pattern;
 /// Maximum number of sampled keys. A longer capture samples fewer keys per second.
 pub(crate) const KEYS_MAX: u64 = 100_000;
 /// Maximum number of keys in a group, whose commands delay other clients by about 0.1 ms.
-const GROUP_KEYS_MAX: u32 = 20;
+pub(super) const GROUP_KEYS_MAX: u32 = 20;
 /// Number of groups per second in which keys are sampled. Low rates have fewer groups, and high rates have more, since the size
 /// of a group is limited.
 const GROUPS_PER_S: u32 = 10;
@@ -122,6 +123,7 @@ struct Sampler<'a> {
     nodes: Vec<Node>,
     /// The reply of each node to INFO at the start of the capture.
     before: Vec<Info>,
+    meters: Vec<Meter<'a>>,
     /// The memory of the latency histograms of all nodes at that time, in bytes. See [`Node::histogram_bytes`].
     histogram_bytes: [u64; 2],
     began: Instant,
@@ -143,6 +145,7 @@ impl<'a> Sampler<'a> {
             unreached_replicas: topology.unreached.clone(),
             nodes: Vec::new(),
             before: Vec::new(),
+            meters: Vec::new(),
             histogram_bytes: [0; 2],
             began: Instant::now(),
             parts: Vec::new(),
@@ -154,11 +157,7 @@ impl<'a> Sampler<'a> {
         };
         let (masters, replicas) = topology.servers.split_at(topology.masters());
         for server in masters {
-            sampler.add(
-                server.name(),
-                Control::open(&server.access)?,
-                endpoint.database,
-            )?;
+            sampler.add(server, endpoint.database)?;
         }
         for server in replicas {
             match Replica::connect(server) {
@@ -172,10 +171,10 @@ impl<'a> Sampler<'a> {
         Ok(sampler)
     }
 
-    fn add(&mut self, name: String, control: Control, database: u32) -> Result<(), CaptureError> {
+    fn add(&mut self, server: &'a Server, database: u32) -> Result<(), CaptureError> {
         let mut node = Node {
-            name,
-            control,
+            name: server.name(),
+            control: server.connect()?,
             questions: vec![
                 Question::IdleTime,
                 Question::References,
@@ -190,6 +189,7 @@ impl<'a> Sampler<'a> {
         };
         let histogram_bytes = node.histogram_bytes();
         let info = node.control.info()?;
+        self.meters.push(Meter::start(server, info.clone()));
         self.remarks.extend(check_role(&node.name, &info)?);
         if product(&info).0 != "cachebench" {
             for (sum, bytes) in self.histogram_bytes.iter_mut().zip(histogram_bytes) {
@@ -301,12 +301,10 @@ impl<'a> Sampler<'a> {
             .iter_mut()
             .map(|node| node.control.info().ok())
             .collect();
-        let traffic = after
-            .as_ref()
-            .and_then(|after| self.traffic(after, elapsed_s));
-        let activity = after
-            .as_ref()
-            .and_then(|after| self.activity(after, elapsed_s));
+        let after = after.as_deref();
+        let client_bytes = after.and_then(|after| self.client_bytes(after));
+        let traffic = after.and_then(|after| self.traffic(after, elapsed_s));
+        let activity = after.and_then(|after| self.activity(after, elapsed_s));
         self.remarks.extend(check_uptime(&self.before));
         let info = self.before.first().cloned().unwrap_or_default();
         let keys = self.parts.iter().map(|part| part.keys).sum();
@@ -353,10 +351,21 @@ impl<'a> Sampler<'a> {
         Ok(Capture {
             activity,
             kinds,
+            network_bytes_per_s: client_bytes.map(|bytes| bytes / elapsed_s),
             lacks_sizes: self.nodes.iter().any(Node::lacks_sizes),
             unreached_replicas: self.unreached_replicas,
             ..Capture::from(sample)
         })
+    }
+
+    fn client_bytes(&mut self, after: &[Info]) -> Option<f64> {
+        let of_masters = self
+            .meters
+            .iter()
+            .zip(after)
+            .map(|(meter, after)| meter.bytes_until(after));
+        let all = of_masters.chain(self.replicas.iter_mut().map(Replica::client_bytes));
+        all.map(|bytes| Some(bytes? as f64)).sum()
     }
 
     /// Returns what all nodes did during the capture.

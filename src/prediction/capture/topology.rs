@@ -1,11 +1,12 @@
 //! Finds the servers that the clients of a cache talk to: its masters, and their replicas, which may serve reads.
 
+use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
 use super::CaptureError;
 use crate::load::loadgen::Access;
-use crate::load::targets::{BufferAllowance, Control, Info, external, replication};
+use crate::load::targets::{BufferAllowance, Control, Info, TargetError, external, replication};
 use crate::model::plan::Endpoint;
 
 /// The time limit for a replica. Hosted services announce addresses of their own network, to which nothing answers from outside.
@@ -16,6 +17,7 @@ pub(crate) struct Server {
     /// For a replica, the index of its master.
     pub(crate) master: Option<usize>,
     own_commands: AtomicU64,
+    own_bytes: Arc<AtomicU64>,
 }
 
 impl Server {
@@ -24,11 +26,23 @@ impl Server {
             access,
             master,
             own_commands: AtomicU64::new(0),
+            own_bytes: Arc::default(),
         }
     }
 
     pub(super) fn name(&self) -> String {
         self.access.peer.to_string()
+    }
+
+    /// Opens a connection whose bytes count as those of the capture.
+    pub(super) fn connect(&self) -> Result<Control, TargetError> {
+        Ok(Control::open(&self.access)?.counting(Arc::clone(&self.own_bytes)))
+    }
+
+    /// Counts bytes that the capture has put on the network. Returns their number so far.
+    pub(super) fn count_own_bytes(&self, bytes: usize) -> u64 {
+        let bytes = bytes as u64;
+        self.own_bytes.fetch_add(bytes, Ordering::Relaxed) + bytes
     }
 
     /// Counts commands of the capture, which are no traffic. Returns their number so far.

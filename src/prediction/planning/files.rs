@@ -234,6 +234,8 @@ fn add_counters(dump: &mut Capture, live: Capture) {
     dump.sample.reads_per_s = live.sample.reads_per_s;
     dump.sample.hit_ratio = live.sample.hit_ratio;
     dump.activity = live.activity;
+    dump.network_bytes_per_s = live.network_bytes_per_s;
+    dump.hot_keys = live.hot_keys;
     dump.unreached_replicas = live.unreached_replicas;
     dump.log_cost = live.log_cost;
 }
@@ -253,6 +255,7 @@ fn add_info(capture: &mut Capture, info: Saved) -> Result<(), BadInput> {
     if capture.activity.is_none() && info.reads_per_s > 0.0 {
         sample.reads_per_s = Some(info.reads_per_s);
         sample.hit_ratio = Some(1.0 - info.misses_per_s / info.reads_per_s);
+        capture.network_bytes_per_s = info.network_bytes_per_s;
         capture.activity = info.activity;
     }
     Ok(())

@@ -184,6 +184,8 @@ fn completed(given: Given, sampled: &Sampled, log: Option<&Log>, policy: Option<
     Given {
         requests_per_s: given.requests_per_s,
         hit_ratio: hit_ratio(&given, sampled),
+        network_bytes_per_read: info
+            .and_then(|info| Some(info.network_bytes_per_s? / info.reads_per_s)),
         unshown: given.unshown,
         maxmemory_bytes: given
             .maxmemory_bytes

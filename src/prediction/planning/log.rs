@@ -156,6 +156,9 @@ pub(crate) fn read(
     };
     log.has_times &= plan.loads().any(is_timed);
     log.coverage = coverage;
+    if let Some(capture) = capture {
+        log.add_sizes(&capture.hot_keys, &findings.checksums);
+    }
     let unknown = names::Content::default();
     let kinds = names::kinds(names.iter().map(|name| {
         (

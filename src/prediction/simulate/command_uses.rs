@@ -9,6 +9,7 @@ use crate::model::plan::RecordedTrace;
 use crate::model::server_memory::{ServerMemory, ServerVersion};
 use crate::model::stats::format;
 use crate::prediction::execution::{EventKind, Executed, Execution};
+use crate::prediction::sizing::capture::HotKey;
 use crate::prediction::sizing::touches::{Action, Context, KeyUse};
 use crate::requests::key_uses;
 use crate::requests::key_uses::key_uses;
@@ -26,6 +27,8 @@ pub(crate) struct LogFindings {
     /// For each class of keys, the type of the key that was changed last.
     pub(crate) types: HashMap<u8, &'static str>,
     pub(crate) contents: HashMap<u8, Contents>,
+    /// The [checksum](HotKey::checksum) of each key, by its number.
+    pub(crate) checksums: Vec<u16>,
     /// What is missing in the log or was left out, as sentences.
     pub(crate) remarks: Vec<String>,
 }
@@ -150,10 +153,10 @@ impl Reader<'_> {
         key_uses(&command.request(), &mut |one: key_uses::KeyUse<'_>| {
             let Key::Name(name) = one.key else { return };
             let next = self.numbers.len() as u32;
-            let (key, pattern) = *self
-                .numbers
-                .entry(one.id)
-                .or_insert_with(|| (next, (self.patterns)(name)));
+            let (key, pattern) = *self.numbers.entry(one.id).or_insert_with(|| {
+                self.findings.checksums.push(HotKey::checksum(name));
+                (next, (self.patterns)(name))
+            });
             let mut bytes = 0;
             if let Some((_, state)) = changes.next_if(|(changed, _)| *changed == name) {
                 bytes = state.bytes;

@@ -37,9 +37,30 @@ pub(crate) struct Capture {
     /// Whether the server has rejected MEMORY USAGE. Each key then has the mean memory of all keys, or 0 if that is hidden too.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub(crate) lacks_sizes: bool,
+    /// The bytes per second between the clients and all servers, in both directions, without those of replication and of the capture.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) network_bytes_per_s: Option<f64>,
+    /// The keys that the logs of `--with-log` read most often. A log does not show their sizes, and a sample seldom contains them.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub(crate) hot_keys: Vec<HotKey>,
     /// Hashes of the sampled names of an RDB file, which show whether two files contain the same keys. They are never written.
     #[serde(skip)]
     pub(crate) name_hashes: Vec<u64>,
+}
+
+/// A key that a log reads often.
+#[derive(Debug, Clone, Copy, PartialEq, Serialize, Deserialize, JsonSchema)]
+pub(crate) struct HotKey {
+    /// The lowest 16 bits of the XXH3 hash of its name. They find it among the most read keys of the log, but are too few to restore the name.
+    pub(crate) checksum: u16,
+    /// The reply to MEMORY USAGE.
+    pub(crate) memory_bytes: u64,
+}
+
+impl HotKey {
+    pub(crate) fn checksum(name: &[u8]) -> u16 {
+        xxhash_rust::xxh3::xxh3_64(name) as u16
+    }
 }
 
 /// What a server, or all masters of a cluster together, did while a sample was taken.
@@ -159,6 +180,8 @@ impl From<KeySample> for Capture {
             unreached_replicas: Vec::new(),
             log_cost: None,
             lacks_sizes: false,
+            network_bytes_per_s: None,
+            hot_keys: Vec::new(),
             name_hashes: Vec::new(),
         }
     }
@@ -263,6 +286,11 @@ impl Capture {
             }
         }
         self.lacks_sizes |= other.lacks_sizes;
+        self.network_bytes_per_s = self
+            .network_bytes_per_s
+            .zip(other.network_bytes_per_s)
+            .map(|(a, b)| a + b);
+        self.hot_keys.extend(other.hot_keys);
         self.kinds.extend(other.kinds);
         self.unreached_replicas.extend(other.unreached_replicas);
         self.log_cost = self

@@ -20,6 +20,8 @@ pub(crate) struct DetailedAnswer {
 pub(crate) struct Details {
     /// What the sources lack that can make the whole answer wrong, as complete sentences.
     pub(crate) caveat: Option<String>,
+    /// Whether any of the possible nodes meet the goal.
+    pub(crate) verdict: Option<Verdict>,
     /// Today's server next to the model of it.
     pub(crate) today_check: TodayCheck,
     /// The server that will be used, as `--memory-like` names it. In `question`, Redis 8.2 and 8.8 are both `redis-8.2`.
@@ -48,6 +50,17 @@ pub(crate) struct Details {
     pub(crate) start: Option<Start>,
 }
 
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, JsonSchema)]
+#[serde(rename_all = "snake_case")]
+pub(crate) enum Verdict {
+    /// The recommended nodes meet the goal in the prediction.
+    Enough,
+    /// None do in the prediction, but the goal lies within its error.
+    Undecided,
+    /// None do, even at the good end of that error.
+    NotEnough,
+}
+
 /// Today's server next to the model of it. A figure is absent if no source has the server's.
 #[derive(Debug, Clone, Default, Serialize, JsonSchema)]
 pub(crate) struct TodayCheck {
@@ -59,6 +72,8 @@ pub(crate) struct TodayCheck {
     pub(crate) keys: Option<Compared>,
     /// Keys that are evicted or expire per second.
     pub(crate) removed_per_s: Option<Compared>,
+    /// The traffic between the clients and all servers in Mbit/s. `model` is what the sizes of the keys explain; the plan uses `server`.
+    pub(crate) network_mbit_per_s: Option<Compared>,
     /// The mean deviance of the counts of the pattern that the model describes worst. It is about 1 if only chance causes it.
     pub(crate) misfit: f64,
 }

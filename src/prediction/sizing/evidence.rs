@@ -52,6 +52,8 @@ pub(crate) struct Given {
     pub(crate) hit_ratio: Option<f64>,
     pub(crate) maxmemory_bytes: Option<u64>,
     pub(crate) policy: Option<String>,
+    /// The network traffic of all requests in bytes, divided by the reads.
+    pub(crate) network_bytes_per_read: Option<f64>,
     pub(crate) unshown: Unshown,
 }
 

@@ -21,13 +21,14 @@ use super::model::fit::Quantity;
 use super::model::grid::Grid;
 use super::model::members::{MEMBERS, Members};
 use super::model::rows::PRECISION;
+use super::network::Network;
 use super::other_policy::ExtraMisses;
-use super::pauses::Pauses;
+use super::pauses::{Observed, Pauses};
 use super::peak::burst_share;
+use super::periodic::{Periodic, counted_classes};
 use super::policy::Policy;
-use super::popularity::Popularity;
 use super::reading::{Attempt, FIGURE_ERROR_MAX, Reader, Reading};
-use super::sampled_keys::{bytes_per_request, check_sample};
+use super::sampled_keys::check_sample;
 use super::scaled_traffic::Replay;
 use super::sizes_by_use::SizesByUse;
 use super::source_notes::{caveat, order_notes, source_notes};
@@ -71,6 +72,7 @@ pub(super) struct FittedPattern {
     pub(super) misses_per_s: Option<f64>,
     pub(super) costs: Costs,
     pub(super) pauses: Pauses,
+    pub(super) periodic: Option<Periodic>,
     /// Whether a log reads its keys, but does not show what follows a miss.
     pub(super) lacks_misses: bool,
     /// The touches per second that each key gets from traffic that does not grow.
@@ -101,7 +103,7 @@ pub(crate) struct Fitted {
     pub(super) today: Today,
     pub(super) day: Day,
     pub(super) basis: Basis,
-    pub(super) popularity: Popularity,
+    pub(super) network: Network,
     pub(super) server: ServerVersion,
     /// The memory of one of today's nodes that belongs to no key, if it was measured.
     pub(super) other_bytes: Option<u64>,
@@ -268,7 +270,7 @@ impl Fitted {
             constant_share: 0.0,
             day: reading.day.shown_in(attempt.fit.age),
             basis: basis(reader, &patterns),
-            popularity: popularity(reader, &patterns),
+            network: Network::of(reader, &patterns),
             server: sources.server,
             other_bytes: activity.map(|one| one.other_bytes),
             clients: activity.and_then(|one| one.clients),
@@ -434,6 +436,7 @@ impl Fitted {
         let mut check = TodayCheck {
             memory_bytes: (keys > 0.0).then_some(memory + self.unsampled_bytes),
             misfit: attempt.misfit.0,
+            network_mbit_per_s: self.network.mbit_per_s,
             ..TodayCheck::default()
         };
         let model_misses = if attempt.reading.uses_sample {
@@ -525,10 +528,10 @@ impl FittedPattern {
         };
         let is_alone = reader.patterns.len() == 1;
         let (logged, grid) = (reader.log.zip(known.logged), &attempt.observed[place].grid);
+        let (pauses, periodic) = with_pauses(reader, known, grid, &mut keys).unwrap_or_default();
         Self {
-            pauses: logged
-                .map(|(log, one)| Pauses::new(log, one, &grid.classes, &keys))
-                .unwrap_or_default(),
+            pauses,
+            periodic,
             name: known.name.clone(),
             options: known.options,
             shape: known.shape.clone(),
@@ -658,30 +661,22 @@ fn basis(reader: &Reader<'_>, patterns: &[FittedPattern]) -> Basis {
     }
 }
 
-fn popularity(reader: &Reader<'_>, patterns: &[FittedPattern]) -> Popularity {
-    let Some(log) = reader.log else {
-        return Popularity::assumed(
-            reader
-                .sources
-                .capture
-                .map_or(0.0, |one| bytes_per_request(&one.sample)),
-        );
-    };
-    let mut mean_bytes = [0; 256];
-    for (known, pattern) in reader.patterns.iter().zip(patterns) {
-        if let Some(logged) = known.logged {
-            mean_bytes[usize::from(logged.place)] = pattern.shape.memory_bytes as u32;
-        }
+/// Compares the fitted `keys` with the pauses in the log, and replaces them if they miss these and the log has shown all keys.
+fn with_pauses(
+    reader: &Reader<'_>,
+    known: &Known<'_>,
+    grid: &Grid,
+    keys: &mut Vec<Members>,
+) -> Option<(Pauses, Option<Periodic>)> {
+    let (log, logged) = reader.log.zip(known.logged)?;
+    let observed = Observed::new(log, logged);
+    let periodic = Periodic::find(&observed, &grid.classes, keys);
+    if periodic.is_some()
+        && logged.habits.firsts.touches() == 0.0
+        && known.keys < (1.0 + FIGURE_ERROR_MAX) * logged.keys / log.coverage
+        && let Some(counted) = counted_classes(&observed, &grid.classes)
+    {
+        *keys = counted;
     }
-    let keys = log.keys.iter().filter(|key| key.requests > 0);
-    Popularity::from_requests(keys.map(|key| {
-        let value_bytes = match key.bytes {
-            0 => mean_bytes[usize::from(key.pattern)],
-            bytes => bytes,
-        };
-        (
-            key.requests,
-            key.network_bytes + u64::from(key.values_moved) * u64::from(value_bytes),
-        )
-    }))
+    Some((Pauses::new(&observed, &grid.classes, keys), periodic))
 }

@@ -412,6 +412,10 @@ impl Fitted {
                 row.misses_per_s.add_scaled(grid.usage.reads, &lost);
             }
         }
+        if let Some(periodic) = &pattern.periodic {
+            let factor = self.factor(scenario, pattern.options.constant_share);
+            periodic.raise(&mut rows, ages, grid, (growth, factor));
+        }
         if self.missed_share < 1.0 {
             // Writes spare misses that today's cache would have. A smaller cache has the additional ones all the same.
             let today = rows
@@ -606,6 +610,7 @@ impl Forecast {
             } else {
                 effect - fitted.today.policy_factor.ln()
             },
+            traffic_factor: self.scenario.factor,
             continues_footprint: false,
             distance,
             chance: anchor.map_or(0.0, |anchor| anchor.chance() * self.anchor_share(fitted)),

@@ -1,6 +1,7 @@
 //! What a log of commands, a trace or a workload shows about each pattern of keys.
 
 use super::bursts::Peaks;
+use super::capture::HotKey;
 use super::chance::ENOUGH;
 use super::costs::Costs;
 use super::error::SizingError;
@@ -151,6 +152,28 @@ impl Log {
                 reads: reads as u64,
             }),
             _ => Ok(()),
+        }
+    }
+
+    /// Gives each of the `hot_keys` its size. `checksums` has that of each key, and of several keys with one checksum the most read is meant.
+    pub(crate) fn add_sizes(&mut self, hot_keys: &[HotKey], checksums: &[u16]) {
+        let mut most_read =
+            Vec::from_iter(std::iter::repeat_with(|| None::<&mut Key>).take(1 << u16::BITS));
+        for (key, checksum) in self.keys.iter_mut().zip(checksums) {
+            let best = &mut most_read[usize::from(*checksum)];
+            if best
+                .as_ref()
+                .is_none_or(|best| best.requests < key.requests)
+            {
+                *best = Some(key);
+            }
+        }
+        for hot in hot_keys {
+            if let Some(key) = most_read[usize::from(hot.checksum)].take() {
+                key.bytes = key
+                    .bytes
+                    .max(u32::try_from(hot.memory_bytes).unwrap_or(u32::MAX));
+            }
         }
     }
 

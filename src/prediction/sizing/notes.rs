@@ -4,6 +4,7 @@ use super::answer::{Goal, SourceKind};
 use super::changes::EVICTED_MIN;
 use super::details::{Details, PatternResult};
 use super::key_growth::KeyGrowth;
+use super::margin::lowest;
 use super::orders::{too_slow, unknown_network};
 use super::pattern_names::names;
 use super::situation::{Outcome, Situation};
@@ -58,6 +59,7 @@ pub(super) fn notes(
             .chain(&situation.fitted.order_notes)
             .cloned(),
     );
+    notes.extend(outcome.margin_note(situation.goal));
     notes.extend(other_policy(outcome));
     notes.extend(too_short(situation, outcome));
     notes.extend(unknown_network(situation.offers, order));
@@ -255,7 +257,8 @@ fn too_short(situation: &Situation<'_>, outcome: &Outcome) -> Option<String> {
 fn unsatisfied(situation: &Situation<'_>, outcome: &Outcome) -> String {
     let (fitted, sale) = (situation.fitted, &outcome.sale);
     let largest = sale.curve.last().database;
-    let [fewest, at_best] = [largest.value, largest.low].map(|misses| misses * sale.reads_per_s);
+    let [fewest, at_best] = [largest.value, lowest(largest, outcome.scenario().factor)]
+        .map(|misses| misses * sale.reads_per_s);
     let count = |per_s: f64| format::count(per_s.ceil() as u64);
     let is_sample_of_full = fitted.basis.source == SourceKind::KeySample && fitted.reading.evicts;
     match situation.goal {
@@ -276,7 +279,8 @@ fn unsatisfied(situation: &Situation<'_>, outcome: &Outcome) -> String {
         ),
         Goal::DatabaseLimitPerS(limit) if fewest > limit => format!(
             "The data do not show whether any cache keeps the database below {} requests per second: even with unlimited memory, \
-             {} to {} requests per second may miss the cache. A trace of a longer time gives a clear answer.",
+             {} to {} requests per second may miss the cache. A longer log narrows that range. If a part of the traffic will not \
+             grow, such as that of crawlers and jobs, give its share with `--constant`.",
             format::limit(limit),
             count(at_best),
             count(largest.high * sale.reads_per_s)

@@ -4,6 +4,7 @@ use std::rc::Rc;
 
 use super::answer::{Estimate, Goal, Order};
 use super::miss_curve::hits;
+use super::network::mbit;
 use super::popularity::Popularity;
 use super::price_list::NodeType;
 use super::sale::Sale;
@@ -256,7 +257,7 @@ fn order(sale: &Sale, goal: Goal, offer: &Offer, load: Load, replicas_per_master
             high: per_s(cache.database.high),
         },
         busiest_master_per_s: sale.requests_per_s() * load.request_share,
-        busiest_master_mbit_per_s: sale.requests_per_s() * load.bytes_per_request * 8.0 / 1e6,
+        busiest_master_mbit_per_s: mbit(sale.requests_per_s() * load.bytes_per_request),
         satisfies_goal: sale.satisfies(goal, cache_bytes),
     }
 }

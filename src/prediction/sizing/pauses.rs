@@ -9,16 +9,43 @@ use super::model::rows::gaps_below;
 #[derive(Debug, Clone, Default)]
 pub(super) struct Pauses(Vec<(f64, Members)>);
 
-impl Pauses {
-    pub(super) fn new(log: &Log, logged: &Logged, classes: &[Rates], keys: &[Members]) -> Self {
-        let (touches, seconds) = (log.by_key(logged, 1.0), log.touches_s);
+/// The pauses between the touches of each key of a pattern in a log.
+pub(super) struct Observed {
+    /// In ascending order.
+    pub(super) pauses_s: Vec<f64>,
+    pub(super) touches_by_key: Vec<usize>,
+    pub(super) seconds: f64,
+    /// The number of keys for which each observed one stands.
+    pub(super) each: f64,
+}
+
+impl Observed {
+    pub(super) fn new(log: &Log, logged: &Logged) -> Self {
+        let touches = log.by_key(logged, 1.0);
         let pairs = touches.windows(2).filter(|pair| pair[0].0 == pair[1].0);
         let mut pauses_s = Vec::from_iter(pairs.map(|pair| pair[1].1 - pair[0].1));
         pauses_s.sort_unstable_by(f64::total_cmp);
-        let each = logged.keys / logged.sampled_keys.max(1.0) / log.coverage;
+        Self {
+            pauses_s,
+            touches_by_key: touches
+                .chunk_by(|a, b| a.0 == b.0)
+                .map(<[_]>::len)
+                .collect(),
+            seconds: log.touches_s,
+            each: logged.keys / logged.sampled_keys.max(1.0) / log.coverage,
+        }
+    }
+
+    pub(super) fn longer_than(&self, seconds: f64) -> f64 {
+        (self.pauses_s.len() - self.pauses_s.partition_point(|pause_s| *pause_s < seconds)) as f64
+    }
+}
+
+impl Pauses {
+    pub(super) fn new(log: &Observed, classes: &[Rates], keys: &[Members]) -> Self {
+        let seconds = log.seconds;
         let by_age = ages().take_while(|age| *age < seconds).map(|age| {
-            let longer = pauses_s.len() - pauses_s.partition_point(|pause_s| *pause_s < age);
-            let mut more = Members::all(longer as f64 * each);
+            let mut more = Members::all(log.longer_than(age) * log.each);
             for (class, keys) in classes.iter().zip(keys) {
                 more.add_scaled(
                     gaps_below(*class, age, seconds) - gaps_below(*class, seconds, seconds),

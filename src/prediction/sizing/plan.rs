@@ -84,7 +84,7 @@ pub(crate) fn plan_with(
             .map_or(Goal::NearBestHitRatio(NEAR_BEST), Goal::DatabaseLimitPerS),
         offers: &offers,
         replicas_per_master: request.replicas_per_master,
-        loads: Load::all(&fitted.popularity),
+        loads: Load::all(&fitted.network.popularity),
     };
     let usual = fitted.scenario(request.traffic_factor);
     let wished = wished(fitted, wishes, &usual);
@@ -105,6 +105,7 @@ pub(crate) fn plan_with(
     let (start, beginning) = start(&situation, &outcome, &today, wishes.rise_s);
     let details = Details {
         caveat: fitted.caveat.clone(),
+        verdict: Some(outcome.verdict(situation.goal)),
         today_check: fitted.check.clone(),
         server_name: Some(fitted.server.name()),
         key_spaces: Vec::new(),

@@ -18,7 +18,7 @@ pub(super) struct Popularity {
     /// The highest shares that single keys have of the network traffic, in descending order.
     traffic: Vec<f64>,
     /// The mean bytes of a request with its reply.
-    bytes_per_request: f64,
+    pub(super) bytes_per_request: f64,
     /// Whether the shares were counted in a trace. Otherwise they are assumed.
     is_measured: bool,
 }

@@ -33,6 +33,9 @@ const MISFIT_DOUBTED: f64 = 20.0;
 const IMPORTANT: f64 = 0.05;
 /// Fewer new keys without a TTL during a capture are taken for chance.
 const NEW_KEYS_MIN: f64 = 30.0;
+/// A key counts as popular if it stayed in use for one eviction age, and it may have been idle for another one since. A cache that was
+/// empty fewer than this many ages ago lacks such keys, whatever its traffic. The third age allows for the length of the capture.
+const SETTLED_AGES: f64 = 3.0;
 /// The curve of the day is corrected this number of times.
 const DAY_ROUNDS: usize = 5;
 
@@ -641,7 +644,11 @@ impl Reader<'_> {
         } else {
             idle.age
         });
-        let limits_s = sampled.limits_s(&grid.ttls, reading.evicts.then_some(idle.age));
+        let is_settled = self.oldest_s() >= grid.longest_ttl_s().min(SETTLED_AGES * idle.age);
+        let limits_s = sampled.limits_s(
+            &grid.ttls,
+            (reading.evicts && is_settled).then_some(idle.age),
+        );
         // On a server that evicts, the share of the keys that were hit depends mostly on its age.
         let knows_age = !reading.evicts || reading.age_s.is_some();
         let is_fixed_ttl = usage.renews < 0.5 && grid.longest_ttl_s().is_finite();

@@ -2,9 +2,10 @@
 
 use std::rc::Rc;
 
-use super::answer::{Goal, Order, SourceKind};
+use super::answer::{Goal, Order};
 use super::fitted::Fitted;
 use super::forecast::{Forecast, Scenario};
+use super::margin::with_margin;
 use super::node_memory::FRAGMENTATION;
 use super::orders::{Candidate, Load, Offer, candidates, recommended};
 use super::sale::Sale;
@@ -12,7 +13,7 @@ use super::sale::Sale;
 /// The connections of a node, if no source shows what they take.
 const CLIENTS: u64 = 10;
 /// Two amounts of memory or two loads of the database are alike if they differ by less than this factor.
-const ALIKE: f64 = 1.05;
+pub(super) const ALIKE: f64 = 1.05;
 
 /// The model and the question of `cachebench plan`.
 pub(super) struct Situation<'a> {
@@ -61,7 +62,7 @@ impl Situation<'_> {
                 * (1.0 - spared.sum::<f64>() / today.reads_per_s).max(0.0),
             writes_per_s: reads_per_s * (requests_per_read - 1.0).max(0.0),
             loads: Rc::clone(&self.loads),
-            hottest: fitted.popularity.hottest(),
+            hottest: fitted.network.popularity.hottest(),
             mean_key_bytes: fitted.basis.mean_key_bytes,
             fragmentation: FRAGMENTATION,
             server_bytes: fitted
@@ -72,30 +73,13 @@ impl Situation<'_> {
         }
     }
 
-    /// A sample alone misses so much that the cheapest order for its median would often be too small. So the limit must hold half way to
-    /// the bad end of the interval, as far as more memory helps.
-    fn with_margin<'a>(&self, candidates: &'a [Candidate]) -> Option<&'a Candidate> {
-        let (Goal::DatabaseLimitPerS(limit), SourceKind::KeySample) =
-            (self.goal, self.fitted.basis.source)
-        else {
-            return None;
-        };
-        let least = candidates.last()?.order.database_per_s.value;
-        candidates.iter().find(|one| {
-            let load = one.order.database_per_s;
-            one.order.satisfies_goal
-                && (load.value.midpoint(load.high) <= limit || load.value <= ALIKE * least)
-        })
-    }
-
     /// Returns the order for a scenario, or nothing if no nodes can serve its requests.
     pub(super) fn outcome(&self, scenario: &Scenario) -> Option<Outcome> {
         let forecast = self.fitted.forecast(scenario);
         let sale = self.sale(&forecast);
         let candidates = candidates(&sale, self.goal, self.offers, self.replicas_per_master);
-        let chosen = self
-            .with_margin(&candidates)
-            .or_else(|| recommended(&candidates))?;
+        let chosen =
+            with_margin(&sale, self.goal, &candidates).or_else(|| recommended(&candidates))?;
         Some(Outcome {
             order: chosen.order.clone(),
             cost: chosen.cost,

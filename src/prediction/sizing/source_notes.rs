@@ -60,14 +60,14 @@ pub(super) fn source_notes(reader: &Reader<'_>, attempt: &Attempt, fitted: &Fitt
 }
 
 pub(super) fn order_notes(reader: &Reader<'_>, fitted: &Fitted) -> Vec<String> {
-    let margin = reader
-        .log
-        .is_none()
-        .then(|| "Without a log, the order has a margin.".to_owned());
-    [busier_hour(fitted), bursts(fitted), margin]
-        .into_iter()
-        .flatten()
-        .collect()
+    [
+        busier_hour(fitted),
+        bursts(fitted),
+        fitted.network.note(reader.log.is_some()),
+    ]
+    .into_iter()
+    .flatten()
+    .collect()
 }
 
 fn other_sizes(reader: &Reader<'_>) -> Vec<String> {

@@ -21,6 +21,9 @@ const LARGER_CACHE_ERROR: f64 = 0.1;
 /// Like [`LARGER_CACHE_ERROR`], but only towards fewer misses, because the working set may be just above today's `maxmemory`. On real
 /// servers with Zipf traffic, twice the memory had up to about 40% fewer misses than the model.
 const BEYOND_FULL_ERROR: f64 = 0.7;
+/// Also only towards fewer misses, per unit of ln(traffic factor), because a sample alone hardly shows where a catalogue ends. At three
+/// times the traffic, real applications had about 15% fewer misses than the model.
+const SAMPLE_GROWTH_ERROR: f64 = 0.15;
 /// OBJECT IDLETIME counts whole seconds, so it does not show how popular keys are if the server evicts them sooner than this. For a
 /// cache with more than [`UNSEEN_FROM`] times today's keys, the interval then reaches a hit ratio of 100%.
 const SHOWN_AGE_MIN_S: f64 = 5.0;
@@ -48,6 +51,7 @@ pub(super) struct Uncertainty {
     /// Whether that server evicts so soon that idle times say little.
     evicts_soon: bool,
     is_unexplained: bool,
+    growth_error: f64,
 }
 
 /// How a cache differs from what the sources show.
@@ -65,6 +69,8 @@ pub(super) struct Extrapolation {
     pub(super) chance: f64,
     /// The logarithm of its memory divided by that of a measured server that evicts, if it is larger.
     pub(super) beyond_full: f64,
+    /// Its traffic divided by today's.
+    pub(super) traffic_factor: f64,
     pub(super) continues_footprint: bool,
 }
 
@@ -95,6 +101,7 @@ impl Uncertainty {
                 .log
                 .map_or(0.0, |log| UNKNOWN_REQUESTS / log.requests.max(1) as f64),
             sampled_keys: is_sample_of_full.then(|| reader.sources.keys()),
+            growth_error: reader.log.map_or(SAMPLE_GROWTH_ERROR, |_| 0.0),
             evicts_soon: attempt.fit.age < SHOWN_AGE_MIN_S,
             is_unexplained: reader.log.is_none()
                 && attempt.misfit.0 > MISFIT_NOTED
@@ -138,6 +145,7 @@ impl Uncertainty {
                     / factor(low)
                         .ln()
                         .hypot(BEYOND_FULL_ERROR * cache.beyond_full)
+                        .hypot(self.growth_error * cache.traffic_factor.max(1.0).ln())
                         .exp())
                 .min(1.0)
             },

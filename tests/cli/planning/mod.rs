@@ -4,6 +4,7 @@ mod accuracy;
 mod curve;
 mod days;
 mod habits;
+mod measured;
 mod memory;
 mod reactions;
 mod servers;

@@ -98,10 +98,7 @@ fn how_to_read(answer: &Answer) -> String {
         |one: &Assumption| one.low.node_bytes.is_none() || one.high.node_bytes.is_none();
     let impossible = match answer.assumptions.iter().any(is_impossible) {
         false => "",
-        true if selection::is_undecided(answer, &answer.order) => {
-            " Where a bar reaches the right edge, perhaps no amount of memory is enough."
-        }
-        true => " Where a bar reaches the right edge, no amount of memory is enough.",
+        true => " Where a bar reaches the right edge, perhaps no amount of memory is enough.",
     };
     format!(
         "Each bar shows the memory that a node needs if one assumption is wrong and all others are right. The order covers the \

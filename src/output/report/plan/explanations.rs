@@ -91,6 +91,7 @@ pub(super) fn today(check: &TodayCheck, more: Option<(&'static str, String, Stri
         row("hit ratio", check.hit_ratio, words::hit_ratio),
         row("keys", check.keys, format::short),
         row("evicted and expired keys", check.removed_per_s, small_rate),
+        row("network, Mbit/s", check.network_mbit_per_s, format::short),
         more,
     ];
     let rows: Vec<_> = rows.into_iter().flatten().collect();

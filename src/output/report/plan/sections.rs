@@ -179,6 +179,8 @@ fn verdict(answer: &Answer, order: &Order) -> &'static str {
         "too small"
     } else if answer.cautious_order.as_ref() == Some(order) {
         "to be safe"
+    } else if order.hit_ratio.value < answer.order.hit_ratio.value {
+        "no margin"
     } else {
         "enough"
     }
@@ -248,19 +250,17 @@ fn assumptions(answer: &Answer) -> Section {
     let table = TableOf::new(&answer.assumptions)
         .column("what moves the answer", |one| one.kind.name())
         .column("assumed", |one| one.kind.value(one.assumed))
-        .column("a node needs at best", |one| needed(answer, one, &one.low))
-        .column("at worst", |one| needed(answer, one, &one.high));
+        .column("a node needs at best", |one| needed(one, &one.low))
+        .column("at worst", |one| needed(one, &one.high));
     Section::new("Assumptions").with(table)
 }
 
 /// Returns the memory that a node needs if an assumption has a given value: `38 GB at 30%`.
-fn needed(answer: &Answer, assumption: &Assumption, case: &AssumptionCase) -> String {
+fn needed(assumption: &Assumption, case: &AssumptionCase) -> String {
     let value = assumption.kind.value(case.value);
     match case.node_bytes {
         Some(bytes) => format!("{} at {value}", format::redis_memory(bytes as f64)),
-        None if selection::is_undecided(answer, &answer.order) => {
-            format!("perhaps never enough at {value}")
-        }
-        None => format!("never enough at {value}"),
+        // Only the middle of the interval is computed for other assumptions.
+        None => format!("perhaps never enough at {value}"),
     }
 }

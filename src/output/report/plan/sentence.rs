@@ -6,7 +6,7 @@ use crate::output::plot::plan::words;
 use crate::prediction::sizing::answer::{
     Answer, Assumption, AssumptionKind, Goal, Order, SourceKind, VisitorCase,
 };
-use crate::prediction::sizing::details::Details;
+use crate::prediction::sizing::details::{Details, Verdict};
 
 /// The longest time in seconds that counts as a moment.
 const MOMENT_S: f64 = 60.0;
@@ -92,7 +92,10 @@ fn unsatisfied(answer: &Answer, details: &Details) -> String {
             .iter()
             .any(|one| one.today.evicted_per_s > Some(0.0));
     match answer.basis.source {
-        _ if !lacks_keys && !is_undecided(answer, &answer.order) => {
+        _ if !lacks_keys
+            && details.verdict != Some(Verdict::Undecided)
+            && !is_undecided(answer, &answer.order) =>
+        {
             format!("no possible order {goal}. The best")
         }
         SourceKind::KeySample => format!(
@@ -229,7 +232,10 @@ fn if_wrong(assumption: &Assumption, order: &Order) -> String {
         AssumptionKind::Fragmentation => format!("if the ratio is {value}"),
     };
     match case.node_bytes {
-        None => format!("No amount of memory is enough {condition}."),
+        None if kind == AssumptionKind::Prediction => {
+            format!("No amount of memory is enough {condition}.")
+        }
+        None => format!("Perhaps no amount of memory is enough {condition}."),
         Some(bytes) if bytes <= order.node_bytes => {
             format!("This order is enough even {condition}.")
         }

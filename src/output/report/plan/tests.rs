@@ -7,6 +7,7 @@ use crate::output::plot;
 use crate::output::plot::plan::words;
 use crate::output::plot::svg_checks::elements;
 use crate::prediction::sizing::answer::{Answer, AssumptionKind, SourceKind};
+use crate::prediction::sizing::details::{Details, Verdict};
 use crate::prediction::sizing::fixture;
 
 fn text(answer: &Answer, columns: usize) -> String {
@@ -109,6 +110,13 @@ fn the_sentence_admits_that_no_order_is_enough() {
     ));
     answer.order.database_per_s.low = 3100.0;
     assert!(begins(&answer, "no possible order keeps"));
+    let undecided = Details {
+        verdict: Some(Verdict::Undecided),
+        ..Details::default()
+    };
+    assert!(
+        super::sentence::detailed_sentence(&answer, &undecided).contains("cannot tell whether any")
+    );
 }
 
 #[test]
@@ -126,14 +134,10 @@ fn the_text_fits_its_columns_and_names_the_settings() {
 }
 
 #[test]
-fn an_undecided_answer_does_not_say_that_memory_is_never_enough() {
+fn an_assumption_without_an_interval_does_not_rule_out_all_memory() {
     let mut answer = fixture::answer();
     answer.assumptions[0].high.node_bytes = None;
-    let says_never = |answer: &Answer| text(answer, 200).contains("  never enough at");
-    assert!(says_never(&answer));
-    answer.order.satisfies_goal = false;
-    answer.needed_cache_bytes = None;
-    assert!(!says_never(&answer));
+    assert!(!text(&answer, 200).contains("  never enough at"));
     assert!(text(&answer, 200).contains("perhaps never enough at"));
 }
 

@@ -20,7 +20,7 @@ use tokio::time::timeout;
 
 use super::CaptureError;
 use super::topology::{Server, without_advice};
-use crate::load::loadgen::{Access, StopFlag, open_connection};
+use crate::load::loadgen::{StopFlag, open_connection};
 use crate::load::targets::{TargetError, external};
 use crate::model::plan::Endpoint;
 use crate::model::stats::format;
@@ -109,6 +109,7 @@ impl Prepared<'_> {
         let ((ask, asked), (answer, readings), (send, texts)) =
             (mpsc::sync_channel(0), mpsc::channel(), mpsc::channel());
         let listener = Listener {
+            server,
             watch: &mut watch,
             lines,
             ask,
@@ -125,7 +126,7 @@ impl Prepared<'_> {
                 gauge.read(false).ok()
             });
             let received = scope.spawn(|| {
-                let received = listener.run(&server.access, length, stop);
+                let received = listener.run(length, stop);
                 if matches!(received, Ok(Some(_))) {
                     stop.end_run();
                 }
@@ -195,6 +196,7 @@ fn write(
 
 /// Owns the connection of MONITOR.
 struct Listener<'a> {
+    server: &'a Server,
     watch: &'a mut Watch,
     lines: Lines,
     ask: SyncSender<()>,
@@ -205,12 +207,7 @@ struct Listener<'a> {
 
 impl Listener<'_> {
     /// Returns why the log has ended early, if it has.
-    fn run(
-        mut self,
-        access: &Access,
-        length: Duration,
-        stop: &StopFlag,
-    ) -> Result<Option<String>, CaptureError> {
+    fn run(mut self, length: Duration, stop: &StopFlag) -> Result<Option<String>, CaptureError> {
         if let Some(why) = self.watch.objection() {
             return Ok(Some(why));
         }
@@ -219,12 +216,11 @@ impl Listener<'_> {
             doing: "starting a thread",
             source,
         })?;
-        runtime.block_on(self.receive(access, length, stop))
+        runtime.block_on(self.receive(length, stop))
     }
 
     async fn receive(
         &mut self,
-        access: &Access,
         length: Duration,
         stop: &StopFlag,
     ) -> Result<Option<String>, CaptureError> {
@@ -232,7 +228,9 @@ impl Listener<'_> {
             command: "MONITOR".to_owned(),
             source,
         };
-        let mut stream = open_connection(access).await.map_err(TargetError::from)?;
+        let mut stream = open_connection(&self.server.access)
+            .await
+            .map_err(TargetError::from)?;
         stream
             .write_all(b"*1\r\n$7\r\nMONITOR\r\n")
             .await
@@ -254,7 +252,7 @@ impl Listener<'_> {
                 Ok(Ok(_)) | Err(_) => {}
             }
             if let Some(end) = memchr::memrchr(b'\n', &received[old..]) {
-                self.accept(received.drain(..=old + end).as_slice(), access)?;
+                self.accept(received.drain(..=old + end).as_slice())?;
             }
             if received.len() > LINE_BYTES_MAX {
                 return Ok(Some("the server has sent 1 GiB without the end of a line, so this is not the output of MONITOR".to_owned()));
@@ -269,10 +267,10 @@ impl Listener<'_> {
         Ok(None)
     }
 
-    fn accept(&mut self, replies: &[u8], access: &Access) -> Result<(), CaptureError> {
+    fn accept(&mut self, replies: &[u8]) -> Result<(), CaptureError> {
         if let Some(reply) = replies.strip_prefix(b"-") {
             return Err(CaptureError::Rejected {
-                server: access.peer.to_string(),
+                server: self.server.name(),
                 command: "MONITOR",
                 reply: String::from_utf8_lossy(reply).trim_end().to_owned(),
             });
@@ -280,6 +278,7 @@ impl Listener<'_> {
         if let Some(time_s) = self.lines.last_time_s(replies) {
             self.watch.receive(time_s, replies.len());
         }
+        self.server.count_own_bytes(replies.len());
         let text = self.lines.text(replies);
         self.queued_bytes.fetch_add(text.len(), Ordering::Relaxed);
         // The receiver outlives this thread.

@@ -82,7 +82,7 @@ impl<'a> Prepared<'a> {
     ) -> Result<Vec<Self>, CaptureError> {
         let (epoch, mut opened) = (Instant::now(), Vec::new());
         for server in servers {
-            let control = Control::open(&server.access)?;
+            let control = server.connect()?;
             let mut gauge = Gauge { server, control };
             opened.push((gauge.read(false)?, gauge));
         }
@@ -113,6 +113,11 @@ impl<'a> Prepared<'a> {
         }
         all.retain(|log| log.serves_reads || log.gauge.server.master.is_none());
         Ok(all)
+    }
+
+    /// For a replica, the index of its master.
+    pub(crate) fn master(&self) -> Option<usize> {
+        self.gauge.server.master
     }
 
     /// States what the `logs` may cost.

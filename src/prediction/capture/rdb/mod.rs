@@ -138,6 +138,8 @@ pub(crate) fn capture(mut file: impl Read) -> Result<Capture, RdbError> {
                 .map(|((key, name), content)| (key.pattern.as_str(), name.as_slice(), content)),
         ),
         lacks_sizes: false,
+        network_bytes_per_s: None,
+        hot_keys: Vec::new(),
         slot_share: names::slot_share(names.iter()),
         name_hashes: names
             .iter()

@@ -1,0 +1,133 @@
+//! Asks the servers for the sizes of the keys that their logs read most often.
+
+use std::cmp::Reverse;
+use std::collections::{BTreeMap, BTreeSet};
+use std::io::Read;
+
+use super::server::GROUP_KEYS_MAX;
+use super::topology::{Topology, without_advice};
+use crate::load::loadgen::resp::value::Value;
+use crate::load::targets::TargetError;
+use crate::prediction::sizing::capture::HotKey;
+use crate::requests::key_uses::key_uses;
+use crate::requests::trace::{Action, Format, Key, Trace};
+use crate::requests::traffic::belady::Use;
+
+/// The number of keys that are asked for. They take as many commands as one second of sampling.
+const KEYS_MAX: usize = 500;
+/// Only the start of each log is read. A key with a thousandth of the commands is among these 200 times.
+const COMMANDS_MAX: usize = 200_000;
+
+/// The reads of each key, by the index of its master, its database and its name.
+#[derive(Default)]
+pub(crate) struct KeyReads(BTreeMap<(usize, u32, Vec<u8>), u32>);
+
+impl KeyReads {
+    /// Counts the reads of whole values in the `log` of a `master` or of one of its replicas. The size of a hash says nothing about HGET.
+    pub(crate) fn count(&mut self, master: usize, log: impl Read + Send + 'static) {
+        // Whoever uses the log reports what is wrong with it.
+        let Ok(mut trace) = Trace::of_format("", log, &Format::Monitor) else {
+            return;
+        };
+        for _ in 0..COMMANDS_MAX {
+            let Ok(Some(request)) = trace.next() else {
+                break;
+            };
+            let Action::Command(words) = request.action else {
+                continue;
+            };
+            let (mut names, mut sets_ttl) = (Vec::new(), false);
+            key_uses(&request, &mut |used| {
+                sets_ttl |= used.ttl_ms.is_some_and(|ttl_ms| ttl_ms > 0);
+                if let (Key::Name(name), Some(Use::Read)) = (used.key, used.used) {
+                    names.push(name.to_vec());
+                }
+            });
+            let is_whole = match words.get(1 + names.len()..).unwrap_or_default() {
+                [] => true,
+                [start, stop, ..] if start == b"0" && stop == b"-1" => true,
+                [_, _] => sets_ttl,
+                _ => false,
+            };
+            for name in names.into_iter().filter(|_| is_whole) {
+                *self.0.entry((master, request.database, name)).or_default() += 1;
+            }
+        }
+    }
+
+    /// Returns the hottest keys that still exist, the hottest first, or a remark if a server cannot be asked.
+    pub(crate) fn sizes(self, topology: &Topology) -> Result<Vec<HotKey>, String> {
+        self.ask(topology).map_err(|error| {
+            format!(
+                "The sizes of the most read keys are unknown: {}.",
+                without_advice(&error)
+            )
+        })
+    }
+
+    fn ask(self, topology: &Topology) -> Result<Vec<HotKey>, TargetError> {
+        let repeated = self.0.into_iter().filter(|(_, reads)| *reads > 1);
+        let hottest = BTreeSet::from_iter(repeated.map(|(key, reads)| (Reverse(reads), key)));
+        let mut by_database = BTreeMap::<_, Vec<_>>::new();
+        for (rank, (_, (master, database, name))) in (0..KEYS_MAX).zip(hottest) {
+            by_database
+                .entry((master, database))
+                .or_default()
+                .push((rank, name));
+        }
+        let mut sized = vec![None; KEYS_MAX];
+        for ((master, database), keys) in by_database {
+            let (mut control, database) =
+                (topology.servers[master].connect()?, database.to_string());
+            for group in keys.chunks(GROUP_KEYS_MAX as usize) {
+                let mut commands = vec![vec![&b"SELECT"[..], database.as_bytes()]];
+                commands.extend(
+                    group
+                        .iter()
+                        .map(|(_, name)| vec![&b"MEMORY"[..], b"USAGE", name]),
+                );
+                let replies = control.pipeline(&commands, "MEMORY USAGE")?;
+                for ((rank, name), reply) in group.iter().zip(replies.iter().skip(1)) {
+                    if let Value::Integer(bytes) = reply {
+                        sized[*rank] = Some(HotKey {
+                            checksum: HotKey::checksum(name),
+                            memory_bytes: bytes.unsigned_abs(),
+                        });
+                    }
+                }
+            }
+        }
+        Ok(sized.into_iter().flatten().collect())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_reads_of_whole_values_count() {
+        let commands = [
+            "GET a",
+            "MGET a b",
+            "GETEX a EX 9",
+            "HGET c field",
+            "LRANGE d 0 -1",
+            "LRANGE e 0 9",
+            "SET f 1",
+        ];
+        let log = commands.map(|command| {
+            format!(
+                "1700000000.000001 [0 10.0.0.1:1] \"{}\"\n",
+                command.replace(' ', "\" \"")
+            )
+        });
+        let mut reads = KeyReads::default();
+        reads.count(0, std::io::Cursor::new(log.concat()));
+        let counted = reads
+            .0
+            .iter()
+            .map(|((.., name), reads)| (char::from(name[0]), *reads));
+        assert_eq!(Vec::from_iter(counted), [('a', 3), ('b', 1), ('d', 1)]);
+    }
+}

@@ -1,0 +1,111 @@
+//! What the measured errors of the method mean for the choice of nodes, and for the claim that none are enough.
+//!
+//! The errors are those of the applications in `tests/applications/`, as listed in `docs/capacity-planning.md`.
+
+use super::answer::{Estimate, Goal};
+use super::details::Verdict;
+use super::orders::Candidate;
+use super::sale::Sale;
+use super::situation::{ALIKE, Outcome};
+
+/// In nine of ten plans, the true load of the database was at most this many times the predicted one.
+const LOAD_MARGIN: f64 = 1.08;
+/// The usual error of the memory that keys need.
+const MEMORY_MARGIN: f64 = 1.05;
+/// At three times the traffic, the true load was as low as 63% of the predicted one, where a part of the traffic did not grow. That is
+/// the traffic factor to this power.
+const LOWEST_LOAD_EXPONENT: f64 = -0.42;
+
+/// The load for which nodes are chosen. A wide interval shows that this plan is less exact than the usual one.
+fn cautious(load: Estimate) -> f64 {
+    (LOAD_MARGIN * load.value).max(load.value.midpoint(load.high))
+}
+
+/// Returns the cheapest candidate that keeps the limit with the margin, or beyond which more memory hardly helps.
+pub(super) fn with_margin<'a>(
+    sale: &Sale,
+    goal: Goal,
+    candidates: &'a [Candidate],
+) -> Option<&'a Candidate> {
+    let Goal::DatabaseLimitPerS(limit) = goal else {
+        return None;
+    };
+    let largest = candidates
+        .last()
+        .filter(|largest| largest.order.satisfies_goal)?;
+    let is_safe = |candidate: &&Candidate| {
+        let load = sale
+            .curve
+            .at(candidate.order.cache_bytes as f64 / MEMORY_MARGIN)
+            .database;
+        candidate.order.satisfies_goal
+            && (cautious(load) * sale.reads_per_s <= limit
+                || load.value * sale.reads_per_s <= ALIKE * largest.order.database_per_s.value)
+    };
+    candidates.iter().find(is_safe).or(Some(largest))
+}
+
+/// The lowest load that neither the interval nor the measured errors rule out, with `factor` times today's traffic.
+pub(super) fn lowest(load: Estimate, factor: f64) -> f64 {
+    load.low
+        .min(load.value * factor.max(1.0).powf(LOWEST_LOAD_EXPONENT))
+}
+
+impl Outcome {
+    pub(super) fn verdict(&self, goal: Goal) -> Verdict {
+        let may_be_enough = |candidate: &Candidate| {
+            candidate.order.cache_bytes as f64 >= self.forecast.least_at_best_bytes
+                && matches!(goal, Goal::DatabaseLimitPerS(limit) if lowest(candidate.order.database_per_s, self.scenario().factor) <= limit)
+        };
+        if self.order.satisfies_goal {
+            Verdict::Enough
+        } else if self.candidates.iter().any(may_be_enough) {
+            Verdict::Undecided
+        } else {
+            Verdict::NotEnough
+        }
+    }
+
+    /// Says what the margin costs, or that the recommended nodes lack it.
+    pub(super) fn margin_note(&self, goal: Goal) -> Option<String> {
+        let Goal::DatabaseLimitPerS(limit) = goal else {
+            return None;
+        };
+        let cheapest = self
+            .candidates
+            .iter()
+            .find(|candidate| candidate.order.satisfies_goal)?;
+        if cautious(self.order.database_per_s) > limit {
+            Some("The predicted load is so close to the database's limit that the usual error of a plan can exceed it, and more memory \
+                  would hardly lower it.".to_owned())
+        } else {
+            (cheapest.cost < self.cost).then(|| {
+                "Cheaper nodes would only just keep the database's limit. The recommended ones leave a margin for the usual error of a \
+                 plan.".to_owned()
+            })
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_measured_errors_count_where_an_interval_is_narrower() {
+        let around_100 = |width: f64| Estimate {
+            value: 100.0,
+            low: 100.0 - width,
+            high: 100.0 + width,
+        };
+        assert_eq!(
+            [2.0, 50.0].map(|width| cautious(around_100(width)).round()),
+            [108.0, 125.0]
+        );
+        assert_eq!(
+            [2.0, 50.0].map(|width| lowest(around_100(width), 3.0).round()),
+            [63.0, 50.0]
+        );
+        assert_eq!(lowest(around_100(2.0), 1.0), 98.0);
+    }
+}

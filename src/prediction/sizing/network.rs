@@ -1,0 +1,89 @@
+//! The bytes that requests put on the network, and how they spread over the keys.
+
+use super::details::Compared;
+use super::fitted::FittedPattern;
+use super::popularity::Popularity;
+use super::reading::Reader;
+use super::sampled_keys::bytes_per_request;
+use super::today::RECORD;
+use crate::model::stats::format;
+
+#[derive(Debug, Clone)]
+pub(super) struct Network {
+    pub(super) popularity: Popularity,
+    /// What the server has measured, beside what the sizes of the keys explain.
+    pub(super) mbit_per_s: Option<Compared>,
+}
+
+pub(super) fn mbit(bytes: f64) -> f64 {
+    bytes * 8.0 / 1e6
+}
+
+impl Network {
+    /// The sizes of the keys say how the traffic spreads. Its total is the measured one, if there is one.
+    pub(super) fn of(reader: &Reader<'_>, patterns: &[FittedPattern]) -> Self {
+        let (sources, today) = (reader.sources, reader.today);
+        let mut popularity = popularity(reader, patterns);
+        let captured = sources
+            .capture
+            .and_then(|capture| Some(capture.network_bytes_per_s? / capture.sample.reads_per_s?));
+        let per_read = captured.or(sources.given.network_bytes_per_read);
+        let per_read = per_read.filter(|bytes| bytes.is_finite() && *bytes > 0.0);
+        let recorded_per_s = today.requests_per_s / today.busier;
+        let mbit_per_s = per_read.map(|per_read| {
+            let measured = per_read * today.reads_per_s;
+            let explained =
+                std::mem::replace(&mut popularity.bytes_per_request, measured / recorded_per_s);
+            Compared {
+                server: mbit(measured),
+                model: mbit(explained * recorded_per_s),
+            }
+        });
+        Self {
+            popularity,
+            mbit_per_s,
+        }
+    }
+
+    /// Says so if it is unknown which keys cause most of the traffic.
+    pub(super) fn note(&self, has_log: bool) -> Option<String> {
+        let Compared { server, model } = self.mbit_per_s?;
+        let advice = if has_log {
+            "run `redis-cli --memkeys`"
+        } else {
+            RECORD
+        };
+        (model < server / 2.0).then(|| {
+            format!(
+                "The server measured {} Mbit/s of network traffic, and the plan uses that figure. The known sizes of keys explain only \
+                 {} Mbit/s. If one large key causes the rest, more masters will not spread it. To find such a key, {advice}.",
+                format::short(server),
+                format::short(model)
+            )
+        })
+    }
+}
+
+fn popularity(reader: &Reader<'_>, patterns: &[FittedPattern]) -> Popularity {
+    let Some(log) = reader.log else {
+        let sample = reader.sources.capture.map(|capture| &capture.sample);
+        return Popularity::assumed(sample.map_or(0.0, bytes_per_request));
+    };
+    let mut mean_bytes = [0; 256];
+    for (known, pattern) in reader.patterns.iter().zip(patterns) {
+        if let Some(logged) = known.logged {
+            mean_bytes[usize::from(logged.place)] = pattern.shape.memory_bytes as u32;
+        }
+    }
+    let keys = log.keys.iter().filter(|key| key.requests > 0);
+    Popularity::from_requests(keys.map(|key| {
+        let value_bytes = match key.bytes {
+            0 => mean_bytes[usize::from(key.pattern)],
+            bytes => bytes,
+        };
+        (
+            key.requests,
+            key.network_bytes + u64::from(key.values_moved) * u64::from(value_bytes),
+        )
+    }))
+}
