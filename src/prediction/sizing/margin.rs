@@ -12,9 +12,9 @@ use super::situation::{ALIKE, Outcome};
 const LOAD_MARGIN: f64 = 1.08;
 /// The usual error of the memory that keys need.
 const MEMORY_MARGIN: f64 = 1.05;
-/// At three times the traffic, the true load was as low as 63% of the predicted one, where a part of the traffic did not grow. That is
-/// the traffic factor to this power.
-const LOWEST_LOAD_EXPONENT: f64 = -0.42;
+/// The largest share of today's load that did not grow with the traffic, which no source shows. It was that of a crawler, and made the
+/// true load at three times the traffic 63% of the predicted one.
+const CONSTANT_SHARE_MAX: f64 = 0.55;
 
 /// The load for which nodes are chosen. A wide interval shows that this plan is less exact than the usual one.
 fn cautious(load: Estimate) -> f64 {
@@ -34,13 +34,12 @@ pub(super) fn with_margin<'a>(
         .last()
         .filter(|largest| largest.order.satisfies_goal)?;
     let is_safe = |candidate: &&Candidate| {
-        let load = sale
-            .curve
-            .at(candidate.order.cache_bytes as f64 / MEMORY_MARGIN)
-            .database;
-        candidate.order.satisfies_goal
-            && (cautious(load) * sale.reads_per_s <= limit
-                || load.value * sale.reads_per_s <= ALIKE * largest.order.database_per_s.value)
+        let order = &candidate.order;
+        let fuller = sale.curve.at(order.cache_bytes as f64 / MEMORY_MARGIN);
+        let load = order.database_per_s;
+        order.satisfies_goal
+            && fuller.database.value * sale.reads_per_s <= limit
+            && (cautious(load) <= limit || load.value <= ALIKE * largest.order.database_per_s.value)
     };
     candidates.iter().find(is_safe).or(Some(largest))
 }
@@ -48,7 +47,7 @@ pub(super) fn with_margin<'a>(
 /// The lowest load that neither the interval nor the measured errors rule out, with `factor` times today's traffic.
 pub(super) fn lowest(load: Estimate, factor: f64) -> f64 {
     load.low
-        .min(load.value * factor.max(1.0).powf(LOWEST_LOAD_EXPONENT))
+        .min(load.value * (1.0 - CONSTANT_SHARE_MAX + CONSTANT_SHARE_MAX / factor.max(1.0)))
 }
 
 impl Outcome {
