@@ -62,8 +62,14 @@ pub(super) fn step(
     age: Duration,
     columns: Option<usize>,
 ) -> String {
-    let age = format!("{}s", age.as_secs());
+    let (age_s, age) = (age.as_secs_f64(), format!("{}s", age.as_secs()));
     let said = match share {
+        // Less than a percent says little about the speed.
+        Some(share @ 0.01..1.0) => format!(
+            "{}%, {age}, {}",
+            (share * 100.0) as u32,
+            time_left(age_s * (1.0 - share) / share)
+        ),
         Some(share) => format!("{}%, {age}", (share * 100.0) as u32),
         None => age,
     };
@@ -184,6 +190,12 @@ fn truncate(line: &str, room: usize) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_step_has_its_share_done_and_the_time_left() {
+        let line = step("simulating", Some(0.25), Duration::from_secs(10), None);
+        assert_eq!(line, "simulating: 25%, 10s, about 30 s left");
+    }
 
     #[test]
     fn a_step_keeps_its_figures_on_a_narrow_terminal() {

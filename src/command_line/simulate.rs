@@ -118,10 +118,9 @@ pub(super) fn run(arguments: &Arguments) -> anyhow::Result<Exit> {
             plan.expect.clear();
         }
         needs::check_caps(&plan, 0).map_err(BadInput)?;
-        let settings = arguments.caches(&mut plan, is_workload)?;
-        let objectives = size_objective::add(&arguments.objective, &mut plan)?;
+        let (settings, findings) = arguments.caches(&mut plan, is_workload)?;
         let is_unreachable =
-            !objectives.is_empty() && settings.iter().all(|one| one.size == CacheSize::Unlimited);
+            findings.is_some() && settings.iter().all(|one| one.size == CacheSize::Unlimited);
         let has_bytes = |one: &CacheSetting| matches!(one.size, CacheSize::Bytes { .. });
         if arguments.server.is_some()
             && has_one_load
@@ -132,10 +131,20 @@ pub(super) fn run(arguments: &Arguments) -> anyhow::Result<Exit> {
                 "no cache has a size in bytes; leave it out, or add one, as in --capacity 64mb";
             terminal::ignored("--memory-like (or --server)", why);
         }
-        let work = || simulate::simulate(&plan, &settings, arguments.sample, run::own_command());
-        let mut recording = LongStep::run("simulating", false, work).map_err(BadInput::from)?;
-        if !objectives.is_empty() {
-            size_objective::keep_smallest(&mut recording, &objectives).map_err(BadInput::from)?;
+        let step = LongStep::begin("simulating", false);
+        let mut recording = simulate::with_progress(
+            &plan,
+            &settings,
+            arguments.sample,
+            run::own_command(),
+            &|share| step.reached(share),
+        )
+        .map_err(BadInput::from)?;
+        drop(step);
+        if let Some(findings) = findings {
+            findings
+                .add_to(&mut recording, &plan, &settings)
+                .map_err(BadInput::from)?;
         }
         let mut directives = plan
             .variants
@@ -340,27 +349,19 @@ impl Arguments {
     }
 
     /// Returns the caches to simulate, and makes them the variants of `plan`.
-    fn caches(&self, plan: &mut Plan, is_workload: bool) -> anyhow::Result<Vec<CacheSetting>> {
+    fn caches(
+        &self,
+        plan: &mut Plan,
+        is_workload: bool,
+    ) -> anyhow::Result<(Vec<CacheSetting>, Option<size_objective::Findings>)> {
         let with = |plan: &mut Plan, sizes: &[Capacity]| self.settings(plan, is_workload, sizes);
-        if self.objective.is_empty() || !self.capacity.is_empty() {
-            return with(plan, &self.sizes()?);
+        let sizes = self.sizes()?;
+        if self.objective.is_empty() {
+            return Ok((with(plan, &sizes)?, None));
         }
-        // An assumed rate would change with each size that is tried.
-        let (sizes, rate) = (
-            size_objective::search(&self.objective, plan, &with, self.sample)?,
-            plan.nominal_rate,
-        );
-        let settings = with(
-            plan,
-            if sizes.is_empty() {
-                &[Capacity::AsConfigured]
-            } else {
-                &sizes
-            },
-        )?;
-        plan.nominal_rate = rate;
-        size_objective::round_labels(plan, &settings);
-        Ok(settings)
+        let (settings, findings) =
+            size_objective::search(&self.objective, &sizes, plan, &with, self.sample)?;
+        Ok((settings, Some(findings)))
     }
 
     fn settings(

@@ -2,17 +2,20 @@
 
 use super::long_step::LongStep;
 use crate::model::plan::{Capacity, Expectation, Plan};
-use crate::model::recording::records::{Recording, VariantRecord};
-use crate::model::stats::format;
-use crate::prediction::simulate::{CacheSetting, CacheSize, SimulateError, smallest};
+use crate::model::recording::records::Recording;
+use crate::model::recording::size_search::{GIVEN, SEARCHED, SIZES, WARM_UP};
+use crate::model::recording::warning::Warning;
+use crate::prediction::simulate::smallest::{self, Search};
+use crate::prediction::simulate::{CacheSetting, CacheSize, SimulateError};
+use crate::requests::workload::nominal_rate;
 use crate::requests::workload::objectives::{add_objectives, objective};
 use crate::support::input::BadInput;
 
 /// Returns the caches with some sizes, and makes them the variants of a plan.
 type Caches<'a> = &'a dyn Fn(&mut Plan, &[Capacity]) -> anyhow::Result<Vec<CacheSetting>>;
 
-/// Adds the conditions in `texts` to the expectations of `plan`, and returns them.
-pub(super) fn add(texts: &[String], plan: &mut Plan) -> anyhow::Result<Vec<Expectation>> {
+/// Adds the conditions in `texts` to the expectations of `plan`.
+fn add(texts: &[String], plan: &mut Plan) -> anyhow::Result<()> {
     let mut all = Vec::new();
     for text in texts {
         let mut own = objective("--objective", text, plan)?;
@@ -27,71 +30,144 @@ pub(super) fn add(texts: &[String], plan: &mut Plan) -> anyhow::Result<Vec<Expec
         all.extend(own);
     }
     add_objectives(plan, &all).map_err(BadInput)?;
-    Ok(all)
+    Ok(())
 }
 
-/// Returns the smallest size for each variant, and beside a single one its double to compare. It is empty if no size is enough,
-/// or if a log is too short to tell.
+/// What a search has found out before the simulation that is reported.
+pub(super) struct Findings {
+    /// The smallest size for each variant of the workload and policy; empty if the sizes are given.
+    least: Vec<Option<u64>>,
+    state: Option<&'static str>,
+    notes: Vec<String>,
+}
+
+/// Gives `plan` the objectives in `texts` and the warm-up that they need, and returns the caches to report. These have the `given`
+/// sizes, or else the smallest that are enough.
 pub(super) fn search(
     texts: &[String],
-    plan: &Plan,
+    given: &[Capacity],
+    plan: &mut Plan,
     caches: Caches<'_>,
     share: f64,
-) -> anyhow::Result<Vec<Capacity>> {
-    let mut last = Ok(Vec::new());
-    for unit in [Capacity::Bytes, Capacity::Keys] {
-        let mut trial = plan.clone();
-        let settings = caches(&mut trial, &[unit(1)])?;
-        trial.nominal_rate = plan.nominal_rate;
-        let objectives = add(texts, &mut trial)?;
-        let work = || smallest::sizes(&trial, &settings, &objectives, share);
-        last = LongStep::run("searching for the smallest cache", false, work).map(|mut sizes| {
-            sizes.sort_unstable();
-            sizes.dedup();
-            if let [only] = sizes[..] {
-                sizes.push(2 * only);
-            }
-            sizes.into_iter().map(unit).collect()
-        });
-        if !matches!(
-            last,
-            Err(SimulateError::NoSizes | SimulateError::BeladyInBytes)
-        ) {
-            break;
-        }
-    }
-    Ok(last.map_err(BadInput::from)?)
-}
-
-/// Labels variants with rounded sizes, because the search ends at odd numbers of bytes.
-pub(super) fn round_labels(plan: &mut Plan, settings: &[CacheSetting]) {
-    for (variant, setting) in plan.variants.iter_mut().zip(settings) {
-        if let CacheSize::Bytes { bytes, .. } = setting.size {
-            variant.label = variant
-                .label
-                .replace(&setting.size.to_string(), &format::bytes(bytes as f64));
-        }
-    }
-}
-
-/// Objectives ask for a size, so once a cache meets all of them, it is no failure that smaller ones do not. Only the verdicts of the
-/// smallest such cache stay.
-pub(super) fn keep_smallest(
-    recording: &mut Recording,
-    objectives: &[Expectation],
-) -> Result<(), SimulateError> {
-    smallest::check_verdicts(recording, objectives)?;
-    let enough = recording
-        .variants
-        .iter()
-        .filter(|one| smallest::is_met(recording, &one.label));
-    let size = |one: &&VariantRecord| {
-        one.repetitions
-            .first()
-            .map(|one| (one.capacity_keys, one.maxmemory_bytes))
+) -> anyhow::Result<(Vec<CacheSetting>, Findings)> {
+    add(texts, plan)?;
+    let begin = |title: &str| -> Box<dyn Fn(f64)> {
+        let step = LongStep::begin(title, false);
+        Box::new(move |share| step.reached(share))
     };
-    if let Some(label) = enough.min_by_key(size).map(|one| one.label.clone()) {
-        recording.expectations.retain(|one| one.variant == label);
+    let mut unit: fn(u64) -> Capacity = Capacity::Bytes;
+    loop {
+        let (mut trial, any) = (plan.clone(), [unit(1)]);
+        let settings = caches(&mut trial, if given.is_empty() { &any } else { given })?;
+        let mut search = Search::new(&trial, &settings, share, &begin);
+        let least = match given.is_empty() {
+            true => search.sizes(),
+            false => search.warm_given().map(|()| Vec::new()),
+        };
+        if matches!(
+            least,
+            Err(SimulateError::NoSizes | SimulateError::BeladyInBytes)
+        ) && given.is_empty()
+            && any == [Capacity::Bytes(1)]
+        {
+            unit = Capacity::Keys;
+            continue;
+        }
+        let least = least.map_err(BadInput::from)?;
+        let sizes = Vec::from_iter(
+            curve(&least)
+                .into_iter()
+                .map(unit)
+                .chain(given.iter().copied()),
+        );
+        let settings = caches(
+            plan,
+            if sizes.is_empty() {
+                &[Capacity::AsConfigured]
+            } else {
+                &sizes
+            },
+        )?;
+        if sizes.is_empty() && !plan.has_given_rate() {
+            // The unlimited cache stands for the largest one of the search, so it gets the same rate.
+            let rate = nominal_rate::for_caches(plan, std::iter::once(Capacity::Keys(u64::MAX)));
+            plan.nominal_rate = plan.nominal_rate.map(|_| rate);
+        }
+        *plan = Plan {
+            variants: std::mem::take(&mut plan.variants),
+            nominal_rate: plan.nominal_rate,
+            ..search.plan().clone()
+        };
+        for objective in &mut plan.expect {
+            objective.variants = (0..settings.len()).collect();
+        }
+        return Ok((
+            settings,
+            Findings {
+                least,
+                state: search.state(),
+                notes: search.notes(),
+            },
+        ));
     }
-    Ok(())
+}
+
+/// Returns the sizes that were found, and after them a smaller and a larger one, which show what memory is worth there.
+fn curve(least: &[Option<u64>]) -> Vec<u64> {
+    let mut sizes = Vec::from_iter(least.iter().flatten().copied());
+    sizes.sort_unstable();
+    sizes.dedup();
+    if let Some((&first, &last)) = sizes.first().zip(sizes.last()) {
+        sizes.extend([first.div_ceil(2), last.saturating_mul(2)]);
+    }
+    sizes
+}
+
+impl Findings {
+    /// Objectives ask for a size, so once a cache meets all of them, it is no failure that smaller ones do not. Only the verdicts of
+    /// the smallest such cache of each policy stay.
+    pub(super) fn add_to(
+        self,
+        recording: &mut Recording,
+        plan: &Plan,
+        settings: &[CacheSetting],
+    ) -> Result<(), SimulateError> {
+        smallest::judge(recording, plan)?;
+        let size = |index: usize| match settings[index].size {
+            CacheSize::Keys(size) | CacheSize::Bytes { bytes: size, .. } => size,
+            CacheSize::Unlimited => u64::MAX,
+        };
+        // Each size has the same policies and directives, in the same order.
+        let policies = (0..settings.len())
+            .take_while(|index| size(*index) == size(0))
+            .count();
+        let chosen = Vec::from_iter((0..policies).filter_map(|policy| {
+            let least = self.least.get(policy).copied().flatten().unwrap_or(0);
+            let is_enough = |index: &usize| {
+                size(*index) >= least && smallest::is_met(recording, &plan.variants[*index].label)
+            };
+            let enough = (policy..settings.len()).step_by(policies).filter(is_enough);
+            Some(&plan.variants[enough.min_by_key(|index| size(*index))?].label)
+        }));
+        if !chosen.is_empty() {
+            recording
+                .expectations
+                .retain(|verdict| chosen.contains(&&verdict.variant));
+        }
+        let sizes = if self.least.is_empty() {
+            GIVEN
+        } else {
+            SEARCHED
+        };
+        let noted = &mut recording.server.configuration;
+        noted.insert(SIZES.to_owned(), sizes.to_owned());
+        noted.extend(
+            self.state
+                .map(|state| (WARM_UP.to_owned(), state.to_owned())),
+        );
+        recording
+            .warnings
+            .extend(self.notes.iter().map(|note| Warning::remark(note)));
+        Ok(())
+    }
 }

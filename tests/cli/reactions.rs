@@ -353,7 +353,10 @@ fn a_long_log_of_a_warm_server_gives_the_size_that_exact_lru_needs() {
         "simulate log.txt --policy lru --objective hit_ratio>=40%",
     );
     assert!(
-        said["answer"].as_str().unwrap().starts_with("The smallest"),
+        said["answer"]
+            .as_str()
+            .unwrap()
+            .starts_with("For 40% hits you need"),
         "{said}"
     );
     // A key has a name of about 10 bytes and a value of 100.

@@ -1,5 +1,7 @@
 //! Tests `simulate --objective` with traffic whose smallest cache is known.
 
+use proptest::strategy::{Strategy, ValueTree};
+use proptest::test_runner::TestRunner;
 use serde_json::Value;
 
 use crate::tool::Place;
@@ -25,7 +27,8 @@ fn a_loop_needs_room_for_all_of_its_keys() {
     for (result, size) in [(found, "370 keys"), (given, "400 keys")] {
         let answer = result["answer"].as_str().unwrap();
         assert!(
-            answer.contains("smallest") && answer.contains(size),
+            answer.starts_with(&format!("For 80% hits you need {size} with exact LRU."))
+                && answer.contains("cold start"),
             "{answer}"
         );
     }
@@ -51,4 +54,74 @@ fn uniform_reads_need_their_share_of_the_memory_after_the_warm_up() {
     let found = simulated(&place, 0, "workload.yaml --objective hit_ratio>=70%");
     let bytes = found["caches"][0]["capacity_bytes"].as_f64().unwrap();
     assert!((6.9e6..7.7e6).contains(&bytes), "{bytes}");
+}
+
+#[test]
+fn a_cache_that_refuses_writes_meets_no_objective() {
+    let place =
+        Place::with("policy: noeviction\nkeys: 100\nvalues: 10000b\nphases: [ save, read ]");
+    let line = "workload.yaml --objective server.evicted_keys==0";
+    let bytes = simulated(&place, 0, line)["caches"][0]["capacity_bytes"]
+        .as_f64()
+        .unwrap();
+    assert!((1e6..1.2e6).contains(&bytes), "{bytes}");
+    simulated(&place, 3, &format!("{line} --capacity 100kb"));
+}
+
+/// Half of 300 values of 10 KiB are 500 KiB on each of three masters.
+#[test]
+fn a_cluster_without_a_warm_up_gets_the_steady_size_of_each_master() {
+    let place = Place::with(
+        "keys: 300\nvalues: 10000b\ntarget: embedded-cluster\nphases: [ read: { keys: uniform, on_miss: set, count: 3k } ]",
+    );
+    let found = simulated(
+        &place,
+        0,
+        "workload.yaml --policy allkeys-lru --objective hit_ratio>=50%",
+    );
+    let kib = found["caches"][0]["capacity_bytes"].as_u64().unwrap() / 3 / 1024;
+    assert!((490..560).contains(&kib), "{kib}");
+    assert_eq!(
+        found["answer"],
+        format!(
+            "For 50% hits you need {kib} KiB with LRU, on each of the 3 masters. The cache was warmed up until its hit ratio was steady."
+        )
+    );
+}
+
+/// The search gets a warm-up that is far too short. The runs on a server get a long one, which the search has not chosen.
+#[test]
+fn drawn_workloads_meet_the_objective_at_the_named_size_and_miss_it_with_a_fifth_less() {
+    let workloads = (
+        proptest::sample::select(vec!["allkeys-lru", "allkeys-lfu", "allkeys-random"]),
+        proptest::sample::select(vec!["uniform", "{ zipfian: 0.7 }", "{ zipfian: 0.9 }"]),
+        1000..2000,
+        200..2000,
+        60..95,
+    );
+    let mut runner = TestRunner::deterministic();
+    for seed in 0..8 {
+        let (policy, order, keys, bytes, percent) =
+            workloads.new_tree(&mut runner).unwrap().current();
+        let reads = format!("keys: {order}, on_miss: set, pipeline: 8");
+        let place = Place::with(&format!(
+            "seed: {seed}\npolicy: {policy}\nkeys: {keys}\nvalues: {bytes}b\nexpect: [ day.hit_ratio >= {percent}% ]\nphases:\n\
+             - read: {{ name: warm, warm_up: true, {reads}, count: 200 }}\n\
+             - read: {{ name: day, {reads}, count: 10k }}"
+        ));
+        let found = simulated(
+            &place,
+            0,
+            &format!("workload.yaml --objective hit_ratio>={percent}%"),
+        );
+        let size = found["caches"][0]["capacity_bytes"].as_u64().unwrap();
+        for (code, size) in [(0, size), (3, size * 4 / 5)] {
+            place.must_end(
+                code,
+                &format!(
+                    "run workload.yaml --capacity {size}b --set phases.warm.count=20k --out run"
+                ),
+            );
+        }
+    }
 }

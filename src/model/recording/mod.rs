@@ -19,6 +19,7 @@ pub(crate) mod provenance;
 pub(crate) mod records;
 pub(crate) mod search;
 mod servers;
+pub(crate) mod size_search;
 pub(crate) mod starved;
 mod sum_up;
 pub(crate) mod warm_start;

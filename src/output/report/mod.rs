@@ -29,6 +29,7 @@ mod layout;
 mod load;
 mod lost_writes;
 pub(crate) mod metric_values;
+mod needed_sizes;
 #[cfg(test)]
 mod one_value_tests;
 pub(crate) mod outlook;

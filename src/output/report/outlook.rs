@@ -1,6 +1,7 @@
 //! The answer of `cachebench simulate` for a capture: today's hit ratio, and what other sizes and policies would give.
 
 use super::document::{Block, Document, Notice, RowStyle, Section, TableOf, Tone, detail, prose};
+use super::needed_sizes;
 use super::simulation::{CacheResult, RangedCache};
 use crate::model::plan::Capacity;
 use crate::model::stats::format;
@@ -111,8 +112,9 @@ impl<'a> Prediction<'a> {
             ],
         };
         let masters = self.outlook.masters;
-        let cluster =
-            (masters > 1).then(|| format!("Sizes are those of all {masters} masters together."));
+        let cluster = (masters > 1).then(|| {
+            format!("Unless stated otherwise, sizes are those of all {masters} masters together.")
+        });
         Vec::from_iter(
             self.outlook
                 .caveat
@@ -234,10 +236,7 @@ impl<'a> Prediction<'a> {
     }
 
     fn for_goal(&self, goal: f64) -> Option<String> {
-        let (chosen, hits) = (
-            self.chosen()?,
-            format!("{}% hits", (1e6 * goal).round() / 1e4),
-        );
+        let (chosen, hits) = (self.chosen()?, needed_sizes::hits(goal));
         let result = format!("{} would {}", chosen.label(), chosen.outcome());
         let which = if self.are_given {
             "of these sizes"
@@ -263,23 +262,20 @@ impl<'a> Prediction<'a> {
                 chosen.size_name()
             ));
         }
+        let masters = self.outlook.masters as u64;
         let need = |curve: &PolicyCurve| {
-            let shown = |bytes: u64| format::bytes(bytes as f64);
+            let shown = |bytes: u64| needed_sizes::per_master(bytes, masters);
             let least = shown(curve.size_for(|point| point.hit_ratio.high, goal)?);
             let range = match curve.size_for(|point| point.hit_ratio.low, goal) {
                 Some(most) => format!("{least} to {}", shown(most)),
                 None => format!("at least {least}, and possibly no size is enough"),
             };
-            Some(format!(
-                "{} with {} ({range})",
-                shown(curve.size_for(|point| point.hit_ratio.value, goal)?),
-                curve.policy
-            ))
+            let bytes = curve.size_for(|point| point.hit_ratio.value, goal)?;
+            let policy = needed_sizes::policy(&curve.policy);
+            Some((bytes, format!("{} with {policy} ({range})", shown(bytes))))
         };
-        Some(format!(
-            "For {hits} you need {}.",
-            Vec::from_iter(self.outlook.curves.iter().filter_map(need)).join(", or ")
-        ))
+        let needs = self.outlook.curves.iter().filter_map(need).collect();
+        Some(needed_sizes::sentence(&hits, needs, masters))
     }
 
     pub(crate) fn plots(&self) -> Vec<Plot> {
@@ -494,7 +490,7 @@ mod tests {
         for (goal, start) in [
             (
                 0.9201,
-                "For 92.01% hits you need 151 MiB with allkeys-lru (126 MiB to 176 MiB)",
+                "For 92.01% hits you need 151 MiB with LRU (126 MiB to 176 MiB)",
             ),
             (
                 0.945,
@@ -514,10 +510,7 @@ mod tests {
         assert!(
             answer(&outlook, None).contains("half the memory would make the server refuse writes")
         );
-        assert!(
-            answer(&outlook, Some(0.8))
-                .starts_with("For 80% hits you need 70 MiB with allkeys-lru")
-        );
+        assert!(answer(&outlook, Some(0.8)).contains(", or 70 MiB with LRU"));
         let results = Prediction::new(&outlook, vec![Capacity::Keys(75_000)], None).results();
         assert_eq!(results[0].result.misses, 150);
     }

@@ -16,7 +16,7 @@ use super::plan_requests::{self, PlanRequests};
 use super::request::Request;
 use super::value_sizes::ValueSizes;
 use super::variants::expire_cycle;
-use super::{CacheSetting, CacheSize, Counts, Policy, Processed, SimulateError, Turn};
+use super::{CacheSetting, CacheSize, Counts, OnProgress, Policy, Processed, SimulateError, Turn};
 use crate::model::plan::{Plan, Space};
 use crate::requests::trace::TraceError;
 
@@ -41,17 +41,18 @@ impl Simulated {
     }
 }
 
-/// Creates the caches of a simulation. Caches that share computations are combined. The reads of each of the key `spaces` are
+/// Creates the `members` of a pass. Caches that share computations are combined. The reads of each of the key `spaces` are
 /// counted separately. `executes` tells whether the caches execute commands, and `has_ttls` whether keys are known to expire.
 pub(super) fn caches(
     plan: &Plan,
-    settings: &[CacheSetting],
+    (settings, members): (&[CacheSetting], &[usize]),
     spaces: &[Space],
     (executes, has_ttls): (bool, bool),
     sampling: KeySampling,
 ) -> Vec<Simulated> {
     let (mut all, mut lru, mut optimal) = (Vec::new(), Vec::new(), Vec::new());
-    for (index, setting) in settings.iter().enumerate() {
+    for &index in members {
+        let setting = settings[index];
         match (setting.policy, setting.size) {
             (Policy::Eviction(SimulatedPolicy::Lru), CacheSize::Keys(keys))
                 if !plan.is_on_memcached() =>
@@ -126,6 +127,7 @@ pub(super) fn run(
     (caches, settings): (&mut [Simulated], usize),
     sizes: ValueSizes,
     sampling: KeySampling,
+    progress: OnProgress<'_>,
 ) -> Result<Option<Processed>, SimulateError> {
     let mut requests = PlanRequests::new(plan, sizes);
     requests.sampling = sampling;
@@ -137,7 +139,7 @@ pub(super) fn run(
     }
     let mut turns = Vec::new();
     while let Some(phase) = requests.next_turn().map_err(SimulateError::Trace)? {
-        run_turn(&mut requests, caches)?;
+        run_turn(&mut requests, caches, progress)?;
         if must_part(&requests, caches) {
             return Ok(None);
         }
@@ -178,7 +180,11 @@ pub(super) fn wait_for_end(caches: &mut [Simulated], processed: &mut Processed) 
 }
 
 /// Runs all requests of a turn. Each thread takes the next cache that has not processed the current requests yet.
-fn run_turn(requests: &mut PlanRequests<'_>, caches: &mut [Simulated]) -> Result<(), TraceError> {
+fn run_turn(
+    requests: &mut PlanRequests<'_>,
+    caches: &mut [Simulated],
+    progress: OnProgress<'_>,
+) -> Result<(), TraceError> {
     let workers = available_parallelism()
         .map_or(1, |cores| cores.get() - 1)
         .clamp(1, caches.len().max(1));
@@ -200,6 +206,9 @@ fn run_turn(requests: &mut PlanRequests<'_>, caches: &mut [Simulated]) -> Result
             read
         })?;
         std::mem::swap(&mut current, &mut next);
+        if let Some(share) = requests.share_done() {
+            progress(share);
+        }
     }
     Ok(())
 }

@@ -11,7 +11,7 @@ use super::key_sampling::KeySampling;
 use super::plan_steps::PlanSteps;
 use super::steps::Steps;
 use super::value_sizes::ValueSizes;
-use super::{Counts, Processed, SimulateError, Turn};
+use super::{Counts, OnProgress, Processed, SimulateError, Turn};
 use crate::model::host;
 use crate::model::plan::Plan;
 use crate::model::server_memory::ServerMemory;
@@ -44,6 +44,7 @@ pub(super) fn run(
     (caches, settings): (&mut [Simulated], usize),
     sizes: ValueSizes,
     sampling: KeySampling,
+    progress: OnProgress<'_>,
 ) -> Result<Processed, SimulateError> {
     let steps = RwLock::new(PlanSteps::chunk(plan, sampling)?);
     let write = || steps.write().unwrap_or_else(PoisonError::into_inner);
@@ -66,6 +67,9 @@ pub(super) fn run(
                 let done = ask(&workers, Task::RunSteps);
                 warnings.clone_from(&done.warnings);
                 check(&done, memory_bytes)?;
+                if let Some(share) = reader.share_done() {
+                    progress(share);
+                }
             }
             turns.push(Turn {
                 phase,

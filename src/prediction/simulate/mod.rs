@@ -26,6 +26,7 @@ mod memcached;
 mod operations;
 mod optimal;
 pub(crate) mod own_plans;
+mod passes;
 mod plan_requests;
 mod plan_steps;
 mod read_ahead;
@@ -46,14 +47,15 @@ mod turns;
 mod unmodelled;
 mod value_sizes;
 pub(crate) mod variants;
+mod warm_up;
 
 pub use accesses::Classify;
 pub(crate) use accesses::{for_each_chunk, for_each_use};
 pub(crate) use command_uses::{LogFindings, for_each_command_use};
 pub use setting::{CacheSetting, CacheSize, Policy};
 
+use crate::model::plan::Plan;
 use crate::model::plan::modes::Mode;
-use crate::model::plan::{Plan, Space};
 use crate::model::recording::counts::Portion;
 use crate::model::recording::records::Recording;
 use crate::model::recording::warning::Kind;
@@ -61,10 +63,10 @@ use crate::model::server_memory::ServerMemory;
 use crate::requests::check_traces;
 use crate::requests::trace::TraceError;
 use crate::requests::trace::replayed::Coverage;
-use caches::{Simulated, add_optimal, caches};
 use counts::Counts;
 use key_sampling::KeySampling;
 use operations::KeyForms;
+use passes::{Passes, Results};
 use value_sizes::ValueSizes;
 
 /// Maximum number of keys in a workload. Each of them takes up to 16 bytes in every cache, and more if the cache contains the key.
@@ -72,6 +74,9 @@ const KEYS_MAX: u64 = 1 << 28;
 
 /// Number of connections that a run keeps open besides those of the workload's clients.
 const OWN_CLIENTS: u64 = 2;
+
+/// Receives the share of some work that is done.
+pub(crate) type OnProgress<'a> = &'a dyn Fn(f64);
 
 /// What is known after the caches have processed all phases.
 struct Processed {
@@ -152,6 +157,17 @@ pub(crate) fn simulate(
     share: f64,
     command: Vec<String>,
 ) -> Result<Recording, SimulateError> {
+    with_progress(plan, settings, share, command, &|_| ())
+}
+
+/// Like [`simulate`]. `progress` is called only if the number of requests is known in advance.
+pub(crate) fn with_progress(
+    plan: &Plan,
+    settings: &[CacheSetting],
+    share: f64,
+    command: Vec<String>,
+    progress: OnProgress<'_>,
+) -> Result<Recording, SimulateError> {
     check(plan, settings)?;
     let look = check_traces::look(plan).map_err(SimulateError::Trace)?;
     let sampling = KeySampling::new(share);
@@ -167,10 +183,18 @@ pub(crate) fn simulate(
     } else {
         &[]
     };
-    let (mut caches, mut processed) = process(plan, &miniatures, spaces, sampling)?;
-    caches::wait_for_end(&mut caches, &mut processed);
-    add_optimal(&caches, &mut processed.turns, &mut processed.warnings);
-    let phases = by_phase(&processed.turns, plan.phases.len(), settings.len());
+    let passes = Passes {
+        plan,
+        settings: &miniatures,
+        rates: &timing::closed_loop_rates(plan, settings),
+        spaces,
+        sampling,
+    };
+    let Results {
+        caches,
+        phases,
+        processed,
+    } = passes.run(progress)?;
     if processed.sizes.are_missing() {
         return Err(SimulateError::NoSizes);
     }
@@ -242,56 +266,6 @@ fn by_phase(turns: &[Turn], phases: usize, caches: usize) -> Vec<Vec<Counts>> {
         counts.map(|counts| sampling.estimate(counts)).collect()
     };
     (0..phases).map(sum_up).collect()
-}
-
-/// Runs all phases of `plan` in caches with these `settings`. A pass over the requests has the sizes of keys on one server, so the
-/// caches of each further server get a pass of their own.
-fn process(
-    plan: &Plan,
-    settings: &[CacheSetting],
-    spaces: &[Space],
-    sampling: KeySampling,
-) -> Result<(Vec<Simulated>, Processed), SimulateError> {
-    let (first, needs_bytes) = bytes_of(settings);
-    let executes = reading::executes(plan, needs_bytes);
-    let server_of = |setting: &CacheSetting| match setting.size {
-        CacheSize::Bytes { server, .. } => server,
-        CacheSize::Keys(_) | CacheSize::Unlimited => first,
-    };
-    let mut has_ttls = false;
-    let mut pass = |server: Option<ServerMemory>| loop {
-        let mut caches = caches(plan, settings, spaces, (executes, has_ttls), sampling);
-        caches.retain(|cache| match cache {
-            Simulated::One(index, _) => settings.get(*index).map(server_of) == Some(server),
-            Simulated::Lru(..) | Simulated::Optimal(..) => server == first,
-        });
-        let sizes = ValueSizes::new(plan, server, needs_bytes);
-        let all = (&mut caches[..], settings.len());
-        let processed = match executes {
-            true => Some(executing_caches::run(plan, all, sizes, sampling)?),
-            false => caches::run(plan, all, sizes, sampling)?,
-        };
-        match processed {
-            Some(processed) => return Ok::<_, SimulateError>((caches, processed)),
-            None => has_ttls = true,
-        }
-    };
-    let (mut caches, mut processed) = pass(first)?;
-    let mut done = vec![first];
-    for server in settings.iter().map(server_of) {
-        if done.contains(&server) {
-            continue;
-        }
-        done.push(server);
-        let (more, theirs) = pass(server)?;
-        caches.extend(more);
-        for (turn, theirs) in processed.turns.iter_mut().zip(theirs.turns) {
-            let all = turn.counts.iter_mut().zip(theirs.counts).zip(settings);
-            all.filter(|(_, setting)| server_of(setting) == server)
-                .for_each(|((own, theirs), _)| *own = theirs);
-        }
-    }
-    Ok((caches, processed))
 }
 
 /// Returns an error if `plan` cannot be simulated in caches with these settings.

@@ -144,6 +144,10 @@ impl<'a> PlanRequests<'a> {
         self.turns.end_ms()
     }
 
+    pub(super) fn share_done(&mut self) -> Option<f64> {
+        self.turns.share_done()
+    }
+
     /// Sets the function that returns the class of a key from its name.
     pub(super) fn classify(&mut self, classes: Option<Classify<'a>>) {
         self.classes = classes;

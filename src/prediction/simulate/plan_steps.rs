@@ -48,6 +48,10 @@ impl<'a> PlanSteps<'a> {
         self.turns.end_ms()
     }
 
+    pub(super) fn share_done(&mut self) -> Option<f64> {
+        self.turns.share_done()
+    }
+
     pub(super) fn new(plan: &'a Plan, sizes: ValueSizes) -> Self {
         Self {
             plan,

@@ -2,6 +2,8 @@
 
 use std::time::Duration;
 
+use super::CacheSetting;
+use super::variants::capacity;
 use crate::model::plan::{Load, PhaseEnd, Plan, Rate, RecordedTrace, Speed, Ttl};
 use crate::requests::traces;
 use crate::requests::traffic::{Arrivals, Stream};
@@ -18,6 +20,37 @@ pub(super) fn closed_loop_rate(plan: &Plan) -> f64 {
         Some(rate) => rate,
         None if plan.loads().all(is_counted) => nominal_rate::assumed(plan).max(NOMINAL_RATE),
         None => NOMINAL_RATE,
+    }
+}
+
+/// Returns the [`closed_loop_rate`] of each cache, which does not depend on the other caches.
+pub(super) fn closed_loop_rates(plan: &Plan, settings: &[CacheSetting]) -> Vec<f64> {
+    let limits = Vec::from_iter(settings.iter().map(|setting| capacity(setting.size)));
+    let rate = |index| {
+        nominal_rate::of_cache(plan, &limits, index)
+            .unwrap_or_else(|| closed_loop_rate(&plan.only_variant(index)))
+    };
+    (0..settings.len()).map(rate).collect()
+}
+
+/// Returns the number of requests of `load`. It is unknown for a trace and for a rate that changes.
+pub(super) fn planned_requests(plan: &Plan, load: &Load) -> Option<u64> {
+    let rate = match load.pace {
+        Rate::Closed => closed_loop_rate(plan),
+        Rate::Constant(rate) | Rate::Poisson(rate) => rate,
+        Rate::Profile(_) => return None,
+    };
+    load.recorded
+        .is_none()
+        .then(|| requests_until(load.until, rate))
+}
+
+fn requests_until(end: PhaseEnd, rate: f64) -> u64 {
+    let timed = |length: Duration| (length.as_secs_f64() * rate) as u64;
+    match end {
+        PhaseEnd::Count(count) => count,
+        PhaseEnd::Elapsed(length) => timed(length),
+        PhaseEnd::Either { count, elapsed } => count.min(timed(elapsed)),
     }
 }
 
@@ -206,12 +239,7 @@ impl GeneratedClock {
             Rate::Constant(rate) | Rate::Poisson(rate) => (*rate, None),
             Rate::Profile(_) => (f64::INFINITY, Arrivals::new(&load.pace, arrivals, 0, 1)),
         };
-        let timed = |length: Duration| (length.as_secs_f64() * rate) as u64;
-        let count = match load.until {
-            PhaseEnd::Count(count) => count,
-            PhaseEnd::Elapsed(length) => timed(length),
-            PhaseEnd::Either { count, elapsed } => count.min(timed(elapsed)),
-        };
+        let count = requests_until(load.until, rate);
         Self {
             began_ms,
             progress: Progress::new(began_ms, count, in_flight(load)),

@@ -6,7 +6,7 @@ use super::caches::Simulated;
 use super::generated_steps::is_executed;
 use super::memcached::is_memcached;
 use super::reading::has_inexact_phase;
-use super::timing::closed_loop_rate;
+use super::timing::closed_loop_rates;
 use super::{CacheSetting, CacheSize, Counts, bytes_of};
 use crate::model::host;
 use crate::model::plan::metric::{AnyMetric, Part, PhaseMeasure};
@@ -48,7 +48,7 @@ pub(super) fn recording(
         repetitions: vec![repetition(&plan, index, *setting, phases, caches)],
     });
     let variants: Vec<_> = variants.collect();
-    warnings.extend(rate_effects(&plan, &variants));
+    warnings.extend(rate_effects(&plan, settings, &variants));
     warnings.extend(without_reads(&plan, &variants));
     let verdicts = expectations::verdicts(&plan, &variants);
     let (expectations, unknown): (Vec<_>, Vec<_>) = verdicts.into_iter().partition(|verdict| {
@@ -125,10 +125,14 @@ fn configuration(plan: &Plan, settings: &[CacheSetting], share: f64) -> BTreeMap
 }
 
 /// Returns a warning for each way in which the results depend on a rate that the workload does not give.
-fn rate_effects(plan: &Plan, records: &[VariantRecord]) -> BTreeSet<String> {
-    let rate = closed_loop_rate(plan);
+fn rate_effects(
+    plan: &Plan,
+    settings: &[CacheSetting],
+    records: &[VariantRecord],
+) -> BTreeSet<String> {
+    let rates = closed_loop_rates(plan, settings);
     let mut all = BTreeSet::new();
-    for (variant, record) in plan.variants.iter().zip(records) {
+    for ((variant, record), rate) in plan.variants.iter().zip(records).zip(rates) {
         for repetition in &record.repetitions {
             all.extend(assumed_rate::effects(plan, variant, repetition, rate));
         }

@@ -1,7 +1,7 @@
 //! Lets the phases of a plan take turns. A phase that runs alone has one turn. Phases that run in parallel have many short ones, in
 //! the order of their times.
 
-use super::timing::{Progress, milliseconds};
+use super::timing::{Progress, milliseconds, planned_requests};
 use crate::model::plan::{Action, Load, Plan};
 
 /// A turn has about this share of the requests since the start of its parallel phases, and this many requests at least and at most.
@@ -101,6 +101,27 @@ impl<'a, S: Source> Turns<'a, S> {
         };
         self.current = current;
         Some(*index)
+    }
+
+    /// Returns the share of the plan's requests that have been sent, if their number is known.
+    pub(super) fn share_done(&mut self) -> Option<f64> {
+        let plan = self.plan;
+        let requests_from = |first: usize| -> Option<f64> {
+            let loads = plan
+                .phases
+                .iter()
+                .skip(first)
+                .filter_map(|phase| phase.load());
+            loads
+                .map(|load| Some(planned_requests(plan, load)? as f64))
+                .sum()
+        };
+        let running: f64 = self
+            .running
+            .iter_mut()
+            .map(|(_, source)| source.progress().left as f64)
+            .sum();
+        Some(1.0 - (running + requests_from(self.next)?) / requests_from(0)?.max(1.0))
     }
 
     /// Returns the source of the phase whose turn it is.

@@ -15,6 +15,7 @@ use super::to_recording::directives;
 use super::{CacheSetting, CacheSize, Policy, SimulateError};
 use crate::model::plan::{Capacity, Directive, MEMORY_LIKE, Plan, Variant};
 use crate::model::server_memory::ServerMemory;
+use crate::model::stats::format;
 use crate::requests::workload;
 use crate::requests::workload::{POLICY, directive, nominal_rate};
 
@@ -50,10 +51,8 @@ pub(crate) fn choose(
     if policies.is_empty() && sizes.is_empty() {
         return Ok(written);
     }
-    if !sizes.is_empty() && !plan.has_given_rate() {
-        // A run with one of these sizes as its `capacity` assumes the same rate.
-        let rate = nominal_rate::for_caches(plan, sizes.iter().map(|size| capacity(*size)));
-        plan.nominal_rate = plan.nominal_rate.map(|_| rate);
+    if !sizes.is_empty() {
+        assume_rate(plan, &sizes);
     }
     let chosen = combine(plan, server, policies, &sizes)?;
     let labels = labels(&chosen);
@@ -69,6 +68,14 @@ pub(crate) fn choose(
         expectation.variants = matching(&expectation.variants, &before, &plan.variants);
     }
     Ok(settings)
+}
+
+/// Gives `plan` the rate that a run with these `sizes` assumes.
+pub(super) fn assume_rate(plan: &mut Plan, sizes: &[CacheSize]) {
+    if !plan.has_given_rate() {
+        let rate = nominal_rate::for_caches(plan, sizes.iter().copied().map(capacity));
+        plan.nominal_rate = plan.nominal_rate.map(|_| rate);
+    }
 }
 
 /// Returns all combinations of `sizes`, the variants of `plan` and `policies`, each with its directives. An empty list stands for
@@ -225,7 +232,7 @@ pub fn size(capacity: Capacity, server: Option<ServerMemory>) -> CacheSize {
     }
 }
 
-fn capacity(size: CacheSize) -> Capacity {
+pub(super) fn capacity(size: CacheSize) -> Capacity {
     match size {
         CacheSize::Unlimited => Capacity::AsConfigured,
         CacheSize::Keys(keys) => Capacity::Keys(keys),
@@ -255,6 +262,13 @@ fn sizes_of(keys: u64) -> Vec<CacheSize> {
     sizes
 }
 
+fn rounded(size: CacheSize) -> String {
+    match size {
+        CacheSize::Bytes { bytes, .. } => format::bytes(bytes as f64),
+        CacheSize::Keys(_) | CacheSize::Unlimited => size.to_string(),
+    }
+}
+
 /// Returns the labels of variants: what differs between them.
 fn labels(all: &[(CacheSetting, Vec<Directive>)]) -> Vec<String> {
     let first = all.first();
@@ -277,7 +291,15 @@ fn labels(all: &[(CacheSetting, Vec<Directive>)]) -> Vec<String> {
             parts.insert(0, setting.policy.name().to_owned());
         }
         if has_sizes {
-            parts.push(setting.size.to_string());
+            let is_ambiguous = all.iter().any(|(other, _)| {
+                capacity(other.size) != capacity(setting.size)
+                    && rounded(other.size) == rounded(setting.size)
+            });
+            parts.push(if is_ambiguous {
+                setting.size.to_string()
+            } else {
+                rounded(setting.size)
+            });
         }
         parts.join(" / ")
     };
@@ -316,6 +338,30 @@ expect:
         let labels = plan.variants.into_iter().map(|one| one.label).collect();
         let expected = plan.expect.into_iter().map(|one| one.variants).collect();
         (settings, labels, expected)
+    }
+
+    #[test]
+    fn sizes_have_units_unless_they_would_look_the_same() {
+        let mut plan = workload::parse("keys: 10\nphases: [ read ]").unwrap();
+        let sizes =
+            [1 << 30, 1 << 20, (1 << 20) + 1].map(|bytes| size(Capacity::Bytes(bytes), None));
+        choose(&mut plan, None, &[], &sizes, 1.0).unwrap();
+        let labels = Vec::from_iter(plan.variants.into_iter().map(|variant| variant.label));
+        assert_eq!(labels, ["1 GiB", "1048576 bytes", "1048577 bytes"]);
+    }
+
+    #[test]
+    fn a_cache_has_the_same_misses_beside_a_smaller_one() {
+        let reads = |sizes: &[CacheSize]| {
+            let yaml =
+                "keys: 30k\nphases: [ read: { keys: zipfian, on_miss: set, ttl: 1s, count: 8k } ]";
+            let mut plan = workload::parse(yaml).unwrap();
+            let settings = choose(&mut plan, None, &[], sizes, 1.0).unwrap();
+            let recording = simulate(&plan, &settings, 1.0, Vec::new()).unwrap();
+            Vec::from_iter(recording.variants.iter().map(|variant| variant.reads()))
+        };
+        let sizes = [100, 30_000].map(CacheSize::Keys);
+        assert_eq!(reads(&sizes), sizes.map(|size| reads(&[size])[0]));
     }
 
     #[test]

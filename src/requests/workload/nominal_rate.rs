@@ -16,16 +16,36 @@ const FILL_S: u64 = 6;
 /// Estimated memory for the name of a key and its place in the server's tables.
 const KEY_BYTES: f64 = 64.0;
 
-/// The rate for `plan`. All variants get that of the smallest cache, so that they differ only in their directives.
+/// The rate that `plan` notes: that of its smallest cache.
 pub(crate) fn assumed(plan: &Plan) -> f64 {
-    let limit = |variant: &Variant| {
-        let bytes = directive(plan, variant, "maxmemory").map(quantity::bytes);
-        match bytes {
-            Some(Ok(bytes)) if bytes > 0 => Capacity::Bytes(bytes),
-            _ => plan.capacity,
-        }
-    };
-    for_caches(plan, plan.variants.iter().map(limit))
+    for_caches(
+        plan,
+        plan.variants.iter().map(|variant| limit(plan, variant)),
+    )
+}
+
+/// The rate of the virtual clock in the variant with this index. It is the same as if the variant ran alone.
+pub(crate) fn of_variant(plan: &Plan, index: usize) -> Option<f64> {
+    let limits = Vec::from_iter(plan.variants.iter().map(|variant| limit(plan, variant)));
+    of_cache(plan, &limits, index)
+}
+
+/// Like [`of_variant`], for variants with these `limits`.
+pub(crate) fn of_cache(plan: &Plan, limits: &[Capacity], index: usize) -> Option<f64> {
+    // A program can set the rate of a plan without saying that it is given.
+    let is_assumed = !plan.has_given_rate()
+        && plan.nominal_rate == Some(for_caches(plan, limits.iter().copied()));
+    match is_assumed {
+        true => Some(for_caches(plan, limits.get(index).copied().into_iter())),
+        false => plan.nominal_rate,
+    }
+}
+
+pub(crate) fn limit(plan: &Plan, variant: &Variant) -> Capacity {
+    match directive(plan, variant, "maxmemory").map(quantity::bytes) {
+        Some(Ok(bytes)) if bytes > 0 => Capacity::Bytes(bytes),
+        _ => plan.capacity,
+    }
 }
 
 /// The rate for the requests of `plan` and caches with these limits.
@@ -77,6 +97,19 @@ fn mean_bytes(values: &Values) -> f64 {
 #[cfg(test)]
 mod tests {
     use crate::requests::workload::parse;
+
+    #[test]
+    fn each_variant_has_the_rate_of_its_own_size() {
+        let mut plan =
+            parse("{ keys: 6M, values: 936b, phases: [save], compare: { maxmemory: [240m, 1m] } }")
+                .unwrap();
+        assert_eq!(
+            [0, 1].map(|index| super::of_variant(&plan, index)),
+            [Some(40_000.0), Some(1000.0)]
+        );
+        plan.nominal_rate = Some(5.0);
+        assert_eq!(super::of_variant(&plan, 0), Some(5.0));
+    }
 
     #[test]
     fn the_rate_grows_with_the_smallest_cache_unless_it_is_given() {

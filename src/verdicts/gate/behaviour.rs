@@ -12,6 +12,7 @@ use crate::model::plan::{
 use crate::model::recording::metric::{Scope, Selector};
 use crate::model::recording::provenance::{BEHAVIOUR, Provenance};
 use crate::model::recording::records::{Recording, Repetition, VariantRecord};
+use crate::requests::workload::nominal_rate;
 
 /// A variant of a recording.
 #[derive(Clone, Copy)]
@@ -236,6 +237,13 @@ static CHANGES: &[Change] = &[
         reach: of_requests,
         concerns: |_, new| new.recording.plan.loads().any(Load::reacts),
     },
+    Change {
+        since: 6,
+        before: "it assumed the `nominal_rate` of the smallest cache for all variants",
+        is_only_memory: false,
+        reach: |_, _| 0.0,
+        concerns: |old, new| had_rate_of_another(old) && time_matters(old, new),
+    },
 ];
 
 /// Stands for the changes of releases after this one.
@@ -257,6 +265,34 @@ fn has_plain_keys(plan: &Plan) -> bool {
         load.ttl == Ttl::None && load.recorded.is_none() && writes.all(Operation::keeps_value)
     };
     plan.keys.spaces.is_empty() && plan.loads().all(is_plain)
+}
+
+/// Whether the rate that is assumed for the size of a variant differs from that for the smallest one beside it.
+fn had_rate_of_another(old: Measured<'_>) -> bool {
+    let plan = old.recording.plan.of_label(&old.variant.label);
+    let is_simulated = old.recording.server.target == SIMULATED;
+    let limits = plan
+        .variants
+        .iter()
+        .zip(&old.recording.variants)
+        .map(|(variant, record)| {
+            let keys = record
+                .repetitions
+                .first()
+                .and_then(|first| first.capacity_keys)
+                .filter(|_| is_simulated);
+            (
+                &variant.label,
+                keys.map_or_else(|| nominal_rate::limit(plan, variant), Capacity::Keys),
+            )
+        });
+    let own = limits
+        .clone()
+        .filter(|(label, _)| **label == old.variant.label);
+    !plan.has_given_rate()
+        && (is_simulated || plan.nominal_rate.is_some())
+        && nominal_rate::for_caches(plan, own.map(|(_, limit)| limit))
+            != nominal_rate::for_caches(plan, limits.map(|(_, limit)| limit))
 }
 
 /// Time decides which keys are evicted and which expire, but not whether a cache becomes full.

@@ -5,6 +5,7 @@ use serde::Serialize;
 use serde_json::Value;
 
 use super::in_words;
+use crate::model::plan::compared::SEPARATOR;
 use crate::model::plan::{Action, Client, Phase, Plan, Target};
 use crate::model::recording::records::{Machine, Recording};
 use crate::requests::workload::{describe, permission};
@@ -390,11 +391,30 @@ fn matching_labels(first: &[String], other: &[String]) -> Vec<(usize, usize)> {
     if let ([_], [_]) = (first, other) {
         return vec![(0, 0)];
     }
-    let of_label = |label: &String| other.iter().position(|one| one == label);
+    let of_label = |label: &String| {
+        let same = other.iter().position(|one| one == label);
+        same.or_else(|| {
+            other.iter().position(|candidate| {
+                *candidate == with_unit(label) || with_unit(candidate) == *label
+            })
+        })
+    };
     let labels = first.iter().enumerate();
     labels
         .filter_map(|(index, label)| Some((index, of_label(label)?)))
         .collect()
+}
+
+/// Simulations of earlier releases wrote `1048576 bytes` at the end of a label, where it now has `1 MiB`.
+fn with_unit(label: &str) -> String {
+    let size = label.rsplit(SEPARATOR).next().unwrap_or(label);
+    match size
+        .strip_suffix(" bytes")
+        .and_then(|bytes| bytes.parse().ok())
+    {
+        Some(bytes) => label.replace(size, &crate::model::stats::format::bytes(bytes)),
+        None => label.to_owned(),
+    }
 }
 
 #[cfg(test)]
@@ -409,6 +429,13 @@ mod tests {
             .into_iter()
             .map(|one| (one.aspect, one.what))
             .collect()
+    }
+
+    #[test]
+    fn a_size_in_bytes_matches_the_same_size_with_a_unit() {
+        let old = ["lru / 1048576 bytes", "lru / 2048 bytes"].map(str::to_owned);
+        let new = ["lru / 2 KiB", "lru / 1 MiB"].map(str::to_owned);
+        assert_eq!(matching_labels(&old, &new), [(0, 1), (1, 0)]);
     }
 
     #[test]

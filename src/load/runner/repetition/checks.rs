@@ -9,6 +9,7 @@ use crate::load::targets::memory_overhead::MemoryOverhead;
 use crate::model::plan::{Capacity, Directive, Phase};
 use crate::model::recording::warning::{Kind, Warning};
 use crate::requests::workload::POLICY;
+use crate::requests::workload::nominal_rate;
 use crate::verdicts::assumed_rate;
 
 use super::RepetitionState;
@@ -106,7 +107,9 @@ impl Run<'_> {
     /// Says where the results depend on an assumed rate. A gate can still compare them, because both runs assume the same.
     pub(super) fn look_at_rate(&mut self, state: &RepetitionState) {
         let variant = self.plan.variants.get(state.variant);
-        if let (Some(variant), Some(rate)) = (variant, self.plan.nominal_rate) {
+        if let (Some(variant), Some(rate)) =
+            (variant, nominal_rate::of_variant(self.plan, state.variant))
+        {
             let effects = assumed_rate::effects(self.plan, variant, &state.repetition, rate);
             self.warn(effects.iter().map(|text| Warning::remark(text)));
         }

@@ -4,6 +4,7 @@ use crate::load::loadgen::{Job, Limits, LoadError, TraceReplay};
 use crate::model::plan::{Client, Load, Phase, Plan, Threads};
 use crate::requests::phase::phase_traffic::PhaseTraffic;
 use crate::requests::traces;
+use crate::requests::workload::nominal_rate;
 
 use super::state::RepetitionState;
 
@@ -41,8 +42,11 @@ pub(in crate::load::runner) fn job<'a>(
     // With the keys of an earlier trial, a trial would have too many hits.
     let draws = u64::from(state.number) + (state.trial << 32);
     let mut virtual_time = state.server.virtual_time_of(plan);
-    if let Some((time, fill)) = virtual_time.as_mut().zip(plan.key_fill(index)) {
-        time.nominal_rate = fill.nominal_rate;
+    if let Some((time, rate)) = virtual_time
+        .as_mut()
+        .zip(nominal_rate::of_variant(plan, state.variant))
+    {
+        time.nominal_rate = plan.key_fill(index).map_or(rate, |fill| fill.nominal_rate);
     }
     Job {
         data: Default::default(),

@@ -20,6 +20,7 @@ mod replica_lag;
 mod resize;
 mod run;
 mod set_up;
+mod size_search;
 mod sizes;
 mod speed;
 pub(super) mod subject;
@@ -53,7 +54,8 @@ pub(super) fn with_figures(recording: &Recording, figures: &[VariantFigures]) ->
     }
     let mut draft = Draft::default();
     let named = Subject::named_by(run.plan);
-    let sized = objective::tell_smallest(&run, &mut draft);
+    let sized =
+        size_search::tell(&run, &mut draft).or_else(|| objective::tell_smallest(&run, &mut draft));
     let has_goal = sized.is_some();
     match named.first() {
         _ if has_goal => {
@@ -75,7 +77,7 @@ pub(super) fn with_figures(recording: &Recording, figures: &[VariantFigures]) ->
         }
     }
     if !warm_log::tell(&run, has_goal, &mut draft) {
-        set_up::tell(&run, &mut draft);
+        set_up::tell(&run, has_goal, &mut draft);
     }
     let lag = replica_lag::longest(&run, &mut draft);
     draft.add(lag);

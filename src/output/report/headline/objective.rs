@@ -137,9 +137,10 @@ pub(super) fn tell_smallest<'a>(run: &Run<'a>, draft: &mut Draft) -> Option<Subj
     let room = |one: &Entry<'_>| size(run, one.variant);
     entries.sort_by_key(room);
     let meets = |entry: &Entry<'_>| {
-        objectives
-            .iter()
-            .all(|(one, _)| verdict(run.plan, one, entry.variant.record).held)
+        entry.variant.refused() == 0.0
+            && objectives
+                .iter()
+                .all(|(one, _)| verdict(run.plan, one, entry.variant.record).held)
     };
     let (goal, noun) = (
         goal(&objectives),

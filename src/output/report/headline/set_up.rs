@@ -10,7 +10,7 @@ use crate::model::recording::metric::Scope;
 /// A cause that explains the misses of a smaller share of the reads is not worth a sentence.
 const SHARE_MIN: f64 = 0.01;
 
-pub(super) fn tell(run: &Run<'_>, draft: &mut Draft) {
+pub(super) fn tell(run: &Run<'_>, has_goal: bool, draft: &mut Draft) {
     if !matches!(
         draft.topic,
         Topic::HitRatio | Topic::Survival | Topic::Speed | Topic::Memory
@@ -34,7 +34,7 @@ pub(super) fn tell(run: &Run<'_>, draft: &mut Draft) {
         _ => None,
     });
     draft.say(cause.filter(|_| !run.is_simulated()));
-    if had_room && tests_eviction {
+    if had_room && tests_eviction && !(has_goal && run.is_simulated()) {
         draft.say("No variant evicted a key, so this run does not test eviction.".to_owned());
     }
 }

@@ -1,0 +1,180 @@
+//! The answer of `simulate --objective`: the size that each policy needs, and whether that is for the steady state.
+
+use super::draft::Draft;
+use super::model::Rating;
+use super::run::{Run, Variant};
+use super::subject::Subject;
+use super::words::list;
+use super::{ranking, sizes};
+use crate::model::plan::compared::SEPARATOR;
+use crate::model::plan::metric::{AnyMetric, PhaseMeasure, RunMeasure};
+use crate::model::plan::{Comparison, Expectation, Side};
+use crate::model::recording::size_search::{
+    AS_WRITTEN, COLD, GIVEN, SIZES, STEADY, UNSTEADY, WARM_UP,
+};
+use crate::output::report::needed_sizes;
+
+/// Returns the metric of the first objective, or `None` if the recording is not that of a search.
+pub(super) fn tell<'a>(run: &Run<'a>, draft: &mut Draft) -> Option<Subject<'a>> {
+    let are_given = noted(run, SIZES)? == GIVEN;
+    let metrics = run.plan.expect.iter().flat_map(Expectation::metrics);
+    let subjects = Vec::from_iter(metrics.filter_map(|metric| Subject::of(run.plan, metric)));
+    let subject = subjects.first()?;
+    draft.topic = subject.topic();
+    for subject in &subjects {
+        ranking::note(run, subject, &ranking::values(run, subject), draft);
+    }
+    let goal = goal(run);
+    // The search keeps only the verdicts of the smallest sufficient cache of each policy.
+    let chosen = Vec::from_iter(run.variants.iter().copied().filter(|variant| {
+        let mut verdicts = run
+            .recording
+            .expectations
+            .iter()
+            .filter(|verdict| verdict.variant == variant.label)
+            .peekable();
+        verdicts.peek().is_some() && verdicts.all(|verdict| verdict.held)
+    }));
+    if chosen.is_empty() {
+        let which = if are_given {
+            "None of these sizes"
+        } else {
+            "No size, not even an unlimited one,"
+        };
+        let best = ranking::contenders(run, subject).first().map(|best| {
+            ranking::show(run, subject, &[*best], false, draft);
+            match best.variant.refused() > 0.0 {
+                true => " without refusing writes".to_owned(),
+                false => format!(
+                    ": the best {} is {} with {}",
+                    subject.title(),
+                    subject.format(best.value),
+                    best.variant.label
+                ),
+            }
+        });
+        draft.say(format!("{which} gives {goal}{}.", best.unwrap_or_default()));
+    } else {
+        tell_needs(run, &goal, &chosen, draft);
+        draft.say(are_given.then(|| "Only the given sizes were tried.".to_owned()));
+    }
+    draft.say(start(run).map(str::to_owned));
+    Some(subject.clone())
+}
+
+fn noted<'a>(run: &Run<'a>, name: &str) -> Option<&'a str> {
+    let value = run.recording.server.configuration.get(name);
+    value.filter(|_| run.is_simulated()).map(String::as_str)
+}
+
+fn tell_needs(run: &Run<'_>, goal: &str, chosen: &[Variant<'_>], draft: &mut Draft) {
+    let masters_of = |variant: &Variant<'_>| match variant.record.repetitions.first() {
+        Some(repetition) if repetition.maxmemory_bytes > 0 => {
+            run.plan.of_variant(variant.index).masters_of(None)
+        }
+        _ => 1,
+    };
+    let masters = chosen
+        .iter()
+        .map(masters_of)
+        .reduce(|all, own| if all == own { all } else { 1 })
+        .unwrap_or(1);
+    let needs = Vec::from_iter(chosen.iter().map(|variant| {
+        let ((size, total), name) = (sizes::room(*variant), name(*variant));
+        let shown = if masters > 1 {
+            needed_sizes::per_master(size, masters)
+        } else {
+            total
+        };
+        let label = if masters > 1 {
+            "size per master"
+        } else {
+            "size needed"
+        };
+        draft.figure(label, shown.clone(), Some(&name), Rating::Neutral);
+        (size, format!("{shown} with {name}"))
+    }));
+    draft.say(needed_sizes::sentence(goal, needs, masters));
+    let mut others = Vec::from_iter(run.variants.iter().copied().map(name));
+    others.retain(|other| chosen.iter().all(|variant| name(*variant) != *other));
+    others.sort();
+    others.dedup();
+    draft.say((!others.is_empty()).then(|| format!("No size was found for {}.", list(&others))));
+}
+
+/// The policy of a variant, and what else sets it apart besides its size.
+fn name(variant: Variant<'_>) -> String {
+    let policy = variant
+        .record
+        .directives
+        .iter()
+        .find(|directive| directive.name == "maxmemory-policy");
+    let policy = policy.map_or("", |directive| &directive.value);
+    // Other parts of a label begin with the name of their setting.
+    let is_size = |part: &str| part.starts_with(|first: char| first.is_ascii_digit());
+    let others = Vec::from_iter(
+        variant
+            .label
+            .split(SEPARATOR)
+            .filter(|part| *part != policy && !is_size(part)),
+    );
+    match others.is_empty() {
+        true => needed_sizes::policy(policy).to_owned(),
+        false => format!("{} ({})", needed_sizes::policy(policy), others.join(", ")),
+    }
+}
+
+fn goal(run: &Run<'_>) -> String {
+    let mut goals = Vec::from_iter(run.plan.expect.iter().map(|objective| {
+        match (objective.sides, objective.comparison) {
+            (
+                [
+                    Side::Metric(metric @ AnyMetric::Phase(_, _, PhaseMeasure::HitRatio)),
+                    Side::Number(ratio),
+                ],
+                Comparison::AtLeast | Comparison::Greater | Comparison::Equal,
+            ) => {
+                needed_sizes::hits(ratio)
+                    + &Subject::of(run.plan, metric)
+                        .map(|subject| subject.part)
+                        .unwrap_or_default()
+            }
+            (
+                [
+                    Side::Metric(AnyMetric::Run(RunMeasure::EvictedKeys)),
+                    Side::Number(0.0),
+                ],
+                Comparison::Equal | Comparison::AtMost,
+            ) => "zero evictions".to_owned(),
+            _ => objective
+                .text
+                .rsplit(": ")
+                .next()
+                .unwrap_or_default()
+                .to_owned(),
+        }
+    }));
+    goals.dedup();
+    list(&goals)
+}
+
+fn start(run: &Run<'_>) -> Option<&'static str> {
+    // The replay of a warm server's log begins with that server's keys.
+    let is_warm_log = run
+        .variants
+        .iter()
+        .any(|variant| variant.record.hit_ranges(|_| true).is_some());
+    match noted(run, WARM_UP).filter(|_| !is_warm_log)? {
+        STEADY => Some("The cache was warmed up until its hit ratio was steady."),
+        UNSTEADY => Some(
+            "The hit ratio was still changing after the longest warm-up, so the cold start affects this result.",
+        ),
+        AS_WRITTEN => {
+            Some("The warm-up could not be lengthened, so the cold start may affect this result.")
+        }
+        COLD => {
+            Some("This includes the cold start: the cache begins empty, so first requests miss.")
+        }
+        _ => None,
+    }
+}

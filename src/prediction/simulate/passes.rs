@@ -1,0 +1,136 @@
+//! Divides the caches of a simulation into passes over the requests. A pass has one request rate and the key sizes of one server.
+
+use std::thread;
+
+use super::caches::{self, Simulated};
+use super::key_sampling::KeySampling;
+use super::value_sizes::ValueSizes;
+use super::{CacheSetting, CacheSize, Counts, OnProgress, Processed, SimulateError};
+use super::{by_phase, bytes_of, executing_caches, reading};
+use crate::model::plan::{Plan, Space};
+use crate::model::server_memory::ServerMemory;
+
+pub(super) struct Passes<'a> {
+    pub(super) plan: &'a Plan,
+    pub(super) settings: &'a [CacheSetting],
+    /// For each cache, the requests per second of a closed loop.
+    pub(super) rates: &'a [f64],
+    pub(super) spaces: &'a [Space],
+    pub(super) sampling: KeySampling,
+}
+
+pub(super) struct Results {
+    pub(super) caches: Vec<Simulated>,
+    /// For each phase, the counts of all caches at its end.
+    pub(super) phases: Vec<Vec<Counts>>,
+    pub(super) processed: Processed,
+}
+
+impl Passes<'_> {
+    /// Runs all phases of the plan in all caches.
+    pub(super) fn run(&self, progress: OnProgress<'_>) -> Result<Results, SimulateError> {
+        let is_leader = |index: &usize| self.members(*index).first() == Some(index);
+        let leaders = Vec::from_iter((1..self.settings.len()).filter(is_leader));
+        // Caches that execute commands hold values, and each pass checks only its own against the machine's memory.
+        let (first, others) = if self.executes() {
+            let count = (leaders.len() + 1) as f64;
+            let run = |(done, leader): (u32, &usize)| {
+                self.pass(*leader, &|share| {
+                    progress((f64::from(done) + share) / count)
+                })
+            };
+            (run((0, &0)), Vec::from_iter((1..).zip(&leaders).map(run)))
+        } else {
+            thread::scope(|scope| {
+                let threads = Vec::from_iter(
+                    leaders
+                        .iter()
+                        .map(|leader| scope.spawn(|| self.pass(*leader, &|_| ()))),
+                );
+                let first = self.pass(0, progress);
+                let others = threads.into_iter().map(|thread| {
+                    thread
+                        .join()
+                        .unwrap_or_else(|panic| std::panic::resume_unwind(panic))
+                });
+                (first, others.collect())
+            })
+        };
+        let mut all = first?;
+        for (leader, other) in leaders.into_iter().zip(others) {
+            let other = other?;
+            all.caches.extend(other.caches);
+            for index in self.members(leader) {
+                for (counts, theirs) in all.phases.iter_mut().zip(&other.phases) {
+                    counts[index] = theirs[index];
+                }
+            }
+            for warning in other.processed.warnings {
+                if !all.processed.warnings.contains(&warning) {
+                    all.processed.warnings.push(warning);
+                }
+            }
+        }
+        Ok(all)
+    }
+
+    fn executes(&self) -> bool {
+        reading::executes(self.plan, bytes_of(self.settings).1)
+    }
+
+    fn server(&self, index: usize) -> Option<ServerMemory> {
+        match self.settings.get(index)?.size {
+            CacheSize::Bytes { server, .. } => server,
+            CacheSize::Keys(_) | CacheSize::Unlimited => bytes_of(self.settings).0,
+        }
+    }
+
+    /// The indices of all caches that share a pass with the cache `leader`.
+    fn members(&self, leader: usize) -> Vec<usize> {
+        let needs = |index: usize| (self.server(index), self.rates.get(index));
+        (0..self.settings.len())
+            .filter(|index| needs(*index) == needs(leader))
+            .collect()
+    }
+
+    fn pass(&self, leader: usize, progress: OnProgress<'_>) -> Result<Results, SimulateError> {
+        let plan = &Plan {
+            nominal_rate: self.rates.get(leader).copied(),
+            ..self.plan.clone()
+        };
+        let (settings, members, executes) = (self.settings, self.members(leader), self.executes());
+        let mut has_ttls = false;
+        loop {
+            let mut caches = caches::caches(
+                plan,
+                (settings, &members),
+                self.spaces,
+                (executes, has_ttls),
+                self.sampling,
+            );
+            let sizes = ValueSizes::new(plan, self.server(leader), bytes_of(settings).1);
+            let all = (&mut caches[..], settings.len());
+            let processed = match executes {
+                true => Some(executing_caches::run(
+                    plan,
+                    all,
+                    sizes,
+                    self.sampling,
+                    progress,
+                )?),
+                false => caches::run(plan, all, sizes, self.sampling, progress)?,
+            };
+            if let Some(mut processed) = processed {
+                caches::wait_for_end(&mut caches, &mut processed);
+                caches::add_optimal(&caches, &mut processed.turns, &mut processed.warnings);
+                let phases = by_phase(&processed.turns, plan.phases.len(), settings.len());
+                return Ok(Results {
+                    caches,
+                    phases,
+                    processed,
+                });
+            }
+            has_ttls = true;
+        }
+    }
+}
