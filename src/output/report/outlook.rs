@@ -262,7 +262,7 @@ impl<'a> Prediction<'a> {
                 chosen.size_name()
             ));
         }
-        let masters = self.outlook.masters as u64;
+        let masters = self.outlook.masters;
         let need = |curve: &PolicyCurve| {
             let shown = |bytes: u64| needed_sizes::per_master(bytes, masters);
             let least = shown(curve.size_for(|point| point.hit_ratio.high, goal)?);

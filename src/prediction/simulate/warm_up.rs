@@ -149,16 +149,19 @@ impl WarmUp {
 
     /// Whether a cache had about the same misses after this warm-up (`now`) as after one of twice the length (`later`).
     pub(super) fn is_steady(&self, now: &VariantRecord, later: &VariantRecord) -> bool {
-        let mut samples = now
+        let last = now
             .repetitions
-            .iter()
-            .flat_map(|repetition| &repetition.samples);
+            .first()
+            .and_then(|repetition| repetition.samples.last());
+        let (evicted, expired) =
+            last.map_or((0, 0), |sample| (sample.evicted_keys, sample.expired_keys));
         // A large cache that has only begun to fill changes slowly too.
-        let had_time = self.requests() >= self.plan.keys.count
-            || samples.any(|sample| sample.evicted_keys + sample.expired_keys > 0);
+        let had_time = self.requests() >= self.plan.keys.count || evicted + expired > 0;
         let [now, later] =
             [now, later].map(|variant| variant.reads_in(|phase| !self.plan.is_warm_up(phase)));
-        (had_time || now.misses == 0) && are_alike(now, later)
+        // Keys expire in waves, so the misses keep going up and down once a longer warm-up has stopped helping.
+        let swings = expired > 0 && later.misses >= now.misses;
+        swings || (had_time || now.misses == 0) && are_alike(now, later)
     }
 
     /// Says what a run needs for the same result, and what even this warm-up leaves out.
