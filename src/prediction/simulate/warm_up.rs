@@ -191,10 +191,10 @@ impl WarmUp {
     }
 }
 
-/// Counts of random events differ by their square root without any cause.
+/// Counts of random events differ by up to two standard deviations, twice their square root, by chance.
 fn are_alike(now: Reads, later: Reads) -> bool {
     let rarer = now.misses.min(now.hits) as f64;
-    now.misses.abs_diff(later.misses) as f64 <= (DRIFT_MAX * rarer).max(rarer.sqrt())
+    now.misses.abs_diff(later.misses) as f64 <= (DRIFT_MAX * rarer).max(2.0 * rarer.sqrt())
 }
 
 fn typical(ttl: Ttl) -> Duration {
