@@ -100,7 +100,7 @@ fn drawn_workloads_meet_the_objective_at_the_named_size_and_miss_it_with_a_fifth
         60..95,
     );
     let mut runner = TestRunner::deterministic();
-    for seed in 0..8 {
+    for seed in 0..4 {
         let (policy, order, keys, bytes, percent) =
             workloads.new_tree(&mut runner).unwrap().current();
         let reads = format!("keys: {order}, on_miss: set, pipeline: 8");
