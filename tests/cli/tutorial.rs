@@ -36,7 +36,7 @@ fn the_commands_of_the_tutorial_end_as_it_says() {
     assert_eq!(printed.len(), 8);
     for (step, words) in [
         (2, "allkeys-lfu"),
-        (3, "smallest"),
+        (3, "For 80% hits you need"),
         (5, "PASSED"),
         (6, "FAILED"),
     ] {
