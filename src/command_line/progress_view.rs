@@ -63,20 +63,22 @@ pub(super) fn step(
     columns: Option<usize>,
 ) -> String {
     let (age_s, age) = (age.as_secs_f64(), format!("{}s", age.as_secs()));
-    let said = match share {
-        // Less than a percent says little about the speed.
-        Some(share @ 0.01..1.0) => format!(
-            "{}%, {age}, {}",
-            (share * 100.0) as u32,
-            time_left(age_s * (1.0 - share) / share)
-        ),
+    // Less than a percent says little about the speed.
+    let left = match share {
+        Some(share @ 0.01..1.0) => format!(", {}", time_left(age_s * (1.0 - share) / share)),
+        _ => String::new(),
+    };
+    let mut said = match share {
         Some(share) => format!("{}%, {age}", (share * 100.0) as u32),
         None => age,
     };
     let Some(columns) = columns else {
-        return format!("{title}: {said}");
+        return format!("{title}: {said}{left}");
     };
     let room = columns.saturating_sub(RIGHT_MARGIN).clamp(1, COLUMNS_MAX);
+    if title.chars().count() + 2 + said.len() + left.len() <= room {
+        said.push_str(&left);
+    }
     let for_title = room.saturating_sub(said.len() + 2);
     let for_bar = for_title.saturating_sub(title.chars().count() + 2);
     let line = match share {
@@ -207,7 +209,7 @@ mod tests {
                 columns,
             )
         };
-        assert_eq!(line(None), "writing the report: 50%, 7s");
+        assert_eq!(line(None), "writing the report: 50%, 7s, about 7 s left");
         assert_eq!(line(Some(42)), "writing the report [=====     ] 50%, 7s");
         let narrow = line(Some(20));
         assert!(
