@@ -1,7 +1,7 @@
 //! Reads traces and logs of MONITOR by key pattern, for their reports and for gates.
 
 use std::io::Write as _;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 use serde::{Deserialize, Serialize};
 
@@ -10,8 +10,10 @@ use super::terminal;
 use crate::model::plan::{Load, Plan, RecordedTrace, Speed, TraceFormat};
 use crate::model::recording::records::Recording;
 use crate::model::usage::Usage;
+use crate::prediction::sizing::contents::LargeKey;
 use crate::prediction::usage::table::KeyTable;
 use crate::prediction::usage::{self, Log};
+use crate::requests::key_pattern::with_short_ids;
 use crate::requests::reactions::Reactions;
 use crate::requests::trace::recognize;
 use crate::requests::traces;
@@ -43,6 +45,15 @@ pub(super) struct NameArgs {
 }
 
 impl NameArgs {
+    pub(super) fn apply_to_keys(self, keys: &mut [LargeKey]) {
+        for key in keys.iter_mut().filter(|_| !self.show_names) {
+            key.name = key
+                .name
+                .as_ref()
+                .map(|name| with_short_ids(name, &key.pattern));
+        }
+    }
+
     /// Shortens the whole names of `table`, unless the user has asked for them.
     pub(super) fn apply(self, table: &mut KeyTable) {
         if !self.show_names {
@@ -66,9 +77,9 @@ pub(super) fn name(file: &Path) -> String {
         .to_owned()
 }
 
-fn log(file: &Path) -> RecordedTrace {
+fn log(files: &[PathBuf]) -> RecordedTrace {
     RecordedTrace {
-        files: vec![file.to_owned()],
+        files: files.to_vec(),
         format: TraceFormat::Monitor,
         speed: Speed::Unpaced,
         prefix: String::new(),
@@ -77,24 +88,26 @@ fn log(file: &Path) -> RecordedTrace {
     }
 }
 
-/// The table of a whole log.
-pub(super) fn table(file: &Path) -> Result<KeyTable, BadInput> {
-    let reactions = analyse(file, false)?;
-    let [usage] = count([file], [Some(&reactions)], false)?;
+/// The table of whole logs, which are merged by time.
+pub(super) fn table(files: &[PathBuf]) -> Result<KeyTable, BadInput> {
+    let reactions = analyse(files, false)?;
+    let [usage] = count([files], [Some(&reactions)], false)?;
     Ok(KeyTable::of(&usage, reactions.learned()))
 }
 
-fn analyse(file: &Path, is_quiet: bool) -> Result<Reactions, BadInput> {
+fn analyse(files: &[PathBuf], is_quiet: bool) -> Result<Reactions, BadInput> {
     let _step = LongStep::begin("learning the reactions", is_quiet);
-    let trace = traces::open(&log(file)).map_err(BadInput)?;
+    let trace = traces::open(&log(files)).map_err(BadInput)?;
     Ok(Reactions::learn(trace, u64::MAX))
 }
 
 /// Reads the baseline and the candidate of a gate. The baseline decides whether both began on a warm server. Otherwise a candidate
 /// that no longer fills its cache would seem to hit.
 pub(super) fn read(files: [&Path; 2], is_quiet: bool) -> Result<[Usage; 2], BadInput> {
+    let paths = files.map(Path::to_owned);
+    let files = paths.each_ref().map(std::slice::from_ref);
     let has_replies =
-        |file: &&Path| traces::open(&log(file)).is_ok_and(|trace| trace.is_recorded());
+        |file: &&[PathBuf]| traces::open(&log(file)).is_ok_and(|trace| trace.is_recorded());
     if !files.iter().all(has_replies)
         && let baseline = analyse(files[0], is_quiet)?
         && baseline.shows_warm_server()
@@ -107,7 +120,7 @@ pub(super) fn read(files: [&Path; 2], is_quiet: bool) -> Result<[Usage; 2], BadI
 
 /// Reads whole logs. A log without a command for a key is an error.
 fn count<const N: usize>(
-    files: [&Path; N],
+    files: [&[PathBuf]; N],
     reactions: [Option<&Reactions>; N],
     is_quiet: bool,
 ) -> Result<[Usage; N], BadInput> {
@@ -116,7 +129,7 @@ fn count<const N: usize>(
         move || traces::open(&recorded)
     });
     let logs = std::array::from_fn(|index| Log {
-        file: files[index].display().to_string(),
+        file: log(files[index]).name(),
         open: &open[index],
         reactions: reactions[index],
     });

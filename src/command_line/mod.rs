@@ -10,6 +10,7 @@ mod daemon;
 mod examples;
 mod exit_code;
 mod export;
+mod file_kind;
 mod fit;
 mod form_cluster;
 mod gate;
@@ -90,7 +91,7 @@ enum Command {
     Init(init::Arguments),
     /// Find errors in workloads, and print what a run would do
     Check(check::Arguments),
-    /// Write the report and the plots of an existing recording again
+    /// Show what fills a cache, or write the report of a run again
     Report(report::Arguments),
     /// Compare recordings in tables and plots
     Compare(compare::Arguments),

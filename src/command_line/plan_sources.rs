@@ -4,6 +4,7 @@ use anyhow::Context as _;
 use std::os::unix::fs::FileTypeExt as _;
 use std::path::{Path, PathBuf};
 
+use super::file_kind::describes_server;
 use super::server_name::version_named;
 use super::terminal;
 use super::trace_args::TraceArgs;
@@ -11,7 +12,7 @@ use super::workload_args::read_plan;
 use super::workload_source::{is_server, is_workload};
 use crate::model::plan::Plan;
 use crate::model::plan::modes::Mode;
-use crate::prediction::planning::files::{Files, Sampled, describes_server};
+use crate::prediction::planning::files::{Files, Sampled};
 use crate::prediction::planning::loaded::{Loaded, Stated};
 use crate::prediction::planning::patterns::PatternRules;
 use crate::prediction::planning::steady_workload;
@@ -76,16 +77,8 @@ impl SourceArgs {
         today: &TodayArgs,
         server: Option<&str>,
     ) -> Option<Self> {
-        let is_of_server = |path: &Path| {
-            // Opening a pipe would take its first bytes.
-            let file = (path.is_file() || input::is_stdin(path))
-                .then(|| input::open(path).ok())
-                .flatten();
-            file.and_then(|file| decompressed(file).ok())
-                .is_some_and(|(begin, _)| describes_server(&begin))
-        };
         let mut paths = trace.more().iter().map(PathBuf::as_path).chain([source]);
-        (*today != TodayArgs::default() || paths.any(is_of_server)).then(|| Self {
+        (*today != TodayArgs::default() || paths.any(describes_server)).then(|| Self {
             source: source.to_owned(),
             today: today.clone(),
             server: server.map(str::to_owned),
@@ -101,17 +94,7 @@ impl SourceArgs {
         let requests_per_s = rate("--rate", self.today.rate.as_deref())?;
         rules.growth(&self.growth)?;
         let mut files = Files::default();
-        add(&mut files, &self.source)?;
-        for path in self.trace.more() {
-            // A shell passes `keys*.monitor` on as it is if the capture could not write a log.
-            match path.to_string_lossy().contains('*') && !path.exists() && files.samples() > 0 {
-                true => terminal::warning(&format!(
-                    "there is no file {}, so only the other sources are used",
-                    path.display()
-                )),
-                false => add(&mut files, path)?,
-            }
-        }
+        add_all(&mut files, &self.source, self.trace.more())?;
         let sizes = self.sizes(&files)?;
         let sampled = files.sampled()?;
         let requests = self.requests(&files.logs, &sampled)?;
@@ -143,6 +126,7 @@ impl SourceArgs {
             terminal::ignored("--sizes", why);
             return Ok(None);
         }
+        super::file_kind::check(path)?;
         let mut own = Files::default();
         add(&mut own, path)?;
         match own.into_sample().filter(|one| !one.sample.sampled.is_empty()) { None => Err(BadInput(format!(
@@ -213,6 +197,21 @@ pub(super) fn rate(option: &str, text: Option<&str>) -> Result<Option<f64>, BadI
     }
     let parsed = text.map(workload::rate).transpose();
     parsed.map_err(|error| BadInput(format!("{option}: {error}")))
+}
+
+pub(super) fn add_all(files: &mut Files, first: &Path, more: &[PathBuf]) -> anyhow::Result<()> {
+    add(files, first)?;
+    for path in more {
+        // A shell passes `keys*.monitor` on as it is if the capture could not write a log.
+        match path.to_string_lossy().contains('*') && !path.exists() && files.samples() > 0 {
+            true => terminal::warning(&format!(
+                "there is no file {}, so only the other sources are used",
+                path.display()
+            )),
+            false => add(files, path)?,
+        }
+    }
+    Ok(())
 }
 
 fn add(files: &mut Files, path: &Path) -> anyhow::Result<()> {

@@ -1,4 +1,4 @@
-//! `cachebench report`: recreates the report and the plots of a recording.
+//! `cachebench report`: recreates the report and the plots of a recording, or describes a cache or its traffic.
 
 use std::path::{Path, PathBuf};
 
@@ -6,21 +6,28 @@ use super::exit_code::Exit;
 use super::key_patterns::NameArgs;
 use super::long_step::LongStep;
 use super::output_format::ScreenFormat;
-use super::{key_patterns, terminal};
+use super::{file_kind, key_patterns, plan_sources, terminal};
 use crate::model::recording::records::Recording;
 use crate::output::report;
+use crate::output::report::contents::ContentsReport;
+use crate::output::report::document::Document;
 use crate::output::report::metric_values::WithMetrics;
 use crate::output::report::{Figures, ReportError};
+use crate::prediction::planning::{contents, files::Files};
 use crate::prediction::usage::table::KeyTable;
 use crate::stored::read;
 use crate::support::input::BadInput;
 
 #[derive(Debug, clap::Args)]
 pub(super) struct Arguments {
-    /// A recording.json or the folder that contains it; or a trace or a log of MONITOR, for its table by key pattern
-    #[arg(value_name = "RECORDING|TRACE")]
+    /// A file of `cachebench capture`, a dump.rdb or the output of INFO, for what fills the cache; a trace or a log of MONITOR, for its
+    /// table by key pattern; or a recording.json or the folder that contains it
+    #[arg(value_name = "SOURCE")]
     recording: PathBuf,
-    /// Folder for the report and the plots [default: the recording's folder; for a trace, reports/NAME-TIME]
+    /// More samples, dumps, outputs of INFO and logs of the same cache
+    #[arg(value_name = "MORE")]
+    more: Vec<PathBuf>,
+    /// Folder for the report and the plots [default: the recording's folder; for other sources, reports/NAME-TIME]
     #[arg(long, value_name = "DIR")]
     out: Option<PathBuf>,
     #[command(flatten)]
@@ -38,10 +45,15 @@ pub(super) struct Output {
 
 /// Creates the report again. The recording is read first: if it is invalid, nothing is written.
 pub(super) fn run(arguments: &Arguments) -> anyhow::Result<Exit> {
-    let (source, out) = (&arguments.recording, arguments.out.as_deref());
-    if key_patterns::is_log(source) {
-        return report_of_trace(source, out, arguments.output.format, arguments.names);
+    let source = &arguments.recording;
+    if !arguments.more.is_empty()
+        || key_patterns::is_log(source)
+        || file_kind::describes_server(source)
+        || super::workload_source::is_server(&source.to_string_lossy()) && !source.exists()
+    {
+        return report_of_cache(arguments);
     }
+    file_kind::check(source)?;
     let mut recording = LongStep::run("reading the recording", false, || {
         read::read(&arguments.recording)
     })
@@ -60,20 +72,58 @@ pub(super) fn run(arguments: &Arguments) -> anyhow::Result<Exit> {
     Ok(Exit::Done)
 }
 
-fn report_of_trace(
-    file: &Path,
-    out: Option<&Path>,
-    format: ScreenFormat,
-    names: NameArgs,
+fn report_of_cache(arguments: &Arguments) -> anyhow::Result<Exit> {
+    let mut files = Files::for_contents();
+    let step = LongStep::begin("reading the keys", false);
+    match arguments.more.is_empty() && key_patterns::is_log(&arguments.recording) {
+        true => files.logs.push(arguments.recording.clone()),
+        false => plan_sources::add_all(&mut files, &arguments.recording, &arguments.more)?,
+    }
+    drop(step);
+    if let Some(other) = files.logs.iter().find(|file| !key_patterns::is_log(file)) {
+        file_kind::check(other)?;
+        let message = format!(
+            "{} is no sample, dump, output of INFO or log of commands; leave it out",
+            other.display()
+        );
+        return Err(BadInput(message).into());
+    }
+    let mut contents = contents::read(&mut files)?;
+    arguments.names.apply_to_keys(&mut contents.largest_keys);
+    let mut table = (!files.logs.is_empty())
+        .then(|| key_patterns::table(&files.logs))
+        .transpose()?;
+    table
+        .iter_mut()
+        .for_each(|table| arguments.names.apply(table));
+    let sources = std::iter::once(&arguments.recording).chain(&arguments.more);
+    let sources = Vec::from_iter(sources.map(|path| path.display().to_string()));
+    match table {
+        Some(table) if files.logs.len() == sources.len() => {
+            publish(arguments, &table, &report::key_patterns::describe(&table))
+        }
+        table => {
+            let figures = ContentsReport::new(sources, contents, table);
+            publish(arguments, &figures, &figures.describe())
+        }
+    }
+}
+
+/// Writes the page of `report`, and prints it or its `figures`.
+fn publish(
+    arguments: &Arguments,
+    figures: &impl serde::Serialize,
+    report: &Document,
 ) -> anyhow::Result<Exit> {
-    let mut table = key_patterns::table(file)?;
-    names.apply(&mut table);
-    let folder = super::run::folder(out, &key_patterns::name(file));
-    let report = report::key_patterns::describe(&table);
-    let page = report::key_patterns::write(&table, &folder)
-        .map_err(|error| format.print_unsaved(&table, &report, error.into()))?;
+    let format = arguments.output.format;
+    let folder = super::run::folder(
+        arguments.out.as_deref(),
+        &key_patterns::name(&arguments.recording),
+    );
+    let page = report::key_patterns::write(report, &folder)
+        .map_err(|error| format.print_unsaved(figures, report, error.into()))?;
     let written = describe_files(&folder, std::slice::from_ref(&page));
-    format.print(&table, &report, written, &page)?;
+    format.print(figures, report, written, &page)?;
     Ok(Exit::Done)
 }
 

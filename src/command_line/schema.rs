@@ -10,6 +10,7 @@ use super::output_format::Format;
 use super::simulate::SimulationOutput;
 use super::{Exit, terminal};
 use crate::output::report::comparison::WithAnswer;
+use crate::output::report::contents::ContentsReport;
 use crate::output::report::gate::Explained;
 use crate::output::report::metric_values::WithMetrics;
 use crate::output::report::schema_of;
@@ -38,6 +39,8 @@ enum Of {
     Summary,
     /// JSON output of `cachebench report` for a trace
     KeyPatterns,
+    /// JSON output of `cachebench report` for a sample, a dump or INFO
+    Contents,
     /// JSON output of `cachebench check`
     Check,
     /// JSON output of `cachebench examples`
@@ -70,6 +73,7 @@ pub(super) fn run(arguments: &Arguments) -> anyhow::Result<Exit> {
         Of::Recording => crate::stored::recording::schema().to_value(),
         Of::Summary => schema_of::<WithMetrics>().to_value(),
         Of::KeyPatterns => schema_of::<KeyTable>().to_value(),
+        Of::Contents => schema_of::<ContentsReport>().to_value(),
         Of::Check => schema_of::<Findings>().to_value(),
         Of::Examples => schema_of::<Examples>().to_value(),
         Of::Init => schema_of::<Copied>().to_value(),

@@ -10,7 +10,7 @@ use anstyle::{AnsiColor, Style};
 
 use super::live_lines;
 use crate::requests::workload::Problems;
-use crate::support::mask;
+use crate::support::{mask, words};
 
 const ERROR: Style = AnsiColor::Red.on_default().bold();
 const WARNING: Style = AnsiColor::Yellow.on_default().bold();
@@ -52,6 +52,26 @@ fn unstyled(text: &str) -> String {
     mask::for_terminal(&lines.join("\n"))
 }
 
+/// Keeps a message from quoting a whole file. Passwords must be masked before, since a cut one is not recognized.
+fn abridged(message: &str) -> String {
+    /// No line that cachebench words itself is longer, and no message.
+    const LINE_MAX: usize = 1500;
+    const MESSAGE_MAX: usize = 8000;
+    /// Room for the cause and the advice around the quotation.
+    const KEPT: usize = 500;
+    let lines = message.split('\n').map(|line| {
+        words::abridged(
+            line,
+            if line.len() > LINE_MAX {
+                KEPT
+            } else {
+                LINE_MAX
+            },
+        )
+    });
+    words::abridged(&Vec::from_iter(lines).join("\n"), MESSAGE_MAX)
+}
+
 static NOTED_LINES: AtomicUsize = AtomicUsize::new(0);
 
 /// Returns how many lines of the terminal the notes and warnings have taken so far.
@@ -81,7 +101,7 @@ pub(super) fn show(lines: &[String]) {
 
 /// Prints a warning to stderr. Its text should say what the user can do about it.
 pub(super) fn warning(text: &str) {
-    let text = unstyled(&mask::lines(text));
+    let text = abridged(&unstyled(&mask::lines(text)));
     write_note(&format!("{WARNING}warning:{WARNING:#} {text}"));
 }
 
@@ -92,7 +112,12 @@ pub(super) fn ignored(option: &str, why: &str) {
 
 /// Prints an error with its causes to stderr. Every problem of a workload is printed as an error of its own.
 pub(super) fn error(error: &anyhow::Error) {
-    let write = |text: &str| write_note(&format!("{ERROR}error:{ERROR:#} {}", unstyled(text)));
+    let write = |text: &str| {
+        write_note(&format!(
+            "{ERROR}error:{ERROR:#} {}",
+            abridged(&unstyled(text))
+        ))
+    };
     match error.downcast_ref::<Problems>() {
         Some(problems) => {
             problems.texts().for_each(|text| write(&text));
@@ -129,7 +154,7 @@ pub(super) fn with_causes(error: &anyhow::Error) -> String {
 fn annotate(problems: &Problems) {
     if std::env::var_os("GITHUB_ACTIONS").is_some_and(|value| value == "true") {
         for (file, line, column, message) in problems.in_files() {
-            let safe = |text| unstyled(&mask::one_line(text));
+            let safe = |text| abridged(&unstyled(&mask::one_line(text)));
             let (file, message) = (
                 escaped(&safe(file), &[',', ':']),
                 escaped(&safe(message), &[]),

@@ -2,8 +2,8 @@
 
 use std::path::{Path, PathBuf};
 
-use super::terminal;
 use super::workload_source::{is_named_like_a_trace, is_workload};
+use super::{file_kind, terminal};
 use crate::model::plan::{Plan, RecordedTrace, Speed, TimeNotation, TraceFormat};
 use crate::requests::reactions::Reactions;
 use crate::requests::trace::recognize;
@@ -150,7 +150,15 @@ impl TraceArgs {
 impl ReadingArgs {
     /// Finds out how `trace` is read, which the logs `more` are merged with.
     pub(super) fn source(&self, trace: &Path, more: &[PathBuf]) -> Result<TraceSource, BadInput> {
-        let format = match (self.format(trace)?, self.time_unit) {
+        let format = self.format(trace);
+        for file in more.iter().map(PathBuf::as_path).chain([trace]) {
+            match file_kind::check(file) {
+                // A list that can be read as a trace is still good for filling a server.
+                Err(BadInput(what)) if format.is_ok() => terminal::warning(&what),
+                other => other?,
+            }
+        }
+        let format = match (format?, self.time_unit) {
             (TraceFormat::Csv(mut columns), unit) if columns.time.is_some() => {
                 columns.time_unit = unit;
                 TraceFormat::Csv(columns)
@@ -210,7 +218,9 @@ impl ReadingArgs {
         let can_reread = file.is_file() || is_stdin(file);
         can_reread
             && !is_workload(file)
-            && (is_named_like_a_trace(file) || self.format(file).is_ok())
+            && (is_named_like_a_trace(file)
+                || self.format(file).is_ok()
+                || file_kind::check(file).is_err())
     }
 
     fn format(&self, trace: &Path) -> Result<TraceFormat, BadInput> {

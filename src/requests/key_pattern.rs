@@ -48,6 +48,24 @@ pub fn patterns(names: &[Vec<u8>]) -> Vec<String> {
     chosen.collect()
 }
 
+/// The start of a name for a report, with escapes for bytes that are not printable.
+pub(crate) fn printable_name(name: &[u8]) -> String {
+    const SHOWN_BYTES_MAX: usize = 80;
+    let shown = name.get(..SHOWN_BYTES_MAX).unwrap_or(name);
+    let cut = if shown.len() < name.len() { "…" } else { "" };
+    let shown = str::from_utf8(shown)
+        .ok()
+        .filter(|text| !text.contains(char::is_control))
+        .map_or_else(|| shown.escape_ascii().to_string(), str::to_owned);
+    format!("{shown}{cut}")
+}
+
+/// Shortens the ids in a name. One that fits no `pattern` of the sample keeps its words, as in the report of a log.
+pub(crate) fn with_short_ids(name: &str, pattern: &str) -> String {
+    let own = (pattern == "*").then(|| of_traces::of_names(&[name.into()]).concat());
+    crate::support::mask::key_name(name, own.as_deref().unwrap_or(pattern))
+}
+
 /// Replaces the words that vary as data does, such as the users in `inbox:jane:*`, who have many keys each.
 fn mask_varying_words(patterns: &mut [String]) {
     // Each round looks at one more word of every pattern that has one.

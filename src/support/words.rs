@@ -143,6 +143,19 @@ pub(crate) fn percent(share: f64, decimals: i32) -> String {
     format!("{}%", (share * 100.0 * steps).round() / steps)
 }
 
+/// Leaves out the middle of a text with more than `most` characters. A message has its cause at the start and its advice at the end.
+pub(crate) fn abridged(text: &str, most: usize) -> String {
+    let length = text.chars().count();
+    if length <= most {
+        return text.to_owned();
+    }
+    let (start, end) = (
+        text.chars().take(most / 2),
+        text.chars().skip(length - most / 2),
+    );
+    start.chain(" […] ".chars()).chain(end).collect()
+}
+
 pub(crate) fn first_sentence(text: &str) -> &str {
     text.split_inclusive(". ").next().unwrap_or(text).trim_end()
 }

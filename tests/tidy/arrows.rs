@@ -40,7 +40,7 @@ const ROOT: &[Arrows] = &[
     ("prediction::capture", &["load::loadgen", "load::targets", "model", "prediction::sizing::capture", "prediction::sizing::key_sample", "requests", "support"]),
     ("prediction::record", &["load::loadgen", "load::targets", "model", "requests", "support"]),
     ("prediction::workload_writer", &["model", "prediction::execution", "prediction::sizing", "requests", "support"]),
-    ("output", &["model", "prediction::sizing::answer", "prediction::sizing::details", "prediction::sizing::outlook", "prediction::usage::table", "requests::traffic",
+    ("output", &["model", "prediction::sizing::answer", "prediction::sizing::contents", "prediction::sizing::details", "prediction::sizing::outlook", "prediction::usage::table", "requests::traffic",
         "requests::workload::tolerance", "stored::write", "support", "verdicts::gate"]),
     ("output::plot", &["model", "prediction::sizing::answer", "prediction::sizing::details", "prediction::sizing::outlook", "support", "verdicts::gate"]),
     ("command_line", &["load", "model", "output", "prediction", "requests", "stored", "support", "verdicts"]),

@@ -116,6 +116,7 @@ pub(super) fn run(arguments: &Arguments) -> anyhow::Result<Exit> {
 
 /// Samples the keys of an RDB file. Unlike the RDB file, the sample contains no names and values of keys.
 fn convert(arguments: &Arguments, dump: &Path) -> anyhow::Result<Exit> {
+    super::file_kind::check(dump)?;
     let dump_name = dump.display();
     let file = File::open(dump).map_err(|error| {
         BadInput(format!(
@@ -125,7 +126,6 @@ fn convert(arguments: &Arguments, dump: &Path) -> anyhow::Result<Exit> {
     let sample = decompressed(file).map_err(rdb::RdbError::from);
     let sample = sample
         .and_then(|(_, file)| rdb::capture(file))
-        .and_then(|capture| rdb::check_accesses(&capture.sample).map(|()| capture))
         .with_context(|| dump_name.to_string())?;
     let name = dump.file_stem().unwrap_or_default().to_string_lossy();
     let path = out(arguments, &name, "json");
@@ -251,9 +251,13 @@ fn summary(sample: &KeySample, path: &Path, logs: &[Saved]) -> String {
         text.push_str("\nThe sample has no keys from which the size of a cache could be planned; capture a server with its usual data");
         return text;
     }
+    let logs: Vec<_> = logs.iter().map(|log| log.path.to_string_lossy()).collect();
+    let files = format!("{} {}", path.display(), logs.join(" "));
+    text.push_str(&format!(
+        "\nTo see what fills the cache: cachebench report {}",
+        files.trim_end()
+    ));
     if !logs.is_empty() {
-        let logs: Vec<_> = logs.iter().map(|log| log.path.to_string_lossy()).collect();
-        let files = format!("{} {}", path.display(), logs.join(" "));
         return format!(
             "{text}\nTo compare sizes and policies: cachebench simulate {files}\n\
              To see how much cache more traffic needs: cachebench plan {files} --traffic 2x"

@@ -2,7 +2,7 @@
 
 use std::path::Path;
 
-use crate::command_line::{key_patterns, terminal, workload_source};
+use crate::command_line::{file_kind, key_patterns, terminal, workload_source};
 use crate::output::report::gate::Explained;
 use crate::support::input::BadInput;
 use crate::verdicts::gate::traces::compare;
@@ -46,6 +46,7 @@ fn require_log(file: &Path) -> Result<(), BadInput> {
     if key_patterns::is_log(file) {
         return Ok(());
     }
+    file_kind::check(file)?;
     Err(match file.metadata() {
         Err(error) if !workload_source::is_workload(file) => BadInput(format!(
             "cannot read the trace {name}: {error}; record it with `cachebench record --out {name} -- COMMAND`"

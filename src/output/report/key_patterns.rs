@@ -38,9 +38,9 @@ pub(crate) fn describe(table: &KeyTable) -> Document {
     }
 }
 
-/// Writes the page of a trace.
-pub(crate) fn write(table: &KeyTable, folder: &Path) -> Result<PathBuf, ReportError> {
-    let page = html::render(&describe(table));
+/// Writes the page of a trace, or of the contents of a cache.
+pub(crate) fn write(report: &Document, folder: &Path) -> Result<PathBuf, ReportError> {
+    let page = html::render(report);
     Ok(write_file(&folder.join(PAGE_FILE), |out| {
         out.write_all(page.as_bytes())
     })?)
@@ -97,6 +97,7 @@ fn answer(table: &KeyTable) -> String {
         }
     };
     tell("Without a TTL", |row| row.keys_without_ttl);
+    tell("TTL not shown by the log", |row| row.keys_with_unknown_ttl);
     tell("Written and never read", |row| row.unread_keys);
     answer
 }
@@ -164,7 +165,12 @@ fn with_traffic(rows: Rows<'_>, has_round_trips: bool) -> Rows<'_> {
 fn with_contents(rows: Rows<'_>) -> Rows<'_> {
     rows.column("memory", |row| bytes(row.memory_bytes))
         .column("TTL", |row| Cell::or_missing(ttls(row)))
-        .column("no TTL", |row| count(row.keys_without_ttl))
+        .column("no TTL", |row| {
+            match (row.keys_without_ttl, row.keys_with_unknown_ttl) {
+                (0, 1..) => "unknown".into(),
+                (keys, _) => count(keys),
+            }
+        })
         .column(either("never read", "unread"), |row| count(row.unread_keys))
 }
 

@@ -12,6 +12,7 @@ mod clients;
 mod cluster_balance;
 mod cluster_events;
 pub(crate) mod comparison;
+pub(crate) mod contents;
 #[cfg(test)]
 mod damaged_recordings;
 pub(crate) mod document;

@@ -29,9 +29,6 @@ pub(super) fn activity(before: &Info, after: &Info, seconds: f64) -> Option<Acti
     };
     let [lasting_before, lasting] = [before, after].map(keys_without_ttl);
     let keys_bytes = key_memory::of_all_keys(after).unwrap_or(0);
-    let counted_bytes = after
-        .count("used_memory")
-        .saturating_sub(after.count("mem_not_counted_for_evict"));
     Some(Activity {
         seconds,
         evicted_per_s: per_s("evicted_keys")?,
@@ -44,7 +41,7 @@ pub(super) fn activity(before: &Info, after: &Info, seconds: f64) -> Option<Acti
         reads_by_second: Vec::new(),
         rise_bytes: None,
         uptime_s: after.text("uptime_in_seconds").parse().ok(),
-        other_bytes: counted_bytes.saturating_sub(keys_bytes),
+        other_bytes: counted_bytes(after).saturating_sub(keys_bytes),
         clients: after.text("connected_clients").parse().ok(),
         run_ids: after
             .has_field("run_id")
@@ -60,6 +57,12 @@ pub(super) fn limit_bytes(info: &Info) -> Option<u64> {
         .has_field("maxmemory")
         .then(|| info.count("maxmemory"))?;
     Some(usable_limit(info, limit))
+}
+
+/// The memory that counts towards `maxmemory`.
+fn counted_bytes(info: &Info) -> u64 {
+    info.count("used_memory")
+        .saturating_sub(info.count("mem_not_counted_for_evict"))
 }
 
 fn keys_without_ttl(info: &Info) -> f64 {
@@ -163,6 +166,33 @@ pub(crate) struct Saved {
     pub(crate) missing_replicas: i64,
     /// Absent unless there are two outputs of each node. The rates are then means since the start of the server.
     pub(crate) activity: Option<Activity>,
+    pub(crate) masters: Vec<Master>,
+}
+
+/// What even a single output tells about a master. What it hides is absent or 0.
+#[derive(Debug, Clone)]
+pub(crate) struct Master {
+    pub(crate) used_bytes: u64,
+    pub(crate) keys_without_ttl: Option<f64>,
+    pub(crate) evicted_per_s: Option<f64>,
+    pub(crate) expired_per_s: Option<f64>,
+}
+
+impl Master {
+    fn of(before: Option<&Info>, last: &Info, seconds: f64) -> Self {
+        let per_s = |name: &str| {
+            let more = last
+                .count(name)
+                .checked_sub(before.map_or(0, |before| before.count(name)))?;
+            last.has_field(name).then_some(more as f64 / seconds)
+        };
+        Self {
+            used_bytes: counted_bytes(last),
+            keys_without_ttl: last.reports_keys().then(|| keys_without_ttl(last)),
+            evicted_per_s: per_s("evicted_keys"),
+            expired_per_s: per_s("expired_keys"),
+        }
+    }
 }
 
 /// Evaluates outputs of INFO. Of those with the same `run_id`, the first and the last one give the rates of that node.
@@ -198,6 +228,7 @@ pub(crate) fn saved(texts: &[String]) -> Result<Saved, InfoError> {
             all.missing_replicas -= 1;
             continue;
         }
+        all.masters.push(Master::of(before, last, seconds));
         all.keys = all.keys.saturating_add(last.keys());
         all.maxmemory_bytes = all
             .maxmemory_bytes

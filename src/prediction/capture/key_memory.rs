@@ -31,13 +31,14 @@ pub(super) fn of_all_keys(info: &Info) -> Option<u64> {
 }
 
 /// Corrects the memory of sampled keys in bytes, so that its mean is `mean`. What the hash tables need is added to each key, and a
-/// larger difference is distributed in proportion, unless it is so large that a few large keys must be its cause.
-pub(super) fn corrected(sampled: &mut [u64], mean: f64) {
+/// larger difference is distributed in proportion, unless it is so large that a few large keys must be its cause. Returns the
+/// added bytes and the factor.
+pub(super) fn corrected(sampled: &mut [u64], mean: f64) -> [f64; 2] {
     let sum: f64 = sampled.iter().map(|bytes| *bytes as f64).sum();
     let found = sum / (sampled.len() as f64).max(1.0);
     let table = (mean - found).clamp(0.0, TABLE_BYTES_MAX);
     if found + table <= 0.0 {
-        return;
+        return [0.0, 1.0];
     }
     let factor = Some(mean / (found + table))
         .filter(|factor| (1.0 / CHANCE_MAX..CHANCE_MAX).contains(factor));
@@ -45,6 +46,7 @@ pub(super) fn corrected(sampled: &mut [u64], mean: f64) {
     for bytes in sampled {
         *bytes = ((*bytes as f64 + table) * factor).round() as u64;
     }
+    [table, factor]
 }
 
 #[cfg(test)]

@@ -308,7 +308,7 @@ impl<'a> Sampler<'a> {
         self.remarks.extend(check_uptime(&self.before));
         let info = self.before.first().cloned().unwrap_or_default();
         let keys = self.parts.iter().map(|part| part.keys).sum();
-        let dataset_bytes = self.correct_memory(keys);
+        let (dataset_bytes, correction) = self.correct_memory(keys);
         self.remark_rejections();
         let (name, version) = product(&info);
         let (maxmemory_bytes, maxmemory_policy) = self.limits();
@@ -324,15 +324,7 @@ impl<'a> Sampler<'a> {
             described
                 .map(|((pattern, name), key)| (pattern.as_str(), name.as_slice(), &key.content)),
         );
-        let shared = self.sampled.iter().filter(|key| key.is_shared).count();
-        if shared > 0 {
-            self.remarks.push(format!(
-                "{shared} of {} sampled keys are left out: their values are small integers, which share one idle time.",
-                names.len()
-            ));
-        }
-        let sampled = self.sampled.into_iter().zip(patterns);
-        let sampled = sampled.filter(|(key, _)| !key.is_shared).map(sampled_key);
+        let [sampled, shared_integers] = self.take_keys(patterns);
         let sample = KeySample {
             schema: SCHEMA.to_owned(),
             server: format!("{name} {version}").trim_end().to_owned(),
@@ -346,12 +338,14 @@ impl<'a> Sampler<'a> {
             reads_per_s: traffic.map(|(reads_per_s, _)| reads_per_s),
             hit_ratio: traffic.and_then(|(_, hit_ratio)| hit_ratio),
             remarks: self.remarks,
-            sampled: sampled.collect(),
+            sampled,
         };
         Ok(Capture {
             activity,
             kinds,
             network_bytes_per_s: client_bytes.map(|bytes| bytes / elapsed_s),
+            memory_correction: correction,
+            shared_integers,
             lacks_sizes: self.nodes.iter().any(Node::lacks_sizes),
             unreached_replicas: self.unreached_replicas,
             ..Capture::from(sample)
@@ -366,6 +360,20 @@ impl<'a> Sampler<'a> {
             .map(|(meter, after)| meter.bytes_until(after));
         let all = of_masters.chain(self.replicas.iter_mut().map(Replica::client_bytes));
         all.map(|bytes| Some(bytes? as f64)).sum()
+    }
+
+    /// Returns the sampled keys with values of their own, and those with shared integers.
+    fn take_keys(&mut self, patterns: Vec<String>) -> [Vec<SampledKey>; 2] {
+        let keys = self.sampled.drain(..).zip(patterns);
+        let (shared, own): (Vec<_>, Vec<_>) = keys.partition(|(key, _)| key.is_shared);
+        if !shared.is_empty() {
+            self.remarks.push(format!(
+                "{} of {} sampled keys are left out of predictions: their values are small integers, which share one idle time.",
+                shared.len(),
+                shared.len() + own.len()
+            ));
+        }
+        [own, shared].map(|keys| keys.into_iter().map(sampled_key).collect())
     }
 
     /// Returns what all nodes did during the capture.
@@ -454,8 +462,8 @@ impl<'a> Sampler<'a> {
     }
 
     /// Corrects the memory of the sampled keys, because MEMORY USAGE reports too little: their mean becomes that of all keys
-    /// according to INFO. Returns the memory of all keys in bytes.
-    fn correct_memory(&mut self, keys: u64) -> u64 {
+    /// according to INFO. Returns the memory of all keys in bytes, and the correction.
+    fn correct_memory(&mut self, keys: u64) -> (u64, Option<[f64; 2]>) {
         let reported = self
             .before
             .iter()
@@ -472,13 +480,14 @@ impl<'a> Sampler<'a> {
             Some(all) => all as f64 / keys as f64,
             None => sampled.iter().sum::<u64>() as f64 / known.max(1.0),
         };
-        key_memory::corrected(&mut sampled, mean);
+        let correction = key_memory::corrected(&mut sampled, mean);
         let mut corrected = sampled.into_iter();
         for key in &mut self.sampled {
             let own = key.memory_bytes.and_then(|_| corrected.next());
             key.memory_bytes = Some(own.unwrap_or(mean as u64));
         }
-        reported.unwrap_or((mean * keys as f64) as u64)
+        let all = reported.unwrap_or((mean * keys as f64) as u64);
+        (all, (known > 0.0).then_some(correction))
     }
 
     fn remark_rejections(&mut self) {
@@ -570,7 +579,10 @@ fn check_uptime(nodes: &[Info]) -> Option<String> {
 fn sampled_key((key, pattern): (Answers, String)) -> SampledKey {
     SampledKey {
         pattern,
-        idle_s: key.idle_s.map(|seconds| seconds as f64),
+        idle_s: key
+            .idle_s
+            .filter(|_| !key.is_shared)
+            .map(|seconds| seconds as f64),
         frequency: key.frequency,
         memory_bytes: key.memory_bytes.unwrap_or_default(),
         ttl_s: key.ttl_ms.map(|milliseconds| milliseconds as f64 / 1000.0),

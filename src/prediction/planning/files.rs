@@ -9,7 +9,7 @@ use crate::prediction::capture::info::{self, Saved};
 use crate::prediction::capture::names::WHOLE;
 use crate::prediction::capture::rdb;
 use crate::prediction::sizing::capture::Capture;
-use crate::prediction::sizing::key_sample;
+use crate::prediction::sizing::{contents, key_sample};
 use crate::support::input::BadInput;
 use crate::support::input::{decode, read_text};
 
@@ -25,6 +25,7 @@ pub(crate) struct Files {
     pub(crate) logs: Vec<PathBuf>,
     samples: Vec<(PathBuf, Capture)>,
     infos: Vec<String>,
+    is_for_contents: bool,
 }
 
 /// What the samples and the outputs of INFO say together.
@@ -38,6 +39,20 @@ pub(crate) struct Sampled {
 }
 
 impl Files {
+    /// For a report of the contents, the samples get [`Capture::weighted`], and need no idle times.
+    pub(crate) fn for_contents() -> Self {
+        Self {
+            is_for_contents: true,
+            ..Self::default()
+        }
+    }
+
+    pub(super) fn info(&self) -> Result<Option<Saved>, BadInput> {
+        let info = (!self.infos.is_empty()).then(|| info::saved(&self.infos));
+        info.transpose()
+            .map_err(|error| BadInput(error.to_string()))
+    }
+
     /// Reads a sample or an output of INFO. Its extension and its first bytes tell what a file is.
     pub(crate) fn add(
         &mut self,
@@ -50,7 +65,7 @@ impl Files {
         // A list of keys may begin with a hash tag, as in `{user}:1`.
         let object = text.trim_start().strip_prefix('{');
         let sample = if is_rdb(begin) {
-            rdb::capture(file).map_err(|error| error.to_string())
+            rdb::read(file, self.is_for_contents).map_err(|error| error.to_string())
         } else if object.is_some_and(|rest| rest.trim_start().starts_with(['"', '}'])) {
             key_sample::read(file).map_err(|error| error.to_string())
         } else {
@@ -63,7 +78,10 @@ impl Files {
             }
             return Ok(());
         };
-        let sample = sample.map_err(|error| BadInput(format!("{name}: {error}")))?;
+        let mut sample = sample.map_err(|error| BadInput(format!("{name}: {error}")))?;
+        if self.is_for_contents && sample.weighted.is_empty() {
+            sample.weighted = contents::equally_weighted(&sample);
+        }
         self.samples.push((path.to_owned(), sample));
         Ok(())
     }
@@ -93,11 +111,16 @@ impl Files {
             }
         }
         let mut notes = Vec::new();
-        let live = choose_kind(&mut samples, &mut notes)?;
+        // A dump shows the memory better than a sample does, but it may lack idle times.
+        let mut keys = samples.iter().flat_map(|(_, sample)| &sample.weighted);
+        let prefers_dumps =
+            keys.any(|weighted| weighted.name.is_some() && weighted.key.idle_s.is_some());
+        let live = choose_kind(&mut samples, prefers_dumps, &mut notes)?;
         let is_dump = samples.iter().all(|(_, one)| one.is_dump());
         if let [(path, only)] = samples.as_slice()
             && self.logs.is_empty()
             && is_dump
+            && !self.is_for_contents
         {
             rdb::check_accesses(&only.sample)
                 .map_err(|error| BadInput(format!("{}: {error}", path.display())))?;
@@ -109,10 +132,7 @@ impl Files {
                 add_counters(capture, live);
             }
         }
-        let info = (!self.infos.is_empty())
-            .then(|| info::saved(&self.infos))
-            .transpose();
-        let mut info = info.map_err(|error| BadInput(error.to_string()))?;
+        let mut info = self.info()?;
         notes.extend(info.iter().filter(|info| info.missing_replicas > 0).map(|_| {
             "INFO shows replicas whose reads are missing here. If clients read from them, give their outputs of INFO too.".to_owned()
         }));
@@ -184,9 +204,10 @@ fn joined(samples: Vec<(PathBuf, Capture)>) -> Option<Capture> {
 }
 
 /// Keeps either the samples of running servers or their RDB files. The samples show more, unless only the RDB files have idle times.
-/// In that case the samples are returned, for their counters.
+/// In that case, or with `prefers_dumps`, the samples are returned, for their counters.
 fn choose_kind(
     samples: &mut Vec<(PathBuf, Capture)>,
+    prefers_dumps: bool,
     notes: &mut Vec<String>,
 ) -> Result<Option<Capture>, BadInput> {
     let dumps = samples.iter().filter(|(_, one)| one.is_dump()).count();
@@ -209,6 +230,10 @@ fn choose_kind(
     let (dumps, live): (Vec<_>, Vec<_>) = std::mem::take(samples)
         .into_iter()
         .partition(|(_, one)| one.is_dump());
+    if prefers_dumps {
+        *samples = dumps;
+        return Ok(joined(live));
+    }
     let has_idle_times =
         |(_, one): &(PathBuf, Capture)| one.sample.sampled.iter().any(|key| key.idle_s.is_some());
     if dumps.iter().all(has_idle_times) && !live.iter().any(has_idle_times) {

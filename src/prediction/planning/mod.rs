@@ -1,5 +1,6 @@
 //! Reads the sources of `cachebench plan` and `cachebench fit`, and fits a model to them.
 
+pub(crate) mod contents;
 pub(crate) mod files;
 pub(crate) mod loaded;
 pub(crate) mod log;

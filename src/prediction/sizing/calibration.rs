@@ -41,6 +41,14 @@ impl Calibration {
         }
     }
 
+    /// A rare large key that chance has put into the sample stands for fewer keys than the others: only as many as INFO has room for.
+    pub(super) fn share_of_weight(self, sampled_bytes: u64) -> f64 {
+        match sampled_bytes as f64 > self.large_bytes {
+            true => self.factors[1].min(1.0),
+            false => 1.0,
+        }
+    }
+
     /// Returns the scaled memory of a sampled key, including its share of the server's hash tables.
     pub(super) fn bytes(self, sampled_bytes: u64) -> f64 {
         let bytes = sampled_bytes as f64;

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use super::key_sample::KeySample;
+use super::key_sample::{KeySample, SampledKey};
 use crate::model::server_memory::{ServerMemory, ServerVersion};
 
 /// Maximum number of patterns with a model of their own, apart from those that options name.
@@ -46,6 +46,24 @@ pub(crate) struct Capture {
     /// Hashes of the sampled names of an RDB file, which show whether two files contain the same keys. They are never written.
     #[serde(skip)]
     pub(crate) name_hashes: Vec<u64>,
+    /// The bytes that were added to the MEMORY USAGE of each sampled key, and the factor that was then applied, to agree with INFO.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) memory_correction: Option<[f64; 2]>,
+    /// The keys that `sampled` leaves out, because their values are small integers that share one idle time.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub(crate) shared_integers: Vec<SampledKey>,
+    /// The keys from which `cachebench report` adds up memory; empty for other commands. They are never written.
+    #[serde(skip)]
+    pub(crate) weighted: Vec<WeightedKey>,
+}
+
+/// A sampled key that stands for `weight` keys of the server. Its memory is counted like MEMORY USAGE.
+#[derive(Debug, Clone, PartialEq)]
+pub(crate) struct WeightedKey {
+    pub(crate) key: SampledKey,
+    pub(crate) weight: f64,
+    /// Only an RDB file has names.
+    pub(crate) name: Option<String>,
 }
 
 /// A key that a log reads often.
@@ -183,6 +201,9 @@ impl From<KeySample> for Capture {
             network_bytes_per_s: None,
             hot_keys: Vec::new(),
             name_hashes: Vec::new(),
+            memory_correction: None,
+            shared_integers: Vec::new(),
+            weighted: Vec::new(),
         }
     }
 }
@@ -292,6 +313,7 @@ impl Capture {
             .map(|(a, b)| a + b);
         self.hot_keys.extend(other.hot_keys);
         self.kinds.extend(other.kinds);
+        self.weighted.extend(other.weighted);
         self.unreached_replicas.extend(other.unreached_replicas);
         self.log_cost = self
             .log_cost

@@ -504,12 +504,6 @@ impl FittedPattern {
     fn new(reader: &Reader<'_>, attempt: &Attempt, place: usize, missed_share: f64) -> Self {
         let known = &reader.patterns[place];
         let is_fixed = |one: &&Known<'_>| Reader::is_fixed(one, attempt.reading);
-        let fixed_keys: f64 = reader
-            .patterns
-            .iter()
-            .filter(is_fixed)
-            .map(|one| one.keys)
-            .sum();
         let mut keys = attempt.fit.keys[place].clone();
         let mut misses_per_s = reader.logged_misses(known);
         if let Some((closed, log)) = known.closed_keys().zip(reader.log) {
@@ -557,7 +551,7 @@ impl FittedPattern {
                 burst_share(log, logged, known.usage.ttl_s)
             }),
             fixed: is_fixed(&known).then(|| FixedKeys {
-                new_per_s: reader.new_without_ttl_per_s().unwrap_or(0.0) * known.keys / fixed_keys,
+                new_per_s: reader.new_fixed_keys_per_s(known, attempt.reading),
                 idle_s: known.idle_s.clone(),
             }),
         }

@@ -33,7 +33,7 @@ impl Policy {
     }
 
     /// Whether the idle time of a key is the time since its last write.
-    pub(super) fn ignores_reads(&self) -> bool {
+    pub(crate) fn ignores_reads(&self) -> bool {
         self.0.ends_with("-lrm")
     }
 }

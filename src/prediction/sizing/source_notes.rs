@@ -13,6 +13,13 @@ use crate::model::stats::format;
 
 /// Returns what must be said before any answer.
 pub(super) fn caveat(sources: &Sources<'_>) -> Option<String> {
+    if sources.log.is_some_and(|log| {
+        !log.is_of_server && !log.is_steady && log.keys.iter().all(|key| key.requests <= 1)
+    }) {
+        let caveat = "Do not rely on this: no key occurs twice in the source, so it may be a list of keys and not traffic. Record the \
+                      server with `cachebench capture redis://HOST --with-log`.";
+        return Some(caveat.to_owned());
+    }
     let rough = (sources.log.is_none() && !sources.has_idle_times()).then(|| {
         "This is a rough estimate: without idle times and without a log, nothing shows which keys are popular. Add a log from \
          `cachebench capture --with-log` or from `cachebench record`."

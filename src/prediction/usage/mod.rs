@@ -279,6 +279,25 @@ mod tests {
     }
 
     #[test]
+    fn a_key_from_before_the_log_may_have_a_ttl() {
+        let counts = |commands: &[&str]| {
+            let mut log = TestLog::default();
+            commands.iter().for_each(|command| log.send(command));
+            let row = first_row(&log);
+            (row.keys_without_ttl, row.keys_with_unknown_ttl)
+        };
+        assert_eq!(
+            counts(&["INCR cart:1", "HSET cart:2 a b", "SET cart:3 a KEEPTTL"]),
+            (0, 3)
+        );
+        assert_eq!(
+            counts(&["SET cart:1 a", "DEL cart:2", "HSET cart:2 a b"]),
+            (2, 0)
+        );
+        assert_eq!(counts(&["FLUSHALL", "INCR cart:1"]), (1, 0));
+    }
+
+    #[test]
     fn a_key_that_is_created_again_counts_once() {
         let mut log = TestLog::default();
         for command in ["FLUSHDB", "SET page:1 a", "SET page:2 a", "GET page:2"].repeat(3) {

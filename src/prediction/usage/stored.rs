@@ -31,6 +31,8 @@ struct Life {
 struct Name {
     has_unread_value: bool,
     lacks_ttl: bool,
+    /// Whether the log has shown the key to be absent, or has replaced or removed its TTL.
+    has_known_ttl: bool,
 }
 
 #[derive(Debug, Default)]
@@ -52,6 +54,10 @@ pub(super) struct StoredCounter<'a> {
     bytes: Vec<u64>,
     /// By the numbers that the execution has given them.
     keys: Vec<Key>,
+    has_flushed: bool,
+    /// Whether a lookup has surely missed, and whether one has surely found a key from before the log.
+    has_missed: bool,
+    has_older_keys: bool,
 }
 
 impl<'a> StoredCounter<'a> {
@@ -66,6 +72,9 @@ impl<'a> StoredCounter<'a> {
                 .collect(),
             bytes: vec![0; count],
             keys: Vec::new(),
+            has_flushed: false,
+            has_missed: false,
+            has_older_keys: false,
         }
     }
 
@@ -78,6 +87,7 @@ impl<'a> StoredCounter<'a> {
                 ..Key::default()
             });
         }
+        self.note_removals(executed.command);
         let mut lookups = 0;
         for event in executed.events {
             let key = event.key as usize;
@@ -106,6 +116,19 @@ impl<'a> StoredCounter<'a> {
         }
     }
 
+    /// These commands cause no event for a key from before the log, because the execution does not have it.
+    fn note_removals(&mut self, replayed: &Replayed<'_>) {
+        self.has_flushed |= replayed.command.name.starts_with("flush");
+        if matches!(
+            replayed.command.name,
+            "del" | "unlink" | "getdel" | "persist"
+        ) {
+            for name in replayed.words.iter().skip(1) {
+                self.names[self.patterns.of(name).0].has_known_ttl = true;
+            }
+        }
+    }
+
     /// `place` is the number of lookups of the command before this one.
     fn look_up(
         &mut self,
@@ -125,6 +148,11 @@ impl<'a> StoredCounter<'a> {
             is_assumed: false,
         });
         stored.assumed += u64::from(outcome.is_assumed);
+        if !outcome.is_assumed {
+            self.has_missed |= !outcome.is_hit;
+            self.has_older_keys |= outcome.is_hit && !is_in_keyspace;
+            self.names[key.name].has_known_ttl |= !outcome.is_hit;
+        }
         if !outcome.is_hit {
             stored.misses += 1;
             key.missed = (key.missed.0 + 1, key.missed.1 | connection_bit(command));
@@ -166,6 +194,8 @@ impl<'a> StoredCounter<'a> {
         if let Some(bytes) = bytes {
             stored.read_bytes.add(bytes);
             note_size(stored, name, bytes);
+        } else if is_string && !is_in_keyspace && command.command.name.contains("get") {
+            stored.unsized_reads += 1;
         }
     }
 
@@ -212,6 +242,8 @@ impl<'a> StoredCounter<'a> {
             .words
             .last()
             .is_some_and(|word| word.eq_ignore_ascii_case(b"keepttl"));
+        let replaces = command.has(Flag::WholeValue) && !keeps && !is_conditional(replayed);
+        self.names[key.name].has_known_ttl |= replaces || self.has_flushed || deadline_ms.is_some();
         if let Some(ttl_ms) = state.ttl_ms.filter(|_| !is_kept || is_set && !keeps) {
             stored.ttls_ms.add(ttl_ms);
             stored.has_computed_ttls |= command.date.is_some() || !ttl_ms.is_multiple_of(100);
@@ -245,13 +277,17 @@ impl<'a> StoredCounter<'a> {
 
     pub(super) fn finish(&mut self) {
         (0..self.keys.len()).for_each(|number| self.end(number, false));
+        let began_empty = self.reactions.is_none() || self.has_missed && !self.has_older_keys;
         for key in &self.keys {
             let (name, stored) = (
                 std::mem::take(&mut self.names[key.name]),
                 &mut self.stored[key.pattern],
             );
             stored.unread_names += u64::from(name.has_unread_value);
-            stored.names_without_ttl += u64::from(name.lacks_ttl);
+            match began_empty || name.has_known_ttl {
+                true => stored.names_without_ttl += u64::from(name.lacks_ttl),
+                false => stored.names_with_unknown_ttl += u64::from(name.lacks_ttl),
+            }
         }
     }
 }
@@ -268,19 +304,21 @@ fn note_size(stored: &mut Stored, name: &[u8], bytes: u64) {
     }
 }
 
+fn is_conditional(replayed: &Replayed<'_>) -> bool {
+    let mut options = replayed.words.iter().skip(3);
+    replayed.command.has(Flag::IfAbsent) || options.any(|word| word.eq_ignore_ascii_case(b"nx"))
+}
+
 /// A write with NX takes a lock or marks something as done, and its reply is all that the application wants to know. The same command
 /// fills a cache, but with a longer value.
 fn stores_value(replayed: &Replayed<'_>) -> bool {
     const TOKEN_BYTES_MAX: usize = 64;
     let command = replayed.command;
-    let mut options = replayed.words.iter().skip(3);
-    let is_conditional =
-        command.has(Flag::IfAbsent) || options.any(|word| word.eq_ignore_ascii_case(b"nx"));
     let is_token = replayed
         .words
         .get(2)
         .is_none_or(|value| value.len() <= TOKEN_BYTES_MAX);
-    command.has(Flag::WholeValue) && !(is_conditional && is_token)
+    command.has(Flag::WholeValue) && !(is_conditional(replayed) && is_token)
         || matches!(command.name, "hset" | "hmset")
 }
 

@@ -7,11 +7,10 @@ use serde::{Deserialize, Serialize};
 
 use crate::model::reactions::Learned;
 use crate::model::usage::{NO_KEY, PatternUsage, Usage};
+use crate::requests::key_pattern::printable_name;
 
 /// The version of the data model.
 const SCHEMA: &str = "cachebench.key_patterns/1";
-/// Longer names of keys are cut.
-const NAME_BYTES_MAX: usize = 80;
 
 /// What an application does with the keys of each pattern, according to a trace or a log of MONITOR.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
@@ -67,6 +66,12 @@ pub(crate) struct PatternRow {
     pub(crate) ttl_s: Option<[f64; 2]>,
     /// The keys that were left without a TTL, and not deleted.
     pub(crate) keys_without_ttl: u64,
+    /// The keys that were changed without getting a TTL, but may have one from before the log.
+    #[serde(default)]
+    pub(crate) keys_with_unknown_ttl: u64,
+    /// The reads of strings from before the log, whose bytes are missing in `read_bytes`.
+    #[serde(default)]
+    pub(crate) unsized_reads: u64,
     /// The strings and hashes that were written and never read, apart from locks and counters.
     pub(crate) unread_keys: u64,
     /// The key with the most requests, and their number.
@@ -121,14 +126,8 @@ impl PatternRow {
         let lookups = stored.hits + stored.misses;
         let named = |key: &Option<(Vec<u8>, u64)>| {
             let (name, value) = key.as_ref().filter(|(_, value)| *value > 0)?;
-            let shown = name.get(..NAME_BYTES_MAX).unwrap_or(name);
-            let cut = if shown.len() < name.len() { "…" } else { "" };
-            let shown = str::from_utf8(shown)
-                .ok()
-                .filter(|text| !text.contains(char::is_control))
-                .map_or_else(|| shown.escape_ascii().to_string(), str::to_owned);
             Some(NamedKey {
-                name: format!("{shown}{cut}"),
+                name: printable_name(name),
                 value: *value,
             })
         };
@@ -148,6 +147,8 @@ impl PatternRow {
             ttl_s: (stored.ttls_ms.range())
                 .map(|(least, most)| [least, most].map(|ms| ms as f64 / 1000.0)),
             keys_without_ttl: stored.names_without_ttl,
+            keys_with_unknown_ttl: stored.names_with_unknown_ttl,
+            unsized_reads: stored.unsized_reads,
             unread_keys: stored.unread_names,
             hottest_key: named(&sent.hottest),
             largest_key: named(&stored.largest),

@@ -302,6 +302,9 @@ const OTHERS: [(&[u8], &str, &str); 15] = [
 
 /// Returns an error with advice if the file has a known type that is no trace, such as a tar archive.
 fn refuse_others(begin: &[u8]) -> Result<(), Fault> {
+    if let Some(what) = super::no_traffic::packets(begin) {
+        return Err(Fault::malformed(0, what.to_owned()));
+    }
     let found = OTHERS.iter().find(|(magic, ..)| begin.starts_with(magic));
     let is_tar = begin.get(257..262) == Some(b"ustar");
     let (what, cure) = match found {

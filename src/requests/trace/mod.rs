@@ -18,6 +18,7 @@ mod fault;
 mod key_list;
 mod lcs;
 mod monitor;
+pub(crate) mod no_traffic;
 mod operation;
 mod oracle_general;
 mod recognize;

@@ -53,7 +53,12 @@ impl Node {
     pub(super) fn described(&self) -> String {
         match &self.content {
             Content::Nothing => "no value".to_owned(),
-            Content::Scalar(text) => format!("the text `{text}`"),
+            Content::Scalar(text) => {
+                // Any text file is valid YAML, with all its lines as one scalar.
+                let shown =
+                    crate::support::words::abridged(&crate::support::mask::message(text), 120);
+                format!("the text `{shown}`")
+            }
             Content::List(_) => "a list".to_owned(),
             Content::Map(_) => "a map".to_owned(),
         }

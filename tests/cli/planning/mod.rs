@@ -1,6 +1,7 @@
 //! Tests that the plans of `cachebench plan` come true in an exact LRU cache, and that it refuses sources that cannot be right.
 
 mod accuracy;
+mod contents;
 mod curve;
 mod days;
 mod habits;

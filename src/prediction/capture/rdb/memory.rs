@@ -94,6 +94,20 @@ impl Memory {
         bytes
     }
 
+    /// Returns the bytes of a key that MEMORY USAGE leaves out, besides the buckets of the hash tables.
+    pub(super) fn unreported_bytes(&self, has_ttl: bool) -> u64 {
+        let model = self.rules.model;
+        let ttl_entry =
+            model.key_without_value_bytes(0, has_ttl) - model.key_without_value_bytes(0, false);
+        match model {
+            // Its allocator gives 32 bytes to an entry that is reported with 24.
+            Model::Redis70 => ttl_entry + 8,
+            Model::Redis74 => ttl_entry,
+            // Later servers store the TTL with the key.
+            _ => 0,
+        }
+    }
+
     /// Returns the memory of all keys. `used-mem` in the file can lower it but never raise it, because that also contains clients,
     /// scripts and the replication backlog.
     pub(super) fn total(&self) -> Total {
@@ -129,9 +143,13 @@ impl Memory {
 impl Total {
     /// Returns the memory of a key in bytes, with its share of the hash tables.
     pub(super) fn of_key(&self, bytes: SavedBytes, has_ttl: bool) -> u64 {
-        let (usual, least) = (bytes.usual as f64, bytes.least as f64);
         let [keys, volatile] = self.table_bytes;
         let tables = keys + if has_ttl { volatile } else { 0.0 };
+        self.with_tables(bytes, tables)
+    }
+
+    pub(super) fn with_tables(&self, bytes: SavedBytes, tables: f64) -> u64 {
+        let (usual, least) = (bytes.usual as f64, bytes.least as f64);
         ((usual - self.compactness * (usual - least) + tables) * self.factor).round() as u64
     }
 }

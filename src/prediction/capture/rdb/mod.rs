@@ -3,6 +3,7 @@
 //!
 //! The file is read once, and only one key with its value is in memory at a time.
 
+mod by_size;
 mod memory;
 
 use std::io::Read;
@@ -16,11 +17,12 @@ use jiff::Timestamp;
 use rand::rngs::Xoshiro256PlusPlus;
 use rand::{RngExt as _, SeedableRng as _};
 
+use self::by_size::BySize;
 use self::memory::Memory;
 use super::names::{self, Content};
 use crate::model::server_memory::unmeasured;
 use crate::model::stats::format;
-use crate::prediction::sizing::capture::Capture;
+use crate::prediction::sizing::capture::{Capture, WeightedKey};
 use crate::prediction::sizing::key_sample::{KeySample, SCHEMA, SampledKey};
 use crate::requests::key_pattern;
 
@@ -102,10 +104,16 @@ pub fn key_sizes(file: impl Read) -> Result<KeySample, RdbError> {
 }
 
 /// Like [`key_sizes`], with what the names and types of the keys tell.
-pub(crate) fn capture(mut file: impl Read) -> Result<Capture, RdbError> {
+pub(crate) fn capture(file: impl Read) -> Result<Capture, RdbError> {
+    read(file, false)
+}
+
+/// With `is_weighted`, a second sample fills [`Capture::weighted`].
+pub(crate) fn read(mut file: impl Read, is_weighted: bool) -> Result<Capture, RdbError> {
     let mut reader = Reader::new(Limits::default());
     let mut piece = vec![0; PIECE_BYTES];
     let mut keys = Keys::new();
+    keys.by_size = is_weighted.then(BySize::new);
     while !reader.is_over() {
         while let Some(record) = reader.next() {
             keys.memory.slot = reader.slot().or(keys.memory.slot);
@@ -128,6 +136,7 @@ pub(crate) fn capture(mut file: impl Read) -> Result<Capture, RdbError> {
             .collect::<Vec<_>>(),
         std::mem::take(&mut keys.contents),
     );
+    let weighted = keys.weighted();
     let sample = keys.finish()?;
     let described = sample.sampled.iter().zip(&names).zip(&contents);
     Ok(Capture {
@@ -146,6 +155,9 @@ pub(crate) fn capture(mut file: impl Read) -> Result<Capture, RdbError> {
             .map(|name| xxhash_rust::xxh3::xxh3_64(name))
             .collect(),
         activity: None,
+        memory_correction: None,
+        shared_integers: Vec::new(),
+        weighted,
         sample,
     })
 }
@@ -161,9 +173,12 @@ struct Keys {
     /// When the file was written, in Unix seconds.
     saved_at_s: i64,
     count: u64,
-    /// The sampled keys with their names and their estimated memory. Patterns and memory are computed from these at the end.
-    sampled: Vec<(Vec<u8>, SavedBytes, SampledKey)>,
+    sampled: Vec<Drawn>,
+    by_size: Option<BySize>,
 }
+
+/// A sampled key with its name and its estimated memory, from which its pattern and its memory are computed at the end.
+type Drawn = (Vec<u8>, SavedBytes, SampledKey);
 
 impl Keys {
     fn new() -> Self {
@@ -175,6 +190,7 @@ impl Keys {
             saved_at_s: 0,
             count: 0,
             sampled: Vec::new(),
+            by_size: None,
         }
     }
 
@@ -213,6 +229,19 @@ impl Keys {
         }
         let bytes = self.memory.add(&entry, is_compact);
         self.count += 1;
+        let mut name = entry.key;
+        name.truncate(key_pattern::NAME_BYTES_MAX + 1);
+        let key = SampledKey {
+            pattern: String::new(),
+            idle_s: entry.idle_s.map(|seconds| seconds as f64),
+            frequency: entry.frequency,
+            memory_bytes: 0,
+            ttl_s: ttl_ms.map(|ttl_ms| ttl_ms as f64 / 1000.0),
+        };
+        let drawn = (name, bytes, key);
+        if let Some(by_size) = &mut self.by_size {
+            by_size.add(&drawn);
+        }
         let place = match self.sampled.len() {
             length if length < KEYS_MAX => length,
             _ => self.random.random_range(0..self.count) as usize,
@@ -240,19 +269,22 @@ impl Keys {
                 elements: value.len(),
             },
         };
-        let mut name = entry.key;
-        name.truncate(key_pattern::NAME_BYTES_MAX + 1);
-        let key = SampledKey {
-            pattern: String::new(),
-            idle_s: entry.idle_s.map(|seconds| seconds as f64),
-            frequency: entry.frequency,
-            memory_bytes: 0,
-            ttl_s: ttl_ms.map(|ttl_ms| ttl_ms as f64 / 1000.0),
-        };
         match self.sampled.get_mut(place) {
-            Some(replaced) => *replaced = (name, bytes, key),
-            None => self.sampled.push((name, bytes, key)),
+            Some(replaced) => *replaced = drawn,
+            None => self.sampled.push(drawn),
         }
+    }
+
+    fn weighted(&mut self) -> Vec<WeightedKey> {
+        let Some(by_size) = self.by_size.take() else {
+            return Vec::new();
+        };
+        let total = self.memory.total();
+        by_size.weighted(&self.sampled, self.count, |(_, bytes, key)| {
+            total
+                .with_tables(*bytes, 0.0)
+                .saturating_sub(self.memory.unreported_bytes(key.ttl_s.is_some()))
+        })
     }
 
     fn finish(self) -> Result<KeySample, RdbError> {

@@ -1,0 +1,489 @@
+//! The report of what fills a cache, from a sample, a dump or INFO, and from logs beside them.
+
+use std::cmp::Reverse;
+
+use schemars::JsonSchema;
+use serde::Serialize;
+
+use super::document::{Block, Cell, Column, Document, Notice, Section, TableOf, Tone};
+use super::document::{detail, literal, prose};
+use super::key_patterns;
+use crate::model::stats::format;
+use crate::prediction::sizing::contents::{Contents, Counters, PatternContents};
+use crate::prediction::usage::table::{KeyTable, PatternRow};
+use crate::support::words::counted;
+
+/// So many patterns fit on one screen beside the answer.
+const PATTERNS_SHOWN: usize = 5;
+/// Above this share of `maxmemory`, one large write or client buffer reaches the limit.
+const NEARLY_FULL: f64 = 0.95;
+/// The hash tables need up to 64 bytes for a key, and an empty server about 2 MiB.
+const OVERHEAD_BYTES: [f64; 2] = [64.0, 2_097_152.0];
+const CAPTURE: &str = "`cachebench capture redis://HOST --with-log --out keys.json`";
+
+/// What `cachebench report` finds in a sample, a dump or the output of INFO.
+#[derive(Debug, Serialize, JsonSchema)]
+pub(crate) struct ContentsReport {
+    /// `cachebench.contents/1`.
+    schema: &'static str,
+    /// The paths of the given files.
+    sources: Vec<String>,
+    /// The findings as sentences.
+    answer: String,
+    #[serde(flatten)]
+    contents: Contents,
+    /// The table of the logs, if there are any.
+    key_patterns: Vec<KeyTable>,
+}
+
+impl ContentsReport {
+    pub(crate) fn new(sources: Vec<String>, contents: Contents, log: Option<KeyTable>) -> Self {
+        let sentences = [Some(size(&contents)), shares(&contents), growth(&contents)];
+        Self {
+            schema: "cachebench.contents/1",
+            sources,
+            answer: Vec::from_iter(sentences.into_iter().flatten()).join(" "),
+            contents,
+            key_patterns: Vec::from_iter(log),
+        }
+    }
+
+    pub(crate) fn describe(&self) -> Document {
+        let (contents, sources) = (&self.contents, format::list(&self.sources, 4));
+        let of_logs = self.key_patterns.iter().flat_map(|table| &table.warnings);
+        let unexplained = unexplained(contents);
+        let warnings = unexplained.iter().chain(&contents.notes).chain(of_logs);
+        let document = Document {
+            name: format!("{sources} – cachebench"),
+            title: "What fills the cache?".into(),
+            subject: detail(sources),
+            answer: prose(&self.answer),
+            sections: vec![
+                Section::notices(warnings.map(Notice::warning)),
+                patterns(contents),
+                growing(contents),
+                largest(contents),
+                misses(contents, self.key_patterns.first()),
+                with_sentences(
+                    Section::new("What would tell more"),
+                    &Vec::from_iter(next_step(contents)),
+                ),
+            ],
+            ..Document::default()
+        };
+        key_patterns::added_to(document, &self.key_patterns)
+    }
+}
+
+fn with_sentences(section: Section, sentences: &[String]) -> Section {
+    section
+        .with_all(sentences.iter().map(|sentence| prose(sentence)))
+        .gists(sentences)
+}
+
+fn bytes(bytes: u64) -> String {
+    format::bytes(bytes as f64)
+}
+
+fn share(part: u64, all: u64) -> String {
+    format::percent((part as f64 / all.max(1) as f64).min(1.0))
+}
+
+fn sum(contents: &Contents, figure: fn(&PatternContents) -> Option<u64>) -> Option<u64> {
+    contents
+        .patterns
+        .iter()
+        .filter_map(figure)
+        .reduce(u64::saturating_add)
+}
+
+fn key_bytes(contents: &Contents) -> u64 {
+    sum(contents, |pattern| Some(pattern.memory_bytes)).unwrap_or(0)
+}
+
+fn size(contents: &Contents) -> String {
+    let used = match contents.used_bytes {
+        0 => "an unknown amount".to_owned(),
+        used => bytes(used),
+    };
+    let limit = match contents.maxmemory_bytes {
+        None => "of memory".to_owned(),
+        Some(0) => "of memory without a limit".to_owned(),
+        Some(limit) => format!("of {}", bytes(limit)),
+    };
+    let policy = match contents.maxmemory_policy.as_str() {
+        "" => String::new(),
+        policy => format!(" ({policy})"),
+    };
+    let keys = contents
+        .keys
+        .zip(contents.keys_without_ttl)
+        .map(|(keys, lasting)| {
+            format!(
+                " for {}, {} of them without a TTL",
+                counted(keys, "key"),
+                share(lasting, keys)
+            )
+        });
+    format!(
+        "The cache uses {used} {limit}{policy}{}.",
+        keys.unwrap_or_default()
+    )
+}
+
+fn shares(contents: &Contents) -> Option<String> {
+    let all = key_bytes(contents);
+    let first = contents.patterns.first().filter(|_| all > 0)?;
+    let idle = sum(contents, |pattern| pattern.idle_hour_bytes)
+        .zip(sum(contents, |pattern| pattern.idle_day_bytes));
+    let idle = idle.map(|(hour, day)| match hour {
+        0 => ", and nothing has been idle for an hour".to_owned(),
+        _ => format!(
+            ", {} has been idle for an hour, and {} for a day",
+            share(hour, all),
+            share(day, all)
+        ),
+    });
+    let place = match first.pattern.as_str() {
+        "*" => "keys without a common pattern (`*`)".to_owned(),
+        pattern => format!("`{pattern}`"),
+    };
+    Some(format!(
+        "Of the keys' memory, {} is in {place}{}.",
+        share(first.memory_bytes, all),
+        idle.unwrap_or_default()
+    ))
+}
+
+fn growth(contents: &Contents) -> Option<String> {
+    let all = contents
+        .patterns
+        .iter()
+        .filter_map(|pattern| Some((format!("`{}`", pattern.pattern), pattern.growth.as_ref()?)));
+    let (names, growths): (Vec<_>, Vec<_>) = all.unzip();
+    if names.is_empty() {
+        return without_shown_growth(contents);
+    }
+    let full = match (contents.full_in_s, &contents.full_on) {
+        (Some(0.0), _) => " The server is already full.".to_owned(),
+        (Some(seconds), Some(date)) => format!(
+            " At that rate the server is full in {}, on {date}.",
+            format::long_seconds(seconds)
+        ),
+        _ => String::new(),
+    };
+    let (verb, doubt) = match growths.iter().any(|growth| growth.is_doubtful) {
+        true => (
+            "seem to have grown",
+            " But the server counted no new keys, so a job may only be reading old ones in turn.",
+        ),
+        false => ("have grown", ""),
+    };
+    Some(format!(
+        "Keys without a TTL in {} {verb} by {} a day for {}.{full}{doubt}",
+        format::list(&names, 3),
+        format::bytes(growths.iter().map(|growth| growth.bytes_per_day).sum()),
+        format::long_seconds(
+            growths
+                .iter()
+                .map(|growth| growth.since_s)
+                .fold(f64::INFINITY, f64::min)
+        ),
+    ))
+}
+
+fn without_shown_growth(contents: &Contents) -> Option<String> {
+    if let Some(per_s) = contents.new_without_ttl_per_s {
+        return Some(format!(
+            "The server gained {} keys without a TTL per second, but nothing shows whether that will last.",
+            format::estimated_count(per_s)
+        ));
+    }
+    let sentence = match sum(contents, |pattern| pattern.idle_hour_bytes) {
+        _ if contents.patterns.is_empty() => return None,
+        None => "There are no idle times, so unused memory and growth are unknown.",
+        Some(_) if contents.keys_without_ttl == Some(0) => return None,
+        Some(_) if contents.ages_show_growth => {
+            "The idle times show no steady growth in the frequent patterns."
+        }
+        Some(_) => "The idle times do not reach back far enough to show growth.",
+    };
+    Some(sentence.to_owned())
+}
+
+/// Warns if a fifth of the memory is in no pattern, beyond the usual overhead.
+fn unexplained(contents: &Contents) -> Option<String> {
+    let rest = contents.used_bytes.saturating_sub(key_bytes(contents));
+    let usual = OVERHEAD_BYTES[0] * contents.keys? as f64 + OVERHEAD_BYTES[1];
+    let is_sample = contents.largest_keys.first()?.name.is_none();
+    (is_sample && rest as f64 - usual > contents.used_bytes as f64 / 5.0).then(|| {
+        format!(
+            "The sampled keys do not explain {} of the memory. It may be in buffers, or in a few large keys, which `cachebench report dump.rdb` finds.",
+            bytes(rest)
+        )
+    })
+}
+
+fn pattern_table(rows: &[PatternContents], all_bytes: u64) -> TableOf<&PatternContents> {
+    let has_idle_times = rows.iter().any(|row| row.idle_hour_bytes.is_some());
+    let idle = |idle: Option<u64>, all: u64| Cell::or_missing(idle.map(|idle| share(idle, all)));
+    TableOf::new(rows)
+        .column("pattern", |row| literal(&row.pattern))
+        .column(Column::words("type").detail(), |row| row.value_type.clone())
+        .column("keys", |row| format::short(row.keys as f64))
+        .column("memory", |row| bytes(row.memory_bytes))
+        .column_if(rows.iter().any(|row| row.margin_bytes > 0), "±", |row| {
+            format!(
+                "{}%",
+                (100.0 * row.margin_bytes as f64 / row.memory_bytes.max(1) as f64).ceil()
+            )
+        })
+        .column(Column::figures("share").detail(), |row| {
+            share(row.memory_bytes, all_bytes)
+        })
+        .column("no TTL", |row| share(row.keys_without_ttl, row.keys))
+        .column(Column::figures("TTL left").if_room(), |row| {
+            let ttls = row
+                .remaining_ttl_s
+                .map(|ttls| ttls.map(format::long_seconds));
+            let range = ttls
+                .as_ref()
+                .map(|[least, _, most]| format!("{least} to {most}"));
+            Cell::or_missing(ttls.map(|[_, median, _]| median)).note(range)
+        })
+        .column_if(
+            has_idle_times,
+            Column::figures("idle 1 h").if_room(),
+            |row| idle(row.idle_hour_bytes, row.memory_bytes),
+        )
+        .column_if(
+            has_idle_times,
+            Column::figures("idle 1 d").if_room(),
+            |row| idle(row.idle_day_bytes, row.memory_bytes),
+        )
+}
+
+fn patterns(contents: &Contents) -> Section {
+    let (rows, all) = (&contents.patterns, key_bytes(contents));
+    let (shown, others) = rows.split_at(PATTERNS_SHOWN.min(rows.len()));
+    let more = others
+        .iter()
+        .map(|row| row.memory_bytes)
+        .reduce(u64::saturating_add);
+    Section::new("Memory by key pattern")
+        .caption(format!(
+            "From {}. Memory is counted like MEMORY USAGE, and ± is the margin of the sample at 95% confidence. The other {} are hash \
+             tables, buffers and what the sample has missed. “No TTL” is a share of the pattern's keys, “idle” a share of its memory, and \
+             “TTL left” the median.",
+            counted(contents.sampled_keys, "key"),
+            bytes(contents.used_bytes.saturating_sub(all))
+        ))
+        .brief(pattern_table(shown, all))
+        .brief(pattern_table(others, all))
+        .detail(pattern_table(rows, all))
+        .gists(more.map(|more| format!("Not shown: {} in {}.", bytes(more), counted(others.len() as u64, "smaller pattern"))))
+}
+
+fn growing(contents: &Contents) -> Section {
+    let rows = contents
+        .patterns
+        .iter()
+        .filter_map(|row| Some((&row.pattern, row.growth.as_ref()?)));
+    let table = TableOf::new(rows)
+        .column("growing pattern", |(pattern, _)| literal(*pattern))
+        .column("keys a day", |(_, growth)| {
+            format::estimated_count(growth.keys_per_day)
+        })
+        .column("memory a day", |(_, growth)| {
+            format::bytes(growth.bytes_per_day)
+        })
+        .column("for", |(_, growth)| format::long_seconds(growth.since_s));
+    Section::new("What grows without a TTL")
+        .caption("The idle times of these keys are spread evenly, as when keys are written and then abandoned. Give them a TTL, or delete old ones.")
+        .with(table)
+}
+
+fn largest(contents: &Contents) -> Section {
+    let keys = &contents.largest_keys;
+    let named = keys
+        .first()
+        .and_then(|key| Some((key.name.as_ref()?, key.memory_bytes)));
+    let heading = if named.is_some() {
+        "largest key"
+    } else {
+        "largest sampled key"
+    };
+    let table = TableOf::new(keys)
+        .column(heading, |key| {
+            literal(key.name.as_ref().unwrap_or(&key.pattern))
+        })
+        .column("memory", |key| bytes(key.memory_bytes))
+        .column("TTL left", |key| {
+            Cell::or_missing(key.ttl_s.map(format::long_seconds))
+        });
+    let gist = keys.first().map(|key| {
+        format!(
+            "The {heading} has {}: `{}`.",
+            bytes(key.memory_bytes),
+            key.name.as_ref().unwrap_or(&key.pattern)
+        )
+    });
+    Section::new("Largest keys").with(table).gists(gist)
+}
+
+fn misses(contents: &Contents, log: Option<&KeyTable>) -> Section {
+    let counted = contents
+        .counters
+        .map(|counters| hit_ratio(contents, &counters));
+    let sentences = Vec::from_iter(
+        counted
+            .into_iter()
+            .chain(log.and_then(|log| log_shares(contents, log))),
+    );
+    let section = with_sentences(Section::new("Why lookups miss"), &sentences);
+    let section = match contents.counters.and_then(|counters| counters.causes()) {
+        Some(_) => section.detail(Block::Sentence(
+            Tone::Quiet,
+            "These limits assume that a key is stored again after a miss, so that each eviction or expiry causes at most one.".into(),
+        )),
+        None => section,
+    };
+    let Some(log) = log else { return section };
+    let misses = total(log, &known_misses);
+    let moved = total(log, &|row| moved_bytes(contents, row));
+    let mut rows = Vec::from_iter(&log.patterns);
+    rows.sort_by_key(|row| Reverse(known_misses(row)));
+    section.detail(
+        TableOf::new(rows)
+            .column("pattern in the log", |row| literal(&row.pattern))
+            .column("share of misses", |row| {
+                Cell::or_missing(row.hit_ratio.map(|_| share(row.misses, misses)))
+            })
+            .column("share of bandwidth", |row| {
+                Cell::or_missing(
+                    (!lacks_sizes(contents, row)).then(|| share(moved_bytes(contents, row), moved)),
+                )
+            }),
+    )
+}
+
+fn hit_ratio(contents: &Contents, counters: &Counters) -> String {
+    let time = counters
+        .seconds
+        .map_or("since the server started".to_owned(), |seconds| {
+            format!("in {}", format::long_seconds(seconds.round()))
+        });
+    if counters.lookups_per_s == 0.0 {
+        return format!("There were no lookups {time}.");
+    }
+    let miss_ratio = counters.misses_per_s / counters.lookups_per_s;
+    let start = format!(
+        "The hit ratio {time} was {}.",
+        format::percent(1.0 - miss_ratio)
+    );
+    let Some([evicted, expired, others]) = counters.causes() else {
+        return start;
+    };
+    let causes = [
+        ("up to", evicted, "evicted"),
+        ("up to", expired, "expired"),
+        ("at least", others, "deleted or never stored"),
+    ];
+    let causes = causes.iter().filter(|(_, share, _)| *share > 0.0);
+    let causes = causes.map(|(limit, share, cause)| match (*limit, *share) {
+        ("at least", 1.0) => format!("all were {cause}"),
+        _ => format!("{limit} {} were {cause}", format::percent(*share)),
+    });
+    let is_full = contents
+        .maxmemory_bytes
+        .is_some_and(|limit| limit > 0 && contents.used_bytes as f64 >= NEARLY_FULL * limit as f64);
+    let memory = match (evicted > 0.0, is_full) {
+        (true, _) => "More memory can only prevent misses of evicted keys.",
+        (false, true) => {
+            "Nothing is evicted, but the server is nearly full; check `INFO errorstats` for refused writes (OOM)."
+        }
+        (false, false) => "Nothing is evicted, so more memory will not raise the hit ratio.",
+    };
+    format!(
+        "{start} Of the missed keys, {}. {memory}",
+        format::list(&Vec::from_iter(causes), 3)
+    )
+}
+
+fn known_misses(row: &PatternRow) -> u64 {
+    row.hit_ratio.map_or(0, |_| row.misses)
+}
+
+/// The size that is assumed for values from before the log: the mean of the sampled keys, or else of the log's other reads.
+fn mean_bytes(contents: &Contents, row: &PatternRow) -> Option<u64> {
+    let sampled = contents
+        .patterns
+        .iter()
+        .find(|sampled| sampled.pattern == row.pattern);
+    let sampled = sampled.and_then(|sampled| sampled.memory_bytes.checked_div(sampled.keys));
+    sampled.or(row.read_bytes.checked_div(row.hits - row.unsized_reads))
+}
+
+fn lacks_sizes(contents: &Contents, row: &PatternRow) -> bool {
+    row.unsized_reads > 0 && mean_bytes(contents, row).is_none()
+}
+
+fn moved_bytes(contents: &Contents, row: &PatternRow) -> u64 {
+    let assumed = row
+        .unsized_reads
+        .saturating_mul(mean_bytes(contents, row).unwrap_or(0));
+    assumed.saturating_add(row.read_bytes + row.written_bytes)
+}
+
+fn total(log: &KeyTable, figure: &dyn Fn(&PatternRow) -> u64) -> u64 {
+    log.patterns.iter().map(figure).fold(0, u64::saturating_add)
+}
+
+fn log_shares(contents: &Contents, log: &KeyTable) -> Option<String> {
+    let bandwidth = match log.patterns.iter().find(|row| lacks_sizes(contents, row)) {
+        Some(row) => format!(
+            "bandwidth, without values of unknown size such as `{}`",
+            row.pattern
+        ),
+        None => "bandwidth".to_owned(),
+    };
+    let most = |figure: &dyn Fn(&PatternRow) -> u64, what: &str| {
+        let row = log.patterns.iter().max_by_key(|row| figure(row))?;
+        let all = total(log, figure);
+        (all > 0).then(|| {
+            format!(
+                "`{}` has {} of the {what}",
+                row.pattern,
+                share(figure(row), all)
+            )
+        })
+    };
+    let parts = Vec::from_iter(
+        most(&known_misses, "visible misses")
+            .into_iter()
+            .chain(most(&|row| moved_bytes(contents, row), &bandwidth)),
+    );
+    (!parts.is_empty()).then(|| format!("In the log, {}.", parts.join(", and ")))
+}
+
+fn next_step(contents: &Contents) -> Option<String> {
+    // A margin above 5% matters for a pattern with a tenth of the memory.
+    let is_rough = |row: &PatternContents| {
+        row.memory_bytes > key_bytes(contents) / 10 && row.margin_bytes > row.memory_bytes / 20
+    };
+    Some(match contents.counters {
+        _ if contents.patterns.is_empty() => format!(
+            "To see which keys fill the cache and which grow, run {CAPTURE} and then `cachebench report keys.json keys*.monitor`."
+        ),
+        None => {
+            "For the memory limit and the misses, add the output of `redis-cli INFO`.".to_owned()
+        }
+        Some(_) if contents.patterns.iter().any(is_rough) => {
+            "For smaller margins, capture with `--rate 1500`, or give a dump.rdb.".to_owned()
+        }
+        Some(counters) if counters.evicted_per_s > Some(0.0) => {
+            "`cachebench simulate` of the same files predicts other sizes.".to_owned()
+        }
+        Some(_) => return None,
+    })
+}

@@ -1,0 +1,52 @@
+//! Turns samples, dumps and outputs of INFO into the contents of a cache.
+
+use super::files::Files;
+use crate::model::stats::format;
+use crate::prediction::capture::info::{Master, Saved};
+use crate::prediction::sizing::capture::unreached_replicas;
+use crate::prediction::sizing::contents::{Contents, Counters};
+use crate::prediction::sizing::policy::Policy;
+use crate::support::input::BadInput;
+
+/// `files` must come from [`Files::for_contents`].
+pub(crate) fn read(files: &mut Files) -> Result<Contents, BadInput> {
+    let mut contents = files.info()?.map(of_info).unwrap_or_default();
+    let sampled = files.sampled()?;
+    if let Some(capture) = &sampled.capture {
+        contents.add_sample(capture);
+        let notes = &mut contents.notes;
+        notes.extend(unreached_replicas(&capture.unreached_replicas));
+        notes.extend(capture.slot_share.map(|share| {
+            format!("These are only the keys of {} of a cluster's hash slots. Give the files of all masters.", format::percent(share))
+        }));
+        if Policy(contents.maxmemory_policy.clone()).ignores_reads() {
+            notes.push("With this policy, idle times count from the last write, so idle keys may still be read.".to_owned());
+        }
+        notes.extend_from_slice(&capture.sample.remarks);
+    }
+    contents.notes.extend(sampled.notes);
+    Ok(contents)
+}
+
+fn of_info(info: Saved) -> Contents {
+    let sum =
+        |figure: fn(&Master) -> Option<f64>| info.masters.iter().map(figure).sum::<Option<f64>>();
+    let keys_without_ttl = sum(|master| master.keys_without_ttl).map(|keys| keys as u64);
+    let mut contents = Contents {
+        keys: keys_without_ttl.map(|_| info.keys),
+        keys_without_ttl,
+        used_bytes: sum(|master| Some(master.used_bytes as f64)).unwrap_or(0.0) as u64,
+        maxmemory_bytes: info.maxmemory_bytes,
+        counters: Some(Counters {
+            seconds: info.activity.as_ref().map(|activity| activity.seconds),
+            lookups_per_s: info.reads_per_s,
+            misses_per_s: info.misses_per_s,
+            evicted_per_s: sum(|master| master.evicted_per_s),
+            expired_per_s: sum(|master| master.expired_per_s),
+        }),
+        maxmemory_policy: info.policy,
+        ..Contents::default()
+    };
+    contents.add_activity(info.activity.as_ref());
+    contents
+}

@@ -1,0 +1,387 @@
+//! What fills a cache, what grows in it and why its lookups miss: the result of `cachebench report` for a sample, a dump or INFO.
+//!
+//! Everything here is counted, so it needs no fitted model.
+
+use std::collections::BTreeMap;
+
+use jiff::{SignedDuration, Timestamp};
+use schemars::JsonSchema;
+use serde::Serialize;
+
+use super::calibration::Calibration;
+use super::capture::{Activity, Capture, WeightedKey};
+use super::chance::ENOUGH;
+use super::key_sample::SampledKey;
+use super::leak::{HISTORY_MIN_S, Leak};
+use super::model::day::DAY_S;
+use super::policy::Policy;
+
+/// What MEMORY USAGE leaves out for a key without a TTL, as measured on Redis 7.0.
+const TABLE_BYTES: f64 = 18.0;
+const HOUR_S: f64 = 3600.0;
+/// As many as a reader will look up one by one.
+const LARGEST_KEYS: usize = 10;
+/// The standard errors on each side of a 95% confidence interval.
+const Z_95: f64 = 1.96;
+
+/// What a cache holds. In a cluster, the figures are those of all given masters together.
+#[derive(Debug, Default, Serialize, JsonSchema)]
+pub(crate) struct Contents {
+    /// The number of keys; absent if unknown.
+    pub(crate) keys: Option<u64>,
+    /// Those that never expire; absent if unknown.
+    pub(crate) keys_without_ttl: Option<u64>,
+    /// The keys from which the patterns are estimated; 0 for INFO alone.
+    pub(crate) sampled_keys: u64,
+    /// The memory that counts towards `maxmemory`; for a dump alone, that of the keys and their hash tables. 0 if unknown.
+    pub(crate) used_bytes: u64,
+    /// 0 without a limit; absent if unknown.
+    pub(crate) maxmemory_bytes: Option<u64>,
+    /// Empty if unknown.
+    pub(crate) maxmemory_policy: String,
+    /// The patterns, those with the most memory first.
+    pub(crate) patterns: Vec<PatternContents>,
+    /// The largest keys of a dump, or the largest sampled keys of a server.
+    pub(crate) largest_keys: Vec<LargeKey>,
+    /// Whether the idle times can show growth. They cannot if they are missing, shorter than an hour, or cut off by evictions.
+    pub(crate) ages_show_growth: bool,
+    /// By how many the server's count of keys without a TTL rose per second; absent if it hardly rose or is unknown.
+    pub(crate) new_without_ttl_per_s: Option<f64>,
+    /// The seconds from the sample until the growing patterns have taken the free memory; absent without growth or a limit.
+    pub(crate) full_in_s: Option<f64>,
+    /// The date of that time in UTC.
+    pub(crate) full_on: Option<String>,
+    /// What the server has counted; absent for a dump alone.
+    pub(crate) counters: Option<Counters>,
+    /// What limits these figures, as complete sentences.
+    pub(crate) notes: Vec<String>,
+}
+
+/// The keys with the same pattern.
+#[derive(Debug, Serialize, JsonSchema)]
+pub(crate) struct PatternContents {
+    /// Such as `session:*`. The pattern `*` has the keys that fit no other.
+    pub(crate) pattern: String,
+    /// The most frequent reply to TYPE; empty if unknown.
+    #[serde(rename = "type")]
+    pub(crate) value_type: String,
+    /// The estimated number of keys.
+    pub(crate) keys: u64,
+    /// The estimated sum of their MEMORY USAGE.
+    pub(crate) memory_bytes: u64,
+    /// Half the width of its 95% confidence interval.
+    pub(crate) margin_bytes: u64,
+    /// The keys that never expire.
+    pub(crate) keys_without_ttl: u64,
+    /// The shortest, the median and the longest remaining TTL in seconds; absent if no key has one.
+    pub(crate) remaining_ttl_s: Option<[f64; 3]>,
+    /// The memory of the keys that have been idle for at least an hour; absent without idle times.
+    pub(crate) idle_hour_bytes: Option<u64>,
+    /// The same for a day.
+    pub(crate) idle_day_bytes: Option<u64>,
+    /// Present if the idle times show that keys without a TTL pile up.
+    pub(crate) growth: Option<Growth>,
+}
+
+/// How the keys without a TTL of a pattern grow.
+#[derive(Debug, Serialize, JsonSchema)]
+pub(crate) struct Growth {
+    /// The new keys in a day.
+    pub(crate) keys_per_day: f64,
+    /// Their memory, with their part of the hash tables.
+    pub(crate) bytes_per_day: f64,
+    /// For how many seconds this has been going on.
+    pub(crate) since_s: f64,
+    /// Whether the server counted no new keys while it was watched, although it should have.
+    pub(crate) is_doubtful: bool,
+}
+
+/// One of the largest keys.
+#[derive(Debug, Serialize, JsonSchema)]
+pub(crate) struct LargeKey {
+    /// Only a dump has names. Their ids are shortened, unless `--show-names` was given.
+    pub(crate) name: Option<String>,
+    /// The pattern to which it belongs.
+    pub(crate) pattern: String,
+    /// Its memory in bytes.
+    pub(crate) memory_bytes: u64,
+    /// Its remaining TTL in seconds; absent without one.
+    pub(crate) ttl_s: Option<f64>,
+}
+
+/// The mean rates of the server's counters.
+#[derive(Debug, Clone, Copy, Serialize, JsonSchema)]
+pub(crate) struct Counters {
+    /// The time in which they were measured; absent if they are means since the start of the server.
+    pub(crate) seconds: Option<f64>,
+    /// Hits and misses.
+    pub(crate) lookups_per_s: f64,
+    /// From `keyspace_misses`.
+    pub(crate) misses_per_s: f64,
+    /// From `evicted_keys`; absent if unknown.
+    pub(crate) evicted_per_s: Option<f64>,
+    /// From `expired_keys`; absent if unknown.
+    pub(crate) expired_per_s: Option<f64>,
+}
+
+impl Counters {
+    /// The largest shares of the misses that evicted and expired keys explain, and the smallest share of all other keys. A removed
+    /// key misses once if it is then stored again, and not at all if nobody asks for it.
+    pub(crate) fn causes(&self) -> Option<[f64; 3]> {
+        let [evicted, expired] = [self.evicted_per_s?, self.expired_per_s?]
+            .map(|removed| (removed / self.misses_per_s).min(1.0));
+        (self.misses_per_s > 0.0).then_some([evicted, expired, (1.0 - evicted - expired).max(0.0)])
+    }
+
+    fn of(capture: &Capture) -> Option<Self> {
+        let (activity, lookups_per_s) = (capture.activity.as_ref()?, capture.sample.reads_per_s?);
+        let hit_ratio = capture.sample.hit_ratio;
+        Some(Self {
+            seconds: Some(activity.seconds),
+            lookups_per_s: hit_ratio.map_or(0.0, |_| lookups_per_s),
+            misses_per_s: hit_ratio.map_or(0.0, |hits| lookups_per_s * (1.0 - hits)),
+            evicted_per_s: Some(activity.evicted_per_s),
+            expired_per_s: Some(activity.expired_per_s),
+        })
+    }
+}
+
+impl Contents {
+    /// Adds a sample to what INFO has shown, if anything.
+    pub(crate) fn add_sample(&mut self, capture: &Capture) {
+        let (sample, activity) = (&capture.sample, capture.activity.as_ref());
+        self.keys = Some(sample.keys);
+        self.sampled_keys = capture.weighted.len() as u64;
+        self.maxmemory_bytes = sample.maxmemory_bytes;
+        self.maxmemory_policy.clone_from(&sample.maxmemory_policy);
+        self.counters = Counters::of(capture).or(self.counters);
+        if self.used_bytes == 0 {
+            let other_bytes = activity.map_or(0, |nodes| {
+                nodes
+                    .other_bytes
+                    .saturating_mul(nodes.run_ids.len().max(1) as u64)
+            });
+            self.used_bytes = sample.dataset_bytes.saturating_add(other_bytes);
+        }
+        let may_pile_up = !(self.evicts() && Policy(self.maxmemory_policy.clone()).evicts_all());
+        self.ages_show_growth = may_pile_up
+            && sample
+                .sampled
+                .iter()
+                .any(|key| key.idle_s >= Some(HISTORY_MIN_S));
+        let mut by_pattern = BTreeMap::<&str, Vec<&WeightedKey>>::new();
+        for weighted in &capture.weighted {
+            by_pattern
+                .entry(&weighted.key.pattern)
+                .or_default()
+                .push(weighted);
+        }
+        for (name, keys) in by_pattern {
+            let mut pattern = PatternContents::of(capture, name, &keys);
+            pattern.growth = pattern.growth.filter(|_| may_pile_up);
+            self.patterns.push(pattern);
+        }
+        self.patterns
+            .sort_by_key(|pattern| std::cmp::Reverse(pattern.memory_bytes));
+        let lasting = self.patterns.iter().map(|pattern| pattern.keys_without_ttl);
+        self.keys_without_ttl = self
+            .keys_without_ttl
+            .or(lasting.reduce(u64::saturating_add));
+        self.largest_keys = largest(capture);
+        self.add_activity(activity);
+        self.add_full_date(&sample.taken_at);
+    }
+
+    pub(crate) fn add_activity(&mut self, activity: Option<&Activity>) {
+        if let Some(activity) = activity {
+            self.new_without_ttl_per_s = activity
+                .new_without_ttl_per_s
+                .filter(|per_s| per_s * activity.seconds >= ENOUGH);
+        }
+    }
+
+    /// Whether the server evicted while it was watched. Evictions since its start may be long ago.
+    fn evicts(&self) -> bool {
+        self.counters.is_some_and(|counters| {
+            counters.seconds.is_some() && counters.evicted_per_s > Some(0.0)
+        })
+    }
+
+    fn add_full_date(&mut self, taken_at: &str) {
+        let growths = self
+            .patterns
+            .iter()
+            .filter_map(|pattern| pattern.growth.as_ref());
+        let bytes_per_day: f64 = growths.map(|growth| growth.bytes_per_day).sum();
+        let Some(limit) = self
+            .maxmemory_bytes
+            .filter(|limit| *limit > 0 && bytes_per_day > 0.0)
+        else {
+            return;
+        };
+        let free_bytes = if self.evicts() {
+            0
+        } else {
+            limit.saturating_sub(self.used_bytes)
+        };
+        let seconds = free_bytes as f64 / bytes_per_day * DAY_S;
+        let full_at = taken_at
+            .parse::<Timestamp>()
+            .and_then(|at| at.checked_add(SignedDuration::from_secs(seconds as i64)));
+        self.full_in_s = Some(seconds);
+        self.full_on = full_at.ok().map(|at| at.strftime("%Y-%m-%d").to_string());
+    }
+}
+
+impl PatternContents {
+    fn of(capture: &Capture, name: &str, keys: &[&WeightedKey]) -> Self {
+        let total = |value: &dyn Fn(&SampledKey) -> f64| {
+            keys.iter()
+                .map(|weighted| weighted.weight * value(&weighted.key))
+                .sum::<f64>()
+        };
+        let has_idle_times = keys.iter().any(|weighted| weighted.key.idle_s.is_some());
+        let idle_bytes = |least_s: f64| {
+            has_idle_times.then(|| {
+                total(&|key| f64::from(key.idle_s >= Some(least_s)) * key.memory_bytes as f64)
+                    as u64
+            })
+        };
+        let bytes = total(&|key| key.memory_bytes as f64);
+        let lasting = total(&|key| key.ttl_s.is_none().into());
+        Self {
+            pattern: name.to_owned(),
+            value_type: capture
+                .kinds
+                .get(name)
+                .map(|kind| kind.value_type.clone())
+                .unwrap_or_default(),
+            keys: total(&|_| 1.0).round() as u64,
+            memory_bytes: bytes as u64,
+            margin_bytes: (Z_95 * variance(capture, keys, bytes).max(0.0).sqrt()) as u64,
+            keys_without_ttl: lasting.round() as u64,
+            remaining_ttl_s: remaining_ttls(keys),
+            idle_hour_bytes: idle_bytes(HOUR_S),
+            idle_day_bytes: idle_bytes(DAY_S),
+            growth: growth(capture, name, keys),
+        }
+    }
+}
+
+/// The variance of the estimate `bytes`. A dump gives each key at most once (Horvitz-Thompson), but RANDOMKEY draws with replacement.
+fn variance(capture: &Capture, keys: &[&WeightedKey], bytes: f64) -> f64 {
+    let is_dump = keys.iter().any(|weighted| weighted.name.is_some());
+    let squares = keys.iter().map(|WeightedKey { key, weight, .. }| {
+        weight * (weight - f64::from(is_dump)) * (key.memory_bytes as f64).powi(2)
+    });
+    squares.sum::<f64>()
+        - if is_dump {
+            0.0
+        } else {
+            bytes * bytes / capture.weighted.len() as f64
+        }
+}
+
+fn remaining_ttls(keys: &[&WeightedKey]) -> Option<[f64; 3]> {
+    let mut ttls = Vec::from_iter(
+        keys.iter()
+            .filter_map(|weighted| Some((weighted.key.ttl_s?, weighted.weight))),
+    );
+    ttls.sort_by(|a, b| a.0.total_cmp(&b.0));
+    let mut to_median = ttls.iter().map(|(_, weight)| weight).sum::<f64>() / 2.0;
+    let median = ttls.iter().find(|(_, weight)| {
+        to_median -= weight;
+        to_median <= 0.0
+    });
+    Some([ttls.first()?.0, median?.0, ttls.last()?.0])
+}
+
+fn growth(capture: &Capture, pattern: &str, keys: &[&WeightedKey]) -> Option<Growth> {
+    let lasting = keys.iter().filter(|weighted| weighted.key.ttl_s.is_none());
+    let count: f64 = lasting.clone().map(|weighted| weighted.weight).sum();
+    let bytes: f64 = lasting
+        .clone()
+        .map(|weighted| weighted.weight * weighted.key.memory_bytes as f64)
+        .sum();
+    // The rule needs keys that had equal chances. A dump gives all keys of a pattern with few large ones.
+    let mut idle_s: Vec<f64> = match lasting.clone().all(|weighted| weighted.weight <= 1.0) {
+        true => lasting.filter_map(|weighted| weighted.key.idle_s).collect(),
+        false => (capture.sample.sampled.iter())
+            .filter(|key| key.ttl_s.is_none() && key.pattern == pattern)
+            .filter_map(|key| key.idle_s)
+            .collect(),
+    };
+    idle_s.sort_by(f64::total_cmp);
+    let leak = Leak::find(&idle_s, count, capture.activity.as_ref())?;
+    Some(Growth {
+        keys_per_day: leak.keys_per_s * DAY_S,
+        bytes_per_day: leak.keys_per_s * DAY_S * (bytes / count + TABLE_BYTES),
+        since_s: leak.since_s,
+        is_doubtful: leak.is_doubtful,
+    })
+}
+
+fn largest(capture: &Capture) -> Vec<LargeKey> {
+    let mut keys = Vec::from_iter(capture.weighted.iter().filter(|_| !capture.lacks_sizes));
+    keys.sort_by_key(|weighted| std::cmp::Reverse(weighted.key.memory_bytes));
+    // RANDOMKEY may have drawn the same key twice.
+    keys.dedup_by_key(|weighted| {
+        (
+            weighted.name.clone(),
+            weighted.key.pattern.clone(),
+            weighted.key.memory_bytes,
+        )
+    });
+    let described = keys
+        .into_iter()
+        .take(LARGEST_KEYS)
+        .map(|WeightedKey { key, name, .. }| LargeKey {
+            name: name.clone(),
+            pattern: key.pattern.clone(),
+            memory_bytes: key.memory_bytes,
+            ttl_s: key.ttl_s,
+        });
+    described.collect()
+}
+
+/// Returns the keys of a uniform sample, with the memory that MEMORY USAGE has reported.
+pub(crate) fn equally_weighted(capture: &Capture) -> Vec<WeightedKey> {
+    let mut reported = Capture::from(capture.sample.clone());
+    let sample = &mut reported.sample;
+    sample.sampled.extend_from_slice(&capture.shared_integers);
+    let [added_bytes, factor] = capture.memory_correction.unwrap_or([0.0, 1.0]);
+    for key in &mut sample.sampled {
+        key.memory_bytes = (key.memory_bytes as f64 / factor - added_bytes).round() as u64;
+    }
+    let weight = sample.keys as f64 / sample.sampled.len() as f64;
+    let calibration = Calibration::of(&reported);
+    let weighted = reported.sample.sampled.into_iter().map(|key| WeightedKey {
+        weight: weight * calibration.share_of_weight(key.memory_bytes),
+        name: None,
+        key,
+    });
+    weighted.collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn removed_keys_limit_the_misses_that_they_explain() {
+        let causes = |misses_per_s| {
+            Counters {
+                seconds: None,
+                lookups_per_s: 1000.0,
+                misses_per_s,
+                evicted_per_s: Some(50.0),
+                expired_per_s: Some(25.0),
+            }
+            .causes()
+        };
+        assert_eq!(
+            [100.0, 25.0, 0.0].map(causes),
+            [Some([0.5, 0.25, 0.25]), Some([1.0, 1.0, 0.0]), None]
+        );
+    }
+}

@@ -1,0 +1,175 @@
+//! Tests `cachebench report` of samples, dumps and INFO.
+
+use serde_json::Value;
+
+use super::shop::Shop;
+use super::{must_be_near, number, pattern, place_with, save};
+use crate::common::{Kind, Server};
+use crate::tool::Place;
+
+fn report(place: &Place, files: &str) -> Value {
+    let line = format!("report {files} --out out --output-format json");
+    serde_json::from_str(&place.must_end(0, &line).stdout).unwrap()
+}
+
+fn must_say(place: &Place, files: &str, sentences: &[&str]) {
+    let text = place
+        .must_end(0, &format!("report {files} --out out"))
+        .stdout;
+    let text = Vec::from_iter(text.split_whitespace()).join(" ");
+    for sentence in sentences {
+        assert!(text.contains(sentence), "{sentence}\n{text}");
+    }
+}
+
+/// `scripts/contents.py` does the same with a million keys.
+#[test]
+fn memory_and_growth_are_those_of_a_real_server() {
+    let place = Place::with("");
+    let options = [
+        "--maxmemory-policy",
+        "volatile-lru",
+        "--dir",
+        place.folder().to_str().unwrap(),
+    ];
+    let Some(server) = Server::start(Kind::Redis, &options) else {
+        return;
+    };
+    let ask = |words: &[&str]| -> String {
+        redis::cmd(words[0])
+            .arg(&words[1..])
+            .query(&mut server.connect())
+            .unwrap()
+    };
+    let truth: Value =
+        serde_json::from_str(&ask(&["EVAL", include_str!("contents.lua"), "0", "20000"])).unwrap();
+    // The limit is what the server uses after 50 more days of the leak.
+    let each_new_key =
+        "for id = 1, 10000 do redis.call(ARGV[1], 'query:0' .. id, unpack(ARGV, 2)) end return ''";
+    ask(&["EVAL", each_new_key, "0", "SET", &"x".repeat(300)]);
+    let limit = server.info("used_memory").to_string();
+    ask(&["EVAL", each_new_key, "0", "DEL"]);
+    ask(&["CONFIG", "SET", "maxmemory", &limit]);
+    ask(&["SAVE"]);
+    save(&place, "info.txt", ask(&["INFO"]));
+
+    let dumped = report(&place, "dump.rdb info.txt");
+    for (name, bytes) in truth.as_object().unwrap() {
+        let row = pattern(&dumped, name);
+        must_be_near(&row["memory_bytes"], number(bytes), 0.05);
+        assert_eq!(row["growth"].is_object(), name == "query:*", "{row}");
+    }
+    must_be_near(&dumped["full_in_s"], 50.0 * 86_400.0, 0.25);
+    must_be_near(
+        &pattern(&dumped, "query:*")["idle_day_bytes"],
+        0.95 * number(&truth["query:*"]),
+        0.05,
+    );
+
+    place.must_end(
+        0,
+        &format!(
+            "capture {} --for 2s --rate 5000 --out keys.json",
+            server.url()
+        ),
+    );
+    let sampled = report(&place, "keys.json");
+    for name in ["session:*", "query:*", "product:*"] {
+        // A busy machine samples fewer keys, which the margin shows.
+        let (row, bytes) = (pattern(&sampled, name), number(&truth[name]));
+        must_be_near(
+            &row["memory_bytes"],
+            bytes,
+            3.0 * number(&row["margin_bytes"]) / bytes,
+        );
+    }
+}
+
+#[test]
+fn a_dump_without_idle_times_names_its_largest_key() {
+    let place = Place::with("");
+    save(
+        &place,
+        "dump.rdb",
+        b"REDIS0009\xfe\0\0\x11sess:123456789012\x01v\xff\0\0\0\0\0\0\0\0",
+    );
+    must_say(
+        &place,
+        "dump.rdb",
+        &[
+            "1 key, 100% of them without a TTL",
+            "There are no idle times",
+            "sess:",
+        ],
+    );
+    assert!(!place.text("out/report.html").contains("123456789012"));
+    must_say(&place, "dump.rdb --show-names", &["sess:123456789012"]);
+}
+
+#[test]
+fn info_alone_tells_whether_memory_would_help() {
+    let place = Place::with("");
+    for (used, evicted, sentence) in [
+        (
+            500,
+            0,
+            "at least 70% were deleted or never stored. Nothing is evicted, so more memory will not raise",
+        ),
+        (999, 0, "nearly full"),
+        (999, 60, "up to 60% were evicted"),
+    ] {
+        let info = format!(
+            "# Server\nuptime_in_seconds:10\nused_memory:{used}\nmaxmemory:1000\nkeyspace_hits:900\nkeyspace_misses:100\n\
+             evicted_keys:{evicted}\nexpired_keys:30\n"
+        );
+        save(&place, "info.txt", info);
+        must_say(
+            &place,
+            "info.txt",
+            &["was 90%", sentence, "cachebench capture"],
+        );
+    }
+}
+
+#[test]
+fn a_log_beside_a_sample_names_the_pattern_that_misses() {
+    let today = Shop::new(300.0, 2000, 1.0)
+        .traffic(1.0, 30.0)
+        .recorded(500.0, 5.0);
+    must_say(
+        &place_with(&today, 500),
+        "keys.json today.monitor",
+        &[
+            "has 100% of the visible misses",
+            "has 100% of the bandwidth",
+        ],
+    );
+}
+
+#[test]
+fn other_files_are_named_and_not_printed() {
+    let place = Place::with("");
+    save(&place, "items", "key=a exp=-1 la=17 cas=2\n".repeat(3));
+    save(&place, "long.json", format!("\"{}\"", "word ".repeat(9000)));
+    for command in ["report", "check", "plan --traffic 1x"] {
+        place
+            .must_end(2, &format!("{command} items"))
+            .must_be(2, &["list of keys"]);
+        assert!(
+            place
+                .must_end(2, &format!("{command} long.json"))
+                .stderr
+                .len()
+                < 1000
+        );
+    }
+    let rows = String::from_iter((0..5000).map(|id| format!("string,page:{id},200,raw\n")));
+    save(
+        &place,
+        "memory.csv",
+        format!("type,key,size_in_bytes,encoding\n{rows}"),
+    );
+    let planned = place.must_end(0, "plan memory.csv --traffic 1x --out out");
+    planned.must_be(0, &["list of keys"]);
+    assert!(planned.stdout.contains("Do not rely on this"));
+}
