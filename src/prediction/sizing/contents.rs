@@ -181,6 +181,7 @@ impl Contents {
             pattern.growth = pattern.growth.filter(|_| may_pile_up);
             self.patterns.push(pattern);
         }
+        self.limit_memory(sample.dataset_bytes);
         self.patterns
             .sort_by_key(|pattern| std::cmp::Reverse(pattern.memory_bytes));
         let lasting = self.patterns.iter().map(|pattern| pattern.keys_without_ttl);
@@ -190,6 +191,32 @@ impl Contents {
         self.largest_keys = largest(capture);
         self.add_activity(activity);
         self.add_full_date(&sample.taken_at);
+    }
+
+    /// The patterns cannot have more memory than all keys. An excess is taken from each in proportion to its variance.
+    fn limit_memory(&mut self, all_bytes: u64) {
+        let variance = |pattern: &PatternContents| (pattern.margin_bytes as f64).powi(2);
+        let variances: f64 = self.patterns.iter().map(variance).sum();
+        let estimated: f64 = self
+            .patterns
+            .iter()
+            .map(|pattern| pattern.memory_bytes as f64)
+            .sum();
+        let excess = estimated - all_bytes as f64;
+        for pattern in self
+            .patterns
+            .iter_mut()
+            .filter(|pattern| excess > 0.0 && pattern.margin_bytes > 0)
+        {
+            let own = (excess * variance(pattern) / variances).min(pattern.margin_bytes as f64);
+            let kept = 1.0 - own / pattern.memory_bytes as f64;
+            let idle = pattern
+                .idle_hour_bytes
+                .iter_mut()
+                .chain(&mut pattern.idle_day_bytes);
+            idle.chain([&mut pattern.memory_bytes])
+                .for_each(|bytes| *bytes = (*bytes as f64 * kept) as u64);
+        }
     }
 
     pub(crate) fn add_activity(&mut self, activity: Option<&Activity>) {

@@ -26,7 +26,7 @@ impl BySize {
     }
 
     pub(super) fn add(&mut self, key: &Drawn) {
-        let priority = key.1.usual as f64 / (1.0 - self.random.random::<f64>());
+        let priority = key.bytes.usual as f64 / (1.0 - self.random.random::<f64>());
         if priority > self.threshold {
             self.keys.push((priority, key.clone()));
         }
@@ -47,7 +47,7 @@ impl BySize {
         bytes: impl Fn(&Drawn) -> u64,
     ) -> Vec<WeightedKey> {
         let even_weight = all as f64 / uniform.len() as f64;
-        let own_weight = |key: &Drawn| (self.threshold / key.1.usual as f64).max(1.0);
+        let own_weight = |key: &Drawn| (self.threshold / key.bytes.usual as f64).max(1.0);
         let small = uniform.iter().filter(|key| own_weight(key) >= even_weight);
         let large = self
             .keys
@@ -55,18 +55,19 @@ impl BySize {
             .map(|(_, key)| key)
             .filter(|key| own_weight(key) < even_weight);
         let keys = Vec::from_iter(small.chain(large));
-        let patterns = key_pattern::patterns(&Vec::from_iter(keys.iter().map(|key| key.0.clone())));
+        let patterns =
+            key_pattern::patterns(&Vec::from_iter(keys.iter().map(|key| key.name.clone())));
         let weighted = keys
             .into_iter()
             .zip(patterns)
-            .map(|(key, pattern)| WeightedKey {
+            .map(|(drawn, pattern)| WeightedKey {
                 key: SampledKey {
                     pattern,
-                    memory_bytes: bytes(key),
-                    ..key.2
+                    memory_bytes: bytes(drawn),
+                    ..drawn.key
                 },
-                weight: own_weight(key).min(even_weight),
-                name: Some(key_pattern::printable_name(&key.0)),
+                weight: own_weight(drawn).min(even_weight),
+                name: Some(key_pattern::printable_name(&drawn.name)),
             });
         weighted.collect()
     }

@@ -1,6 +1,7 @@
 //! Adds up the memory that the keys of an RDB file needed in the server that saved it.
 
 use embedded_server::memory_model::{Key, KeyTables, Model, Rules, SavedBytes, TableOf};
+use embedded_server::rdb::Value;
 use embedded_server::rdb::writer::Entry;
 
 /// Number of different commands that a server is assumed to have executed. It keeps a latency histogram for each of them.
@@ -95,13 +96,22 @@ impl Memory {
     }
 
     /// Returns the bytes of a key that MEMORY USAGE leaves out, besides the buckets of the hash tables.
-    pub(super) fn unreported_bytes(&self, has_ttl: bool) -> u64 {
+    pub(super) fn unreported_bytes(&self, entry: &Entry, is_compact: bool) -> u64 {
+        let has_ttl = entry.expire_ms.is_some();
+        let elements = match &entry.value {
+            Value::Object(value)
+                if !is_compact && matches!(value.type_name(), "hash" | "set" | "zset") =>
+            {
+                value.len() as u64
+            }
+            _ => 0,
+        };
         let model = self.rules.model;
         let ttl_entry =
             model.key_without_value_bytes(0, has_ttl) - model.key_without_value_bytes(0, false);
         match model {
-            // Its allocator gives 32 bytes to an entry that is reported with 24.
-            Model::Redis70 => ttl_entry + 8,
+            // Its allocator gives 32 bytes to each entry of a hash table, which is reported with 24.
+            Model::Redis70 => ttl_entry + 8 * (1 + elements),
             Model::Redis74 => ttl_entry,
             // Later servers store the TTL with the key.
             _ => 0,

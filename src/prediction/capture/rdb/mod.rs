@@ -132,7 +132,7 @@ pub(crate) fn read(mut file: impl Read, is_weighted: bool) -> Result<Capture, Rd
     let (names, contents) = (
         keys.sampled
             .iter()
-            .map(|key| key.0.clone())
+            .map(|key| key.name.clone())
             .collect::<Vec<_>>(),
         std::mem::take(&mut keys.contents),
     );
@@ -178,7 +178,14 @@ struct Keys {
 }
 
 /// A sampled key with its name and its estimated memory, from which its pattern and its memory are computed at the end.
-type Drawn = (Vec<u8>, SavedBytes, SampledKey);
+#[derive(Clone)]
+struct Drawn {
+    name: Vec<u8>,
+    bytes: SavedBytes,
+    /// See [`Memory::unreported_bytes`].
+    unreported_bytes: u64,
+    key: SampledKey,
+}
 
 impl Keys {
     fn new() -> Self {
@@ -228,6 +235,7 @@ impl Keys {
             return;
         }
         let bytes = self.memory.add(&entry, is_compact);
+        let unreported_bytes = self.memory.unreported_bytes(&entry, is_compact);
         self.count += 1;
         let mut name = entry.key;
         name.truncate(key_pattern::NAME_BYTES_MAX + 1);
@@ -238,7 +246,12 @@ impl Keys {
             memory_bytes: 0,
             ttl_s: ttl_ms.map(|ttl_ms| ttl_ms as f64 / 1000.0),
         };
-        let drawn = (name, bytes, key);
+        let drawn = Drawn {
+            name,
+            bytes,
+            unreported_bytes,
+            key,
+        };
         if let Some(by_size) = &mut self.by_size {
             by_size.add(&drawn);
         }
@@ -280,10 +293,10 @@ impl Keys {
             return Vec::new();
         };
         let total = self.memory.total();
-        by_size.weighted(&self.sampled, self.count, |(_, bytes, key)| {
+        by_size.weighted(&self.sampled, self.count, |drawn| {
             total
-                .with_tables(*bytes, 0.0)
-                .saturating_sub(self.memory.unreported_bytes(key.ttl_s.is_some()))
+                .with_tables(drawn.bytes, 0.0)
+                .saturating_sub(drawn.unreported_bytes)
         })
     }
 
@@ -292,16 +305,20 @@ impl Keys {
             return Err(RdbError::Empty);
         }
         let total = self.memory.total();
-        let sampled = self.sampled.into_iter().map(|(name, bytes, key)| {
-            let memory_bytes = total.of_key(bytes, key.ttl_s.is_some());
-            (
-                name,
-                SampledKey {
-                    memory_bytes,
-                    ..key
-                },
-            )
-        });
+        let sampled = self.sampled.into_iter().map(
+            |Drawn {
+                 name, bytes, key, ..
+             }| {
+                let memory_bytes = total.of_key(bytes, key.ttl_s.is_some());
+                (
+                    name,
+                    SampledKey {
+                        memory_bytes,
+                        ..key
+                    },
+                )
+            },
+        );
         let (names, sampled): (Vec<_>, Vec<_>) = sampled.unzip();
         let patterns = key_pattern::patterns(&names);
         let sampled = sampled.into_iter().zip(patterns);
