@@ -88,11 +88,11 @@ fn report_of_cache(arguments: &Arguments) -> anyhow::Result<Exit> {
         );
         return Err(BadInput(message).into());
     }
-    let mut contents = contents::read(&mut files)?;
-    arguments.names.apply_to_keys(&mut contents.largest_keys);
     let mut table = (!files.logs.is_empty())
         .then(|| key_patterns::table(&files.logs))
         .transpose()?;
+    let mut contents = contents::read(&mut files, table.as_mut())?;
+    arguments.names.apply_to_keys(&mut contents.largest_keys);
     table
         .iter_mut()
         .for_each(|table| arguments.names.apply(table));

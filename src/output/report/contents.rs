@@ -148,8 +148,12 @@ fn shares(contents: &Contents) -> Option<String> {
         "*" => "keys without a common pattern (`*`)".to_owned(),
         pattern => format!("`{pattern}`"),
     };
+    let margin = match is_rough(first) {
+        true => format!(" (± {})", share(first.margin_bytes, all)),
+        false => String::new(),
+    };
     Some(format!(
-        "Of the keys' memory, {} is in {place}{}.",
+        "Of the keys' memory, {}{margin} is in {place}{}.",
         share(first.memory_bytes, all),
         idle.unwrap_or_default()
     ))
@@ -248,6 +252,7 @@ fn pattern_table(rows: &[PatternContents], all_bytes: u64) -> TableOf<&PatternCo
                 .map(|ttls| ttls.map(format::long_seconds));
             let range = ttls
                 .as_ref()
+                .filter(|[least, _, most]| least != most)
                 .map(|[least, _, most]| format!("{least} to {most}"));
             Cell::or_missing(ttls.map(|[_, median, _]| median)).note(range)
         })
@@ -466,11 +471,13 @@ fn log_shares(contents: &Contents, log: &KeyTable) -> Option<String> {
     (!parts.is_empty()).then(|| format!("In the log, {}.", parts.join(", and ")))
 }
 
+/// Whether the margin is above 5%.
+fn is_rough(row: &PatternContents) -> bool {
+    row.margin_bytes > row.memory_bytes / 20
+}
+
 fn next_step(contents: &Contents) -> Option<String> {
-    // A margin above 5% matters for a pattern with a tenth of the memory.
-    let is_rough = |row: &PatternContents| {
-        row.memory_bytes > key_bytes(contents) / 10 && row.margin_bytes > row.memory_bytes / 20
-    };
+    let is_large = |row: &&PatternContents| row.memory_bytes > key_bytes(contents) / 10;
     Some(match contents.counters {
         _ if contents.patterns.is_empty() => format!(
             "To see which keys fill the cache and which grow, run {CAPTURE} and then `cachebench report keys.json keys*.monitor`."
@@ -478,7 +485,7 @@ fn next_step(contents: &Contents) -> Option<String> {
         None => {
             "For the memory limit and the misses, add the output of `redis-cli INFO`.".to_owned()
         }
-        Some(_) if contents.patterns.iter().any(is_rough) => {
+        Some(_) if contents.patterns.iter().filter(is_large).any(is_rough) => {
             "For smaller margins, capture with `--rate 1500`, or give a dump.rdb.".to_owned()
         }
         Some(counters) if counters.evicted_per_s > Some(0.0) => {

@@ -3,17 +3,21 @@
 use super::files::Files;
 use crate::model::stats::format;
 use crate::prediction::capture::info::{Master, Saved};
-use crate::prediction::sizing::capture::unreached_replicas;
+use crate::prediction::sizing::capture::{HotKey, unreached_replicas};
 use crate::prediction::sizing::contents::{Contents, Counters};
 use crate::prediction::sizing::policy::Policy;
+use crate::prediction::usage::table::{KeyTable, PatternRow};
 use crate::support::input::BadInput;
 
-/// `files` must come from [`Files::for_contents`].
-pub(crate) fn read(files: &mut Files) -> Result<Contents, BadInput> {
+/// `files` must come from [`Files::for_contents`]. The table of the `log` must still have whole names.
+pub(crate) fn read(files: &mut Files, log: Option<&mut KeyTable>) -> Result<Contents, BadInput> {
     let mut contents = files.info()?.map(of_info).unwrap_or_default();
     let sampled = files.sampled()?;
     if let Some(capture) = &sampled.capture {
         contents.add_sample(capture);
+        for row in log.into_iter().flat_map(|log| &mut log.patterns) {
+            add_hot_key(row, &capture.hot_keys);
+        }
         let notes = &mut contents.notes;
         notes.extend(unreached_replicas(&capture.unreached_replicas));
         notes.extend(capture.slot_share.map(|share| {
@@ -26,6 +30,21 @@ pub(crate) fn read(files: &mut Files) -> Result<Contents, BadInput> {
     }
     contents.notes.extend(sampled.notes);
     Ok(contents)
+}
+
+/// Counts the reads of a pattern's hottest key with the size that the capture has asked for, if the log does not show it.
+fn add_hot_key(row: &mut PatternRow, measured: &[HotKey]) {
+    if let Some(hottest) = &row.hottest_key
+        && hottest.value <= row.unsized_reads
+        && let Some(key) = measured
+            .iter()
+            .find(|key| key.checksum == HotKey::checksum(hottest.name.as_bytes()))
+    {
+        row.unsized_reads -= hottest.value;
+        row.read_bytes = row
+            .read_bytes
+            .saturating_add(hottest.value.saturating_mul(key.memory_bytes));
+    }
 }
 
 fn of_info(info: Saved) -> Contents {
