@@ -51,6 +51,14 @@ fn memory_and_growth_are_those_of_a_real_server() {
     ask(&["EVAL", each_new_key, "0", "DEL"]);
     ask(&["CONFIG", "SET", "maxmemory", &limit]);
     ask(&["SAVE"]);
+    place.must_end(
+        0,
+        &format!(
+            "capture {} --for 2s --rate 5000 --out keys.json",
+            server.url()
+        ),
+    );
+    // After the capture, the uptime is no longer 0, from which no rates would follow.
     save(&place, "info.txt", ask(&["INFO"]));
 
     let dumped = report(&place, "dump.rdb info.txt");
@@ -66,13 +74,6 @@ fn memory_and_growth_are_those_of_a_real_server() {
         0.05,
     );
 
-    place.must_end(
-        0,
-        &format!(
-            "capture {} --for 2s --rate 5000 --out keys.json",
-            server.url()
-        ),
-    );
     let sampled = report(&place, "keys.json");
     for name in ["session:*", "query:*", "product:*"] {
         // A busy machine samples fewer keys, which the margin shows.
