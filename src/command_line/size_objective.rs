@@ -11,6 +11,9 @@ use crate::requests::workload::nominal_rate;
 use crate::requests::workload::objectives::{add_objectives, objective};
 use crate::support::input::BadInput;
 
+/// With fewer measured reads, the standard error of a hit ratio can exceed one point.
+const READS_MIN: u64 = 2500;
+
 /// Returns the caches with some sizes, and makes them the variants of a plan.
 type Caches<'a> = &'a dyn Fn(&mut Plan, &[Capacity]) -> anyhow::Result<Vec<CacheSetting>>;
 
@@ -165,9 +168,20 @@ impl Findings {
             self.state
                 .map(|state| (WARM_UP.to_owned(), state.to_owned())),
         );
-        recording
-            .warnings
-            .extend(self.notes.iter().map(|note| Warning::remark(note)));
+        let reads = recording
+            .variants
+            .first()
+            .map(|variant| variant.reads_in(|phase| !plan.is_warm_up(phase)));
+        let few = reads
+            .map(|reads| reads.hits + reads.misses)
+            .filter(|reads| (1..READS_MIN).contains(reads));
+        let chance = few.map(|reads| format!("only {reads} reads are measured, so the size depends on chance; measure at least {READS_MIN}"));
+        recording.warnings.extend(
+            chance
+                .iter()
+                .chain(&self.notes)
+                .map(|note| Warning::remark(note)),
+        );
         Ok(())
     }
 }

@@ -162,7 +162,7 @@ pub(crate) struct Stored {
     pub(crate) names_without_ttl: u64,
     /// Keys that got no TTL in the log, but may have one from before it.
     pub(crate) names_with_unknown_ttl: u64,
-    /// Reads of strings from before the log, whose sizes it does not show.
+    /// Reads of whole values from before the log, whose sizes it does not show.
     pub(crate) unsized_reads: u64,
     /// The name of the key with the most bytes, and their number.
     pub(crate) largest: Option<(Vec<u8>, u64)>,

@@ -125,6 +125,16 @@ impl Lookup {
 }
 
 impl Command {
+    /// Whether a hit returns about all that its key holds, so that the size of the key tells that of the reply.
+    pub(crate) fn returns_whole_value(&self, words: &[Vec<u8>]) -> bool {
+        let is_whole_range =
+            matches!(words, [_, _, start, stop, ..] if start == b"0" && stop == b"-1");
+        matches!(
+            self.name,
+            "get" | "mget" | "getex" | "getdel" | "getset" | "hgetall" | "hvals" | "smembers"
+        ) || self.name.ends_with("range") && is_whole_range
+    }
+
     /// The lookups of this command with the arguments `words`, which begin with its name. The result is none if it has none.
     pub(crate) fn lookup(&self, words: &[impl AsRef<[u8]>]) -> Option<Lookup> {
         if self.lookup.miss == Miss::Uncounted {

@@ -38,7 +38,13 @@ pub(crate) struct ContentsReport {
 
 impl ContentsReport {
     pub(crate) fn new(sources: Vec<String>, contents: Contents, log: Option<KeyTable>) -> Self {
-        let sentences = [Some(size(&contents)), shares(&contents), growth(&contents)];
+        let sentences = [
+            Some(size(&contents)),
+            fullest_master(&contents),
+            refused_writes(&contents),
+            shares(&contents),
+            growth(&contents),
+        ];
         Self {
             schema: "cachebench.contents/1",
             sources,
@@ -131,6 +137,41 @@ fn size(contents: &Contents) -> String {
     )
 }
 
+/// The used share of `maxmemory` on the master where it is highest.
+fn highest_fill(contents: &Contents) -> Option<f64> {
+    let of_masters = contents
+        .masters
+        .iter()
+        .map(|master| (master.used_bytes, master.maxmemory_bytes));
+    let all = of_masters.chain(Some(contents.used_bytes).zip(contents.maxmemory_bytes));
+    all.filter(|(_, limit)| *limit > 0)
+        .map(|(used, limit)| used as f64 / limit as f64)
+        .reduce(f64::max)
+}
+
+fn fullest_master(contents: &Contents) -> Option<String> {
+    let masters = contents.masters.len();
+    let fill = highest_fill(contents).filter(|_| masters > 1)?;
+    Some(format!(
+        "The fullest of {masters} masters is at {} of its limit.",
+        format::percent(fill)
+    ))
+}
+
+fn refused_writes(contents: &Contents) -> Option<String> {
+    let refused = contents
+        .masters
+        .iter()
+        .map(|master| master.refused_writes)
+        .fold(0, u64::saturating_add);
+    (refused > 0).then(|| {
+        format!(
+            "Since its start, the cache has refused {} for lack of memory.",
+            counted(refused, "write")
+        )
+    })
+}
+
 fn shares(contents: &Contents) -> Option<String> {
     let all = key_bytes(contents);
     let first = contents.patterns.first().filter(|_| all > 0)?;
@@ -160,39 +201,43 @@ fn shares(contents: &Contents) -> Option<String> {
 }
 
 fn growth(contents: &Contents) -> Option<String> {
-    let all = contents
-        .patterns
-        .iter()
-        .filter_map(|pattern| Some((format!("`{}`", pattern.pattern), pattern.growth.as_ref()?)));
+    let all = contents.patterns.iter().filter_map(|pattern| {
+        let growth = pattern.growth.as_ref()?;
+        let (rate, since) = (
+            format::bytes(growth.bytes_per_day),
+            format::long_seconds(growth.since_s),
+        );
+        Some((
+            format!("`{}` ({rate} a day for {since})", pattern.pattern),
+            growth,
+        ))
+    });
     let (names, growths): (Vec<_>, Vec<_>) = all.unzip();
     if names.is_empty() {
         return without_shown_growth(contents);
     }
+    let server = if contents.masters.len() > 1 {
+        "the first master"
+    } else {
+        "the server"
+    };
     let full = match (contents.full_in_s, &contents.full_on) {
         (Some(0.0), _) => " The server is already full.".to_owned(),
         (Some(seconds), Some(date)) => format!(
-            " At that rate the server is full in {}, on {date}.",
+            " At that rate {server} is full in {}, on {date}.",
             format::long_seconds(seconds)
         ),
         _ => String::new(),
     };
-    let (verb, doubt) = match growths.iter().any(|growth| growth.is_doubtful) {
-        true => (
-            "seem to have grown",
-            " But the server counted no new keys, so a job may only be reading old ones in turn.",
-        ),
-        false => ("have grown", ""),
+    let doubt = match growths.iter().any(|growth| growth.is_doubtful) {
+        true => {
+            " But the server counted no new keys, so a job may only be reading old ones in turn."
+        }
+        false => "",
     };
     Some(format!(
-        "Keys without a TTL in {} {verb} by {} a day for {}.{full}{doubt}",
-        format::list(&names, 3),
-        format::bytes(growths.iter().map(|growth| growth.bytes_per_day).sum()),
-        format::long_seconds(
-            growths
-                .iter()
-                .map(|growth| growth.since_s)
-                .fold(f64::INFINITY, f64::min)
-        ),
+        "Judging by their idle times, keys without a TTL pile up in {}.{full}{doubt}",
+        format::list(&names, 3)
     ))
 }
 
@@ -399,18 +444,20 @@ fn hit_ratio(contents: &Contents, counters: &Counters) -> String {
         ("at least", 1.0) => format!("all were {cause}"),
         _ => format!("{limit} {} were {cause}", format::percent(*share)),
     });
-    let is_full = contents
-        .maxmemory_bytes
-        .is_some_and(|limit| limit > 0 && contents.used_bytes as f64 >= NEARLY_FULL * limit as f64);
+    let is_full = highest_fill(contents) >= Some(NEARLY_FULL);
+    let premise = match evicted + expired > 0.0 {
+        true => "If missed keys are stored again",
+        false => "Of the missed keys",
+    };
     let memory = match (evicted > 0.0, is_full) {
         (true, _) => "More memory can only prevent misses of evicted keys.",
         (false, true) => {
-            "Nothing is evicted, but the server is nearly full; check `INFO errorstats` for refused writes (OOM)."
+            "Nothing is evicted, but a server is full or nearly full, so refused writes may cause misses."
         }
         (false, false) => "Nothing is evicted, so more memory will not raise the hit ratio.",
     };
     format!(
-        "{start} Of the missed keys, {}. {memory}",
+        "{start} {premise}, {}. {memory}",
         format::list(&Vec::from_iter(causes), 3)
     )
 }

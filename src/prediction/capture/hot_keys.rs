@@ -8,6 +8,7 @@ use super::server::GROUP_KEYS_MAX;
 use super::topology::{Topology, without_advice};
 use crate::load::loadgen::resp::value::Value;
 use crate::load::targets::TargetError;
+use crate::model::command_table::Command;
 use crate::prediction::sizing::capture::HotKey;
 use crate::requests::key_uses::key_uses;
 use crate::requests::trace::{Action, Format, Key, Trace};
@@ -36,21 +37,15 @@ impl KeyReads {
             let Action::Command(words) = request.action else {
                 continue;
             };
-            let (mut names, mut sets_ttl) = (Vec::new(), false);
-            key_uses(&request, &mut |used| {
-                sets_ttl |= used.ttl_ms.is_some_and(|ttl_ms| ttl_ms > 0);
-                if let (Key::Name(name), Some(Use::Read)) = (used.key, used.used) {
-                    names.push(name.to_vec());
-                }
-            });
-            let is_whole = match words.get(1 + names.len()..).unwrap_or_default() {
-                [] => true,
-                [start, stop, ..] if start == b"0" && stop == b"-1" => true,
-                [_, _] => sets_ttl,
-                _ => false,
-            };
-            for name in names.into_iter().filter(|_| is_whole) {
-                *self.0.entry((master, request.database, name)).or_default() += 1;
+            if Command::of(words).is_some_and(|command| command.returns_whole_value(words)) {
+                key_uses(&request, &mut |used| {
+                    if let (Key::Name(name), Some(Use::Read)) = (used.key, used.used) {
+                        *self
+                            .0
+                            .entry((master, request.database, name.to_vec()))
+                            .or_default() += 1;
+                    }
+                });
             }
         }
     }

@@ -7,7 +7,7 @@ use thiserror::Error;
 use super::node::Reads;
 use super::{bandwidth, key_memory};
 use crate::load::targets::{Info, usable_limit};
-use crate::prediction::sizing::capture::Activity;
+use crate::prediction::sizing::capture::{Activity, MasterMemory};
 
 /// Fields that an output has once: the first ones of its sections, and those that a plan needs.
 const ONCE: [&str; 8] = [
@@ -36,6 +36,7 @@ pub(super) fn activity(before: &Info, after: &Info, seconds: f64) -> Option<Acti
         new_without_ttl_per_s: after
             .reports_keys()
             .then(|| (lasting - lasting_before) / seconds),
+        masters: vec![memory(after)],
         new_keys: None,
         slowed_to: None,
         reads_by_second: Vec::new(),
@@ -57,6 +58,23 @@ pub(super) fn limit_bytes(info: &Info) -> Option<u64> {
         .has_field("maxmemory")
         .then(|| info.count("maxmemory"))?;
     Some(usable_limit(info, limit))
+}
+
+fn memory(info: &Info) -> MasterMemory {
+    MasterMemory {
+        used_bytes: counted_bytes(info),
+        maxmemory_bytes: limit_bytes(info).unwrap_or(0),
+        keys_without_ttl: info.reports_keys().then(|| keys_without_ttl(info)),
+        refused_writes: refused_writes(info).unwrap_or(0),
+    }
+}
+
+/// Absent if the server has never counted one.
+pub(super) fn refused_writes(info: &Info) -> Option<u64> {
+    info.text("errorstat_OOM")
+        .strip_prefix("count=")?
+        .parse()
+        .ok()
 }
 
 /// The memory that counts towards `maxmemory`.
@@ -172,8 +190,7 @@ pub(crate) struct Saved {
 /// What even a single output tells about a master. What it hides is absent or 0.
 #[derive(Debug, Clone)]
 pub(crate) struct Master {
-    pub(crate) used_bytes: u64,
-    pub(crate) keys_without_ttl: Option<f64>,
+    pub(crate) memory: MasterMemory,
     pub(crate) evicted_per_s: Option<f64>,
     pub(crate) expired_per_s: Option<f64>,
 }
@@ -187,8 +204,7 @@ impl Master {
             last.has_field(name).then_some(more as f64 / seconds)
         };
         Self {
-            used_bytes: counted_bytes(last),
-            keys_without_ttl: last.reports_keys().then(|| keys_without_ttl(last)),
+            memory: memory(last),
             evicted_per_s: per_s("evicted_keys"),
             expired_per_s: per_s("expired_keys"),
         }

@@ -39,6 +39,8 @@ pub(super) enum Question {
     References,
     /// Memory of the key and its value in bytes.
     Memory,
+    /// The same from up to 100 elements of a collection. The default of five gives all hashes with the same fields the same error.
+    ThoroughMemory,
     /// Remaining time to live of the key in milliseconds.
     Ttl,
 }
@@ -49,7 +51,7 @@ impl Question {
             Self::IdleTime => &[b"OBJECT", b"IDLETIME"],
             Self::Frequency => &[b"OBJECT", b"FREQ"],
             Self::References => &[b"OBJECT", b"REFCOUNT"],
-            Self::Memory => &[b"MEMORY", b"USAGE"],
+            Self::Memory | Self::ThoroughMemory => &[b"MEMORY", b"USAGE"],
             Self::Ttl => &[b"PTTL"],
         }
     }
@@ -128,7 +130,10 @@ impl Node {
         for name in &names {
             for question in &self.questions {
                 let words = question.command().iter().copied();
-                commands.push(words.chain([name.as_slice()]).collect());
+                let options = [&b"SAMPLES"[..], b"100"]
+                    .into_iter()
+                    .filter(|_| *question == Question::ThoroughMemory);
+                commands.push(words.chain([name.as_slice()]).chain(options).collect());
             }
         }
         commands.extend(info);
@@ -243,7 +248,9 @@ impl Node {
     }
 
     pub(super) fn lacks_sizes(&self) -> bool {
-        !self.questions.contains(&Question::Memory)
+        ![Question::Memory, Question::ThoroughMemory]
+            .iter()
+            .any(|question| self.questions.contains(question))
     }
 
     /// Says which commands the server has rejected, and what the sample lacks for that reason.
@@ -255,7 +262,7 @@ impl Node {
                     "MEMORY USAGE was rejected, so keys whose size no log shows count with the mean memory of all keys"
                 }
                 Question::Ttl => "PTTL was rejected, so the sample contains no TTLs",
-                Question::References => return None,
+                Question::References | Question::ThoroughMemory => return None,
             };
             Some(match missing_rights(reply) {
                 Some(advice) => format!("{effect} ({reply}); {advice}"),
@@ -317,7 +324,7 @@ impl Node {
                 Question::IdleTime => key.idle_s = number_or_none,
                 Question::Frequency => key.frequency = u8::try_from(number).ok(),
                 Question::References => key.is_shared = number > 1,
-                Question::Memory => key.memory_bytes = number_or_none,
+                Question::Memory | Question::ThoroughMemory => key.memory_bytes = number_or_none,
                 // PTTL answers -1 for a key without a TTL, and -2 if there is no such key.
                 Question::Ttl if number == -2 => return None,
                 Question::Ttl => key.ttl_ms = number_or_none,
@@ -337,12 +344,13 @@ impl Node {
         let other = match question {
             Question::IdleTime if reply.contains("LFU") => Some(Question::Frequency),
             Question::Frequency if reply.contains("LFU") => Some(Question::IdleTime),
+            Question::ThoroughMemory => Some(Question::Memory),
             _ => None,
         };
         if let Some(place) = self.questions.iter().position(|asked| *asked == question) {
             self.questions.remove(place);
             match other {
-                Some(other) => self.questions.insert(0, other),
+                Some(other) => self.questions.insert(place, other),
                 None => self.rejected.push((question, reply.to_owned())),
             }
         }

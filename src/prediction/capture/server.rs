@@ -178,7 +178,7 @@ impl<'a> Sampler<'a> {
             questions: vec![
                 Question::IdleTime,
                 Question::References,
-                Question::Memory,
+                Question::ThoroughMemory,
                 Question::Ttl,
             ],
             rejected: Vec::new(),

@@ -50,11 +50,11 @@ fn add_hot_key(row: &mut PatternRow, measured: &[HotKey]) {
 fn of_info(info: Saved) -> Contents {
     let sum =
         |figure: fn(&Master) -> Option<f64>| info.masters.iter().map(figure).sum::<Option<f64>>();
-    let keys_without_ttl = sum(|master| master.keys_without_ttl).map(|keys| keys as u64);
+    let keys_without_ttl = sum(|master| master.memory.keys_without_ttl).map(|keys| keys as u64);
     let mut contents = Contents {
         keys: keys_without_ttl.map(|_| info.keys),
         keys_without_ttl,
-        used_bytes: sum(|master| Some(master.used_bytes as f64)).unwrap_or(0.0) as u64,
+        used_bytes: sum(|master| Some(master.memory.used_bytes as f64)).unwrap_or(0.0) as u64,
         maxmemory_bytes: info.maxmemory_bytes,
         counters: Some(Counters {
             seconds: info.activity.as_ref().map(|activity| activity.seconds),
@@ -63,6 +63,7 @@ fn of_info(info: Saved) -> Contents {
             evicted_per_s: sum(|master| master.evicted_per_s),
             expired_per_s: sum(|master| master.expired_per_s),
         }),
+        masters: info.masters.iter().map(|master| master.memory).collect(),
         maxmemory_policy: info.policy,
         ..Contents::default()
     };

@@ -113,6 +113,22 @@ pub(crate) struct Activity {
     pub(crate) clients: Option<u64>,
     /// The `run_id` of each node, which changes with every start.
     pub(crate) run_ids: Vec<String>,
+    /// The state of each master at the end; empty in the files of older versions.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub(crate) masters: Vec<MasterMemory>,
+}
+
+/// How full a master is.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
+pub(crate) struct MasterMemory {
+    /// The memory that counts towards `maxmemory`.
+    pub(crate) used_bytes: u64,
+    /// 0 without a limit, and if it is hidden.
+    pub(crate) maxmemory_bytes: u64,
+    /// Absent if unknown.
+    pub(crate) keys_without_ttl: Option<f64>,
+    /// The commands that it has refused for lack of memory since its start.
+    pub(crate) refused_writes: u64,
 }
 
 /// What happened on one server, or on several together, while MONITOR ran.
@@ -330,6 +346,7 @@ impl Activity {
     /// Adds another node.
     pub(crate) fn with(mut self, other: Self) -> Self {
         self.run_ids.extend(other.run_ids);
+        self.masters.extend(other.masters);
         let new_keys = self.new_without_ttl_per_s.zip(other.new_without_ttl_per_s);
         Self {
             seconds: self.seconds.min(other.seconds),
@@ -353,6 +370,7 @@ impl Activity {
                 .reduce(u64::saturating_add),
             clients: self.clients.max(other.clients),
             run_ids: self.run_ids,
+            masters: self.masters,
         }
     }
 }

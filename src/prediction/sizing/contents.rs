@@ -9,7 +9,7 @@ use schemars::JsonSchema;
 use serde::Serialize;
 
 use super::calibration::Calibration;
-use super::capture::{Activity, Capture, WeightedKey};
+use super::capture::{Activity, Capture, MasterMemory, WeightedKey};
 use super::chance::ENOUGH;
 use super::key_sample::SampledKey;
 use super::leak::{HISTORY_MIN_S, Leak};
@@ -39,6 +39,8 @@ pub(crate) struct Contents {
     pub(crate) maxmemory_bytes: Option<u64>,
     /// Empty if unknown.
     pub(crate) maxmemory_policy: String,
+    /// The memory of each master; empty if unknown.
+    pub(crate) masters: Vec<MasterMemory>,
     /// The patterns, those with the most memory first.
     pub(crate) patterns: Vec<PatternContents>,
     /// The largest keys of a dump, or the largest sampled keys of a server.
@@ -47,7 +49,7 @@ pub(crate) struct Contents {
     pub(crate) ages_show_growth: bool,
     /// By how many the server's count of keys without a TTL rose per second; absent if it hardly rose or is unknown.
     pub(crate) new_without_ttl_per_s: Option<f64>,
-    /// The seconds from the sample until the growing patterns have taken the free memory; absent without growth or a limit.
+    /// The seconds from the sample until the growing patterns have filled the first master; absent without growth or a limit.
     pub(crate) full_in_s: Option<f64>,
     /// The date of that time in UTC.
     pub(crate) full_on: Option<String>,
@@ -221,6 +223,9 @@ impl Contents {
 
     pub(crate) fn add_activity(&mut self, activity: Option<&Activity>) {
         if let Some(activity) = activity {
+            if self.masters.is_empty() {
+                self.masters.clone_from(&activity.masters);
+            }
             self.new_without_ttl_per_s = activity
                 .new_without_ttl_per_s
                 .filter(|per_s| per_s * activity.seconds >= ENOUGH);
@@ -239,7 +244,10 @@ impl Contents {
             .patterns
             .iter()
             .filter_map(|pattern| pattern.growth.as_ref());
-        let bytes_per_day: f64 = growths.map(|growth| growth.bytes_per_day).sum();
+        let bytes_per_day: f64 = growths.clone().map(|growth| growth.bytes_per_day).sum();
+        let piled_keys = growths
+            .map(|growth| growth.keys_per_day * growth.since_s / DAY_S)
+            .sum();
         let Some(limit) = self
             .maxmemory_bytes
             .filter(|limit| *limit > 0 && bytes_per_day > 0.0)
@@ -249,7 +257,9 @@ impl Contents {
         let free_bytes = if self.evicts() {
             0
         } else {
-            limit.saturating_sub(self.used_bytes)
+            limit
+                .saturating_sub(self.used_bytes)
+                .min(room_for_leak(&self.masters, piled_keys))
         };
         let seconds = free_bytes as f64 / bytes_per_day * DAY_S;
         let full_at = taken_at
@@ -258,6 +268,26 @@ impl Contents {
         self.full_in_s = Some(seconds);
         self.full_on = full_at.ok().map(|at| at.strftime("%Y-%m-%d").to_string());
     }
+}
+
+/// Returns by how many bytes a leak of so many `keys` can grow until the first master is full. A hash tag can put all of it on one
+/// master, so the keys without a TTL that a master has beyond the others are taken to belong to the leak.
+fn room_for_leak(masters: &[MasterMemory], keys: f64) -> u64 {
+    let lasting = masters
+        .iter()
+        .map(|master| master.keys_without_ttl.unwrap_or(0.0));
+    let fewest = lasting.clone().fold(f64::INFINITY, f64::min);
+    let uneven: f64 = lasting.clone().map(|own| own - fewest).sum();
+    let even = (keys - uneven).max(0.0) / masters.len() as f64;
+    let limited = masters
+        .iter()
+        .zip(lasting)
+        .filter(|(master, _)| master.maxmemory_bytes > 0);
+    let rooms = limited.map(|(master, own)| {
+        let share = (own - fewest + even) / keys.max(uneven);
+        (master.maxmemory_bytes.saturating_sub(master.used_bytes) as f64 / share) as u64
+    });
+    rooms.min().unwrap_or(u64::MAX)
 }
 
 impl PatternContents {
@@ -393,6 +423,20 @@ pub(crate) fn equally_weighted(capture: &Capture) -> Vec<WeightedKey> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_leak_on_one_master_has_only_the_free_memory_of_that_one() {
+        let room = |lasting: [f64; 2]| {
+            let master = |keys| MasterMemory {
+                used_bytes: 400,
+                maxmemory_bytes: 1000,
+                keys_without_ttl: Some(keys),
+                refused_writes: 0,
+            };
+            room_for_leak(&lasting.map(master), 100.0)
+        };
+        assert_eq!([[550.0, 550.0], [500.0, 600.0]].map(room), [1200, 600]);
+    }
 
     #[test]
     fn removed_keys_limit_the_misses_that_they_explain() {

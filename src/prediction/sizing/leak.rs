@@ -53,6 +53,10 @@ impl Leak {
         let is_countable = keys_per_s * seconds >= ENOUGH;
         let is_confirmed = is_countable && counted_per_s * SPREAD_MAX >= keys_per_s;
         let gaps = idle_s.windows(2).map(|pair| pair[1] - pair[0]);
+        if idle_s[0] > SPREAD_MAX * gaps.clone().fold(pause_s, f64::max).max(HISTORY_MIN_S) {
+            // No key is as new as those of a leak that goes on.
+            return None;
+        }
         let paused_s: f64 = gaps.filter(|gap_s| *gap_s > pause_s).sum();
         let has_pauses = paused_s > since_s / 10.0;
         (keys_per_s.is_finite() && (since_s >= HISTORY_MIN_S || is_confirmed)).then_some(Self {
@@ -206,7 +210,13 @@ mod tests {
 
     #[test]
     fn writes_that_have_ended_or_just_begun_are_no_leak() {
-        for (newest, length) in [(5.0, 0.01), (2.0, 8.0), (0.0, 0.001), (0.0, 0.0)] {
+        for (newest, length) in [
+            (5.0, 0.01),
+            (2.0, 8.0),
+            (1.0, 30.0),
+            (0.0, 0.001),
+            (0.0, 0.0),
+        ] {
             assert_eq!(leak(|_, share| Some(newest + share * length), None), None);
         }
     }

@@ -170,6 +170,14 @@ impl Log {
         }
         for hot in hot_keys {
             if let Some(key) = most_read[usize::from(hot.checksum)].take() {
+                // Of a larger pattern, the hot keys need not be typical.
+                let is_own = |pattern: &&mut Logged| {
+                    pattern.place == key.pattern && pattern.keys < ENOUGH && key.bytes == 0
+                };
+                if let Some(Logged { bytes, .. }) = self.patterns.iter_mut().find(is_own) {
+                    let own = hot.memory_bytes as f64;
+                    bytes.insert(bytes.partition_point(|other| *other < own), own);
+                }
                 key.bytes = key
                     .bytes
                     .max(u32::try_from(hot.memory_bytes).unwrap_or(u32::MAX));

@@ -241,6 +241,8 @@ impl Reader<'_> {
             is_exact: false,
             rounding_s: 0.5,
             has_fixed_keys: match self.new_without_ttl_per_s() {
+                // Nothing misses and nothing is added, so all keys were loaded in advance.
+                Some(0.0) if !evicts && self.today.misses_per_s() == Some(0.0) => true,
                 Some(new_per_s) => protects && (evicts || new_per_s == 0.0),
                 None => is_volatile,
             },

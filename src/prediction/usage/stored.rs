@@ -194,7 +194,7 @@ impl<'a> StoredCounter<'a> {
         if let Some(bytes) = bytes {
             stored.read_bytes.add(bytes);
             note_size(stored, name, bytes);
-        } else if is_string && !is_in_keyspace && command.command.name.contains("get") {
+        } else if !is_in_keyspace && command.command.returns_whole_value(command.words) {
             stored.unsized_reads += 1;
         }
     }

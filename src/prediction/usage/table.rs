@@ -69,7 +69,7 @@ pub(crate) struct PatternRow {
     /// The keys that were changed without getting a TTL, but may have one from before the log.
     #[serde(default)]
     pub(crate) keys_with_unknown_ttl: u64,
-    /// The reads of strings from before the log, whose bytes are missing in `read_bytes`.
+    /// The reads of whole values from before the log, whose bytes are missing in `read_bytes`.
     #[serde(default)]
     pub(crate) unsized_reads: u64,
     /// The strings and hashes that were written and never read, apart from locks and counters.

@@ -9,6 +9,7 @@ use crate::load::loadgen::StopFlag;
 use crate::load::targets::{BufferAllowance, Control, Info};
 use crate::model::stats::format;
 use crate::prediction::capture::CaptureError;
+use crate::prediction::capture::info::refused_writes;
 use crate::prediction::capture::node::Reads;
 use crate::prediction::capture::topology::Server;
 use crate::prediction::sizing::capture::LogCost;
@@ -234,14 +235,7 @@ impl Watch {
         let (first, usual) = (self.first.counters(self.epoch, 0), self.slowdown.usual);
         let end = last.map_or(self.latest, |last| last.counters(self.epoch, 0));
         let seconds = end.at_s - first.at_s;
-        let refused = |reading: &Reading| {
-            reading
-                .info
-                .text("errorstat_OOM")
-                .strip_prefix("count=")?
-                .parse::<u64>()
-                .ok()
-        };
+        let refused = |reading: &Reading| refused_writes(&reading.info);
         LogCost {
             seconds,
             backlog_bytes: self.backlog_bytes_max,

@@ -49,7 +49,9 @@ impl Step {
             [key] if is(name, "pttl") => Self::Ttl(xxh3_64(key)),
             [key] if is(name, "type") => Self::Type(xxh3_64(key)),
             [section] if is(name, "info") && is(section, "stats") => Self::InfoStats,
-            [what, key] if is(name, "memory") && is(what, "usage") => Self::Memory(xxh3_64(key)),
+            [what, key, ..] if is(name, "memory") && is(what, "usage") => {
+                Self::Memory(xxh3_64(key))
+            }
             [what, key] if is(name, "object") => match what.to_ascii_lowercase().as_slice() {
                 b"refcount" => Self::References(xxh3_64(key)),
                 b"encoding" => Self::Encoding(xxh3_64(key)),

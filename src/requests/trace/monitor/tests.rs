@@ -52,6 +52,7 @@ fn sampling_is_removed_wherever_the_log_begins() {
         GROUP,
         "INFO stats,READONLY,OBJECT IDLETIME j,OBJECT IDLETIME k,INFO stats",
         "RANDOMKEY,SELECT 0,INFO stats,MEMORY USAGE k,PTTL k,INFO stats",
+        "RANDOMKEY,INFO stats,MEMORY USAGE k SAMPLES 100,PTTL k,INFO stats",
         "SCAN 0 COUNT 2,INFO stats,PTTL j,PTTL k,INFO stats",
     ] {
         let commands: Vec<_> = group.split(',').collect();
