@@ -13,6 +13,9 @@ const USUAL_COMMANDS: u64 = 6;
 /// The same for a run with GET and SET, to which cachebench adds three commands of its own.
 const COMMANDS_OF_RUN: u64 = 5;
 
+/// What a hash table for each slot adds to a whole cluster with 30,000 keys, as measured on Redis 8.8 and Valkey 9.1.
+const SLOT_TABLES_BYTES: u64 = 1_200_000;
+
 /// A client that gets a long reply has a full buffer of its own, and a further block.
 const REPLY_BUFFER_BYTES: u64 = (16 + 20) << 10;
 
@@ -149,6 +152,13 @@ impl ServerMemory {
         (self.model()).map_or(30_000, |model| model.empty_bytes(clients, USUAL_COMMANDS))
     }
 
+    /// Returns the memory in bytes that cluster mode adds to so many `masters` together.
+    pub(crate) fn cluster_bytes(self, masters: u64) -> u64 {
+        self.model().map_or(0, |model| {
+            masters * model.cluster_bytes() + u64::from(model != Model::Redis70) * SLOT_TABLES_BYTES
+        })
+    }
+
     /// Returns the memory in bytes of an idle client, and that of a busy one apart from its values.
     pub(crate) fn client_bytes(self) -> [u64; 2] {
         let idle = self.without_keys_bytes(1) - self.without_keys_bytes(0);
@@ -258,6 +268,17 @@ mod tests {
         (ServerMemory::Valkey91, 100, true, [186.6, 186.7, 190.6]),
         (ServerMemory::Valkey91, 1000, true, [1098.6, 1098.7, 1102.6]),
     ];
+
+    /// With 30,000 keys, Valkey 9.1 has used 5,631,336 bytes in cluster mode and 2,522,152 without it.
+    #[test]
+    fn cluster_mode_takes_memory_from_the_keys() {
+        assert!(
+            ServerMemory::Valkey91
+                .cluster_bytes(1)
+                .abs_diff(5_631_336 - 2_522_152)
+                < 100_000
+        );
+    }
 
     #[test]
     fn the_memory_per_key_equals_that_of_real_servers() {

@@ -56,7 +56,7 @@ NODES_MAX load/loadgen/cluster/slot_map.rs cluster | nodes that the load generat
 REDIRECTIONS_MAX load/loadgen/cluster/redirect.rs cluster | redirections of a request
 SIZE_MAX_BYTES stored/read.rs recording | size of `recording.json`
 SIZE_MAX load/parts/place.rs `run --part` | parts
-KEYS_MAX prediction/simulate/mod.rs `simulate` | keys of a workload
+KEYS_MAX prediction/simulate/error.rs `simulate` | keys of a workload
 RECORDINGS_MAX command_line/compare.rs `compare` | recordings
 RECORDINGS_MAX command_line/merge.rs `merge` | recordings
 RECORDINGS_MAX command_line/trend.rs `trend` | recordings

@@ -477,7 +477,11 @@ fn mean_bytes(contents: &Contents, row: &PatternRow) -> Option<u64> {
 }
 
 fn lacks_sizes(contents: &Contents, row: &PatternRow) -> bool {
-    row.unsized_reads > 0 && mean_bytes(contents, row).is_none()
+    match row.unsized_reads {
+        // Such as reads of single fields.
+        0 => row.hits > 0 && row.read_bytes == 0,
+        _ => mean_bytes(contents, row).is_none(),
+    }
 }
 
 fn moved_bytes(contents: &Contents, row: &PatternRow) -> u64 {
@@ -492,12 +496,13 @@ fn total(log: &KeyTable, figure: &dyn Fn(&PatternRow) -> u64) -> u64 {
 }
 
 fn log_shares(contents: &Contents, log: &KeyTable) -> Option<String> {
-    let bandwidth = match log.patterns.iter().find(|row| lacks_sizes(contents, row)) {
-        Some(row) => format!(
-            "bandwidth, without values of unknown size such as `{}`",
-            row.pattern
+    let unknown = log.patterns.iter().filter(|row| lacks_sizes(contents, row));
+    let bandwidth = match &Vec::from_iter(unknown.map(|row| format!("`{}`", row.pattern)))[..] {
+        [] => "bandwidth".to_owned(),
+        names => format!(
+            "known bandwidth; the size of the replies for {} is unknown",
+            format::list(names, 3)
         ),
-        None => "bandwidth".to_owned(),
     };
     let most = |figure: &dyn Fn(&PatternRow) -> u64, what: &str| {
         let row = log.patterns.iter().max_by_key(|row| figure(row))?;

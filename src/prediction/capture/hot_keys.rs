@@ -4,6 +4,7 @@ use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 use std::io::Read;
 
+use super::node::THOROUGH;
 use super::server::GROUP_KEYS_MAX;
 use super::topology::{Topology, without_advice};
 use crate::load::loadgen::resp::value::Value;
@@ -76,11 +77,9 @@ impl KeyReads {
                 (topology.servers[master].connect()?, database.to_string());
             for group in keys.chunks(GROUP_KEYS_MAX as usize) {
                 let mut commands = vec![vec![&b"SELECT"[..], database.as_bytes()]];
-                commands.extend(
-                    group
-                        .iter()
-                        .map(|(_, name)| vec![&b"MEMORY"[..], b"USAGE", name]),
-                );
+                commands.extend(group.iter().map(|(_, name)| {
+                    vec![&b"MEMORY"[..], b"USAGE", name, THOROUGH[0], THOROUGH[1]]
+                }));
                 let replies = control.pipeline(&commands, "MEMORY USAGE")?;
                 for ((rank, name), reply) in group.iter().zip(replies.iter().skip(1)) {
                     if let Value::Integer(bytes) = reply {

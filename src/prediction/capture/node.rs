@@ -24,6 +24,9 @@ const SAMPLING: [&str; 7] = [
     "type",
 ];
 
+/// The option of [`Question::ThoroughMemory`].
+pub(super) const THOROUGH: [&[u8]; 2] = [b"SAMPLES", b"100"];
+
 /// Maximum number of databases of a server in which keys are searched. Servers have 16 unless they are configured otherwise.
 const DATABASES_MAX: u32 = 100_000;
 
@@ -110,6 +113,8 @@ pub(super) struct Node {
     /// Whether keys are in other databases than the one in the address, so that SELECT is needed.
     pub(super) selects: bool,
     pub(super) reads: ReadCounts,
+    /// The keys that it was asked about, with those that the sample leaves out.
+    pub(super) asked_keys: usize,
     /// The most memory that its keys were seen to have.
     pub(super) peak_bytes: u64,
 }
@@ -124,13 +129,15 @@ impl Node {
         counts_reads: bool,
     ) -> Result<(Vec<Answers>, Option<Reads>), CaptureError> {
         let names = self.random_keys(database, count)?;
+        let asked = names.len();
+        self.asked_keys += asked;
         let database = database.to_string();
         let info = counts_reads.then(|| vec![&b"INFO"[..], b"stats"]);
         let mut commands: Vec<_> = info.clone().into_iter().collect();
         for name in &names {
             for question in &self.questions {
                 let words = question.command().iter().copied();
-                let options = [&b"SAMPLES"[..], b"100"]
+                let options = THOROUGH
                     .into_iter()
                     .filter(|_| *question == Question::ThoroughMemory);
                 commands.push(words.chain([name.as_slice()]).chain(options).collect());
@@ -150,7 +157,7 @@ impl Node {
         self.reads.add(
             Instant::now(),
             own.map(|(before, _)| before.hits.saturating_add(before.misses)),
-            keys.len(),
+            asked,
         );
         Ok((keys, own.and_then(|(before, after)| after.since(before))))
     }

@@ -185,6 +185,7 @@ impl<'a> Sampler<'a> {
             cursors: BTreeMap::new(),
             selects: false,
             reads: ReadCounts::default(),
+            asked_keys: 0,
             peak_bytes: 0,
         };
         let histogram_bytes = node.histogram_bytes();
@@ -258,7 +259,9 @@ impl<'a> Sampler<'a> {
         let Some(node) = self.nodes.get_mut(place) else {
             return Ok(());
         };
+        let asked_before = node.asked_keys;
         let (mut keys, own) = node.sample(database, count, counts_reads)?;
+        let asked = node.asked_keys - asked_before;
         let others = 2 * (usize::from(counts_reads) + usize::from(node.selects));
         self.topology.servers[place].count_own(count * (1 + node.questions.len()) + others);
         let selected = node.selects.then_some(database);
@@ -266,7 +269,7 @@ impl<'a> Sampler<'a> {
         if let Some(own) = own {
             self.own.hits += own.hits;
             self.own.misses += own.misses;
-            self.counted_keys += keys.len();
+            self.counted_keys += asked;
         }
         self.origins.extend(keys.iter().map(|_| (place, database)));
         self.sampled.extend(keys.into_iter().map(|mut key| {
@@ -439,7 +442,8 @@ impl<'a> Sampler<'a> {
             all.hits += reads.hits;
             all.misses += reads.misses;
         }
-        let factor = self.sampled.len() as f64 / (self.counted_keys as f64).max(1.0);
+        let asked: usize = self.nodes.iter().map(|node| node.asked_keys).sum();
+        let factor = asked as f64 / (self.counted_keys as f64).max(1.0);
         let others = |all: u64, own: u64| (all as f64 - own as f64 * factor).max(0.0);
         let served = self.replicas.iter().map(|replica| replica.served);
         let replica_hits = served.clone().map(|reads| reads.hits as f64).sum::<f64>();

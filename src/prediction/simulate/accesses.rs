@@ -1,6 +1,6 @@
 //! The reads, writes and removals of keys in a plan, for computations that need no cache.
 
-use super::SimulateError;
+use super::error::SimulateError;
 use super::executor::{Executor, Unlimited};
 use super::key_sampling::KeySampling;
 use super::operations::KeyForms;

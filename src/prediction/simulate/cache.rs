@@ -4,15 +4,16 @@ use eviction::{
     EvictionPolicy, PolicyName, PolicyParameters, SimulatedEviction, SimulatedPolicy, UsePolicy,
 };
 
+use super::counts::Counts;
 use super::executor::{Change, Holder};
 use super::late_writes::LateWrites;
 use super::lifetimes::{Cycle, Lifetimes};
 use super::memcached::{Room, Slabs};
 use super::request::{AHEAD, KEEP, Kind, NEVER, Request};
 use super::server_policy::ServerPolicy;
+use super::setting::{CacheSize, Policy};
 use super::steps::Writes;
 use super::tables::Tables;
-use super::{CacheSize, Counts, Policy};
 use crate::model::plan::Space;
 use crate::model::recording::records::Reads;
 use crate::model::server_memory::TableOf;

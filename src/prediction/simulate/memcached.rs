@@ -3,8 +3,9 @@
 use eviction::SimulatedPolicy;
 
 use super::by_key::ByKey;
+use super::counts::Counts;
 use super::segmented_lru::{Item, Limit, SegmentedLru};
-use super::{CacheSetting, CacheSize, Counts, Policy};
+use super::setting::{CacheSetting, CacheSize, Policy};
 use crate::model::plan::memcached_options::{
     PAGE_BYTES, chunk_sizes, closest_pages, is_extended, item_overhead_bytes,
 };

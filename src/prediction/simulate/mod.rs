@@ -13,6 +13,7 @@ mod caches;
 mod command_uses;
 mod contents;
 mod counts;
+mod error;
 mod executing_caches;
 mod executor;
 mod expiry;
@@ -52,25 +53,23 @@ mod warm_up;
 pub use accesses::Classify;
 pub(crate) use accesses::{for_each_chunk, for_each_use};
 pub(crate) use command_uses::{LogFindings, for_each_command_use};
+pub use error::SimulateError;
 pub use setting::{CacheSetting, CacheSize, Policy};
 
-use crate::model::plan::Plan;
 use crate::model::plan::modes::Mode;
+use crate::model::plan::{Plan, Variant};
 use crate::model::recording::counts::Portion;
 use crate::model::recording::records::Recording;
 use crate::model::recording::warning::Kind;
 use crate::model::server_memory::ServerMemory;
 use crate::requests::check_traces;
-use crate::requests::trace::TraceError;
 use crate::requests::trace::replayed::Coverage;
 use counts::Counts;
+use error::KEYS_MAX;
 use key_sampling::KeySampling;
 use operations::KeyForms;
 use passes::{Passes, Results};
 use value_sizes::ValueSizes;
-
-/// Maximum number of keys in a workload. Each of them takes up to 16 bytes in every cache, and more if the cache contains the key.
-const KEYS_MAX: u64 = 1 << 28;
 
 /// Number of connections that a run keeps open besides those of the workload's clients.
 const OWN_CLIENTS: u64 = 2;
@@ -97,52 +96,6 @@ struct Turn {
     counts: Vec<Counts>,
     /// It has the number of requests for all keys.
     sampling: KeySampling,
-}
-
-/// Why a plan cannot be simulated.
-#[derive(Debug, thiserror::Error)]
-pub enum SimulateError {
-    /// A trace cannot be read.
-    #[error("{0}")]
-    Trace(String),
-    /// The sizes of caches are in bytes, but the trace contains no sizes.
-    #[error(
-        "the trace does not contain the sizes of values, so caches with a size in bytes cannot be simulated; give the number of \
-         keys that fit instead, as in --capacity 14000"
-    )]
-    NoSizes,
-    /// A directive of the workload cannot be simulated.
-    #[error("{0}")]
-    Directive(String),
-    /// The workload has more keys than cachebench can simulate.
-    #[error(
-        "the workload has {0} keys, and at most {KEYS_MAX} can be simulated; use fewer, for example with --set keys.count=100M"
-    )]
-    TooManyKeys(u64),
-    /// Every cache holds too few of the keys that `--sample` has chosen.
-    #[error(
-        "every cache holds too few of the sampled keys for a result; sample a larger share of the keys, as in --sample 10%, or \
-         give larger caches with --capacity"
-    )]
-    SampleTooSmall,
-    /// The policy `belady` was requested for a cache size in bytes. The optimal choice is only known if all keys count as equally
-    /// large.
-    #[error(
-        "the policy belady needs a cache size in keys, not in bytes; write for example --capacity 14000, or leave belady out"
-    )]
-    BeladyInBytes,
-    /// The requests go to application servers.
-    #[error(
-        "an `application` has several caches and a database, which cannot be simulated; use `cachebench run`, or remove `application` \
-         and `origin`"
-    )]
-    Application,
-}
-
-impl From<TraceError> for SimulateError {
-    fn from(error: TraceError) -> Self {
-        Self::Trace(error.to_string())
-    }
 }
 
 /// Runs `plan` in one simulated cache for each of its variants. `settings` are the caches in the order of the variants. `share` is
@@ -172,8 +125,7 @@ pub(crate) fn with_progress(
     let look = check_traces::look(plan).map_err(SimulateError::Trace)?;
     let sampling = KeySampling::new(share);
     let miniature = |(index, setting): (usize, &CacheSetting)| {
-        let servers = plan.masters_of(plan.variants.get(index));
-        sampling.miniature(room_for_keys(plan, servers, *setting))
+        sampling.miniature(room_for_keys(plan, plan.variants.get(index), *setting))
     };
     let miniatures: Vec<_> = settings.iter().enumerate().map(miniature).collect();
     // The keys of traces belong to no key space, and a sample does not tell the hits of one.
@@ -186,7 +138,7 @@ pub(crate) fn with_progress(
     let passes = Passes {
         plan,
         settings: &miniatures,
-        rates: &timing::closed_loop_rates(plan, settings),
+        rates: &passes::closed_loop_rates(plan, settings),
         spaces,
         sampling,
     };
@@ -290,15 +242,20 @@ fn check(plan: &Plan, settings: &[CacheSetting]) -> Result<(), SimulateError> {
     Ok(())
 }
 
-/// Returns `setting` with the memory that its `servers` have for keys: their `maxmemory` minus the memory that they use without any key.
-fn room_for_keys(plan: &Plan, servers: u64, setting: CacheSetting) -> CacheSetting {
+/// Returns `setting` with the memory that the servers of `variant` have for keys: their `maxmemory` minus the memory that they use without any key.
+fn room_for_keys(plan: &Plan, variant: Option<&Variant>, setting: CacheSetting) -> CacheSetting {
+    let (servers, is_cluster) = (
+        plan.masters_of(variant),
+        plan.target_of(variant).is_cluster(),
+    );
     let size = match setting.size {
         CacheSize::Bytes {
             bytes,
             server: Some(server),
         } => CacheSize::Bytes {
             bytes: bytes.saturating_sub(
-                servers * server.empty_bytes_in_run(plan.max_clients() + OWN_CLIENTS),
+                servers * server.empty_bytes_in_run(plan.max_clients() + OWN_CLIENTS)
+                    + u64::from(is_cluster) * server.cluster_bytes(servers),
             ),
             server: Some(server),
         },

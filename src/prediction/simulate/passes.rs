@@ -4,11 +4,14 @@ use std::thread;
 
 use super::caches::{self, Simulated};
 use super::key_sampling::KeySampling;
+use super::timing::closed_loop_rate;
 use super::value_sizes::ValueSizes;
+use super::variants::capacity;
 use super::{CacheSetting, CacheSize, Counts, OnProgress, Processed, SimulateError};
 use super::{by_phase, bytes_of, executing_caches, reading};
 use crate::model::plan::{Plan, Space};
 use crate::model::server_memory::ServerMemory;
+use crate::requests::workload::nominal_rate;
 
 pub(super) struct Passes<'a> {
     pub(super) plan: &'a Plan,
@@ -24,6 +27,16 @@ pub(super) struct Results {
     /// For each phase, the counts of all caches at its end.
     pub(super) phases: Vec<Vec<Counts>>,
     pub(super) processed: Processed,
+}
+
+/// Returns the [`closed_loop_rate`] of each cache, which does not depend on the other caches.
+pub(super) fn closed_loop_rates(plan: &Plan, settings: &[CacheSetting]) -> Vec<f64> {
+    let limits = Vec::from_iter(settings.iter().map(|setting| capacity(setting.size)));
+    let rate = |index| {
+        nominal_rate::of_cache(plan, &limits, index)
+            .unwrap_or_else(|| closed_loop_rate(&plan.only_variant(index)))
+    };
+    (0..settings.len()).map(rate).collect()
 }
 
 impl Passes<'_> {

@@ -2,7 +2,7 @@
 
 use std::ops::ControlFlow;
 
-use super::Classify;
+use super::accesses::Classify;
 use super::expiry::Expiry;
 use super::key_sampling::KeySampling;
 use super::operations::{KeyForms, NewTtl, Step, steps_of_traffic};

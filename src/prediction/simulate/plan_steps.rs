@@ -2,15 +2,16 @@
 
 use std::collections::HashSet;
 
+use super::error::SimulateError;
 use super::generated_steps::GeneratedSteps;
 use super::key_sampling::KeySampling;
 use super::plan_requests::fills;
+use super::read_ahead;
 use super::recorded_steps::{Defaults, RecordedSteps};
 use super::steps::{SharedKeys, Steps};
 use super::timing::{GeneratedClock, Progress, ReplayClock, closed_loop_rate};
 use super::turns::{self, Turns};
 use super::value_sizes::ValueSizes;
-use super::{SimulateError, read_ahead};
 use crate::model::plan::Plan;
 use crate::requests::phase::phase_traffic::PhaseTraffic;
 use crate::requests::reactions::Script;

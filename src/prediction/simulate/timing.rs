@@ -2,8 +2,6 @@
 
 use std::time::Duration;
 
-use super::CacheSetting;
-use super::variants::capacity;
 use crate::model::plan::{Load, PhaseEnd, Plan, Rate, RecordedTrace, Speed, Ttl};
 use crate::requests::traces;
 use crate::requests::traffic::{Arrivals, Stream};
@@ -21,16 +19,6 @@ pub(super) fn closed_loop_rate(plan: &Plan) -> f64 {
         None if plan.loads().all(is_counted) => nominal_rate::assumed(plan).max(NOMINAL_RATE),
         None => NOMINAL_RATE,
     }
-}
-
-/// Returns the [`closed_loop_rate`] of each cache, which does not depend on the other caches.
-pub(super) fn closed_loop_rates(plan: &Plan, settings: &[CacheSetting]) -> Vec<f64> {
-    let limits = Vec::from_iter(settings.iter().map(|setting| capacity(setting.size)));
-    let rate = |index| {
-        nominal_rate::of_cache(plan, &limits, index)
-            .unwrap_or_else(|| closed_loop_rate(&plan.only_variant(index)))
-    };
-    (0..settings.len()).map(rate).collect()
 }
 
 /// Returns the number of requests of `load`. It is unknown for a trace and for a rate that changes.

@@ -36,7 +36,7 @@ pub(super) fn warnings(
             .zip(settings)
             .zip(before.iter().zip(after));
         let evicting = caches.filter_map(|((variant, setting), (before, after))| {
-            let size = room_for_keys(plan, plan.masters_of(Some(variant)), *setting).size;
+            let size = room_for_keys(plan, Some(variant), *setting).size;
             evicting_reply_bytes(phase.load()?, size, before, after)
         });
         all.extend(evicting.max().map(|bytes| {

@@ -5,14 +5,15 @@ use std::str::FromStr;
 use eviction::{PolicyParameters, SimulatedPolicy};
 
 use super::accesses::count_sampled_keys;
+use super::error::SimulateError;
 use super::key_sampling::KeySampling;
 use super::lifetimes::Cycle;
 use super::memcached;
 use super::operations::KeyForms;
 use super::plan_steps::PlanSteps;
 use super::reading::has_log;
+use super::setting::{CacheSetting, CacheSize, Policy};
 use super::to_recording::directives;
-use super::{CacheSetting, CacheSize, Policy, SimulateError};
 use crate::model::plan::{Capacity, Directive, MEMORY_LIKE, Plan, Variant};
 use crate::model::server_memory::ServerMemory;
 use crate::model::stats::format;

@@ -177,7 +177,9 @@ fn answer(
         requests_per_s: sale.requests_per_s(),
         order: order.clone(),
         needed_cache_bytes: outcome.needed_bytes,
-        cautious_order: cautious.filter(|cautious| *cautious != order).cloned(),
+        cautious_order: cautious
+            .filter(|cautious| cautious.cache_bytes > order.cache_bytes)
+            .cloned(),
         candidates: orders().cloned().collect(),
         today: super::answer::Curve::default(),
         sale: sale.curve.shown(),

@@ -224,11 +224,27 @@ fn answer(database_limit_per_s: f64) -> Answer {
 }
 
 #[test]
-fn the_order_is_the_cheapest_that_spares_the_database() {
+fn nodes_that_only_just_spare_the_database_are_not_recommended() {
     let answer = answer(330.0);
+    let cheapest = answer
+        .candidates
+        .iter()
+        .find(|order| order.satisfies_goal)
+        .unwrap();
+    assert_eq!(cheapest.database_per_s.value.round(), 313.0);
+    assert!(
+        answer.order.database_per_s.value < 300.0,
+        "{:?}",
+        answer.order
+    );
+}
+
+#[test]
+fn the_order_is_the_cheapest_that_spares_the_database() {
+    let answer = answer(370.0);
     let order = &answer.order;
     assert!(
-        order.satisfies_goal && order.database_per_s.value <= 330.0,
+        order.satisfies_goal && order.database_per_s.value <= 370.0,
         "{order:?}"
     );
     for cheaper in answer
@@ -246,7 +262,7 @@ fn the_order_is_the_cheapest_that_spares_the_database() {
     );
     let cautious = answer.cautious_order.unwrap();
     assert!(
-        cautious.database_per_s.high <= 330.0 && cautious.price_per_month > order.price_per_month
+        cautious.database_per_s.high <= 370.0 && cautious.price_per_month > order.price_per_month
     );
 }
 
