@@ -3,13 +3,16 @@
 //! Unlike the patterns of a sample, these keep rare words, because a test suite may have a single key of a kind. A word becomes `*`
 //! only if it varies as data does: there are many in its place, or each of the two traces has its own.
 
-use std::collections::{BTreeMap, BTreeSet, HashMap};
+mod random_names;
+
+use std::collections::{BTreeMap, BTreeSet, HashMap, HashSet};
 
 use super::compound::{IPV6_GROUPS, without_compound_ids, without_texts};
 use super::random_text::without_random_text;
 use super::{
     COMMON_WORD_IN, NAME_BYTES_MAX, PATTERNS_MAX, WORDS_MAX, first_word, masked, without_addresses,
 };
+use random_names::{has_letters, has_name};
 
 /// So many keys that differ only in a word, and are used alike, are one kind of key, such as pages with their slugs.
 const SLUGS_MIN: usize = 4;
@@ -35,6 +38,8 @@ const ANY: &str = "*";
 pub(crate) struct KeyNames {
     keys: foldhash::HashMap<Box<[u8]>, Key>,
     shapes: Shapes,
+    /// The arguments of KEYS and SCAN.
+    globs: Shapes,
     django_versions: BTreeSet<Vec<u8>>,
     /// The shape for each [`outline`] so far. Finding a shape takes long, and most names differ only in their digits.
     outlines: foldhash::HashMap<Vec<u8>, usize>,
@@ -48,6 +53,8 @@ pub(crate) struct Patterns {
     /// For each pattern, whether most of its keys occur in only one trace.
     has_random_keys: Vec<bool>,
     of_shapes: Vec<usize>,
+    /// The pattern for the parts of each glob.
+    globs: HashMap<Vec<String>, String>,
 }
 
 #[derive(Debug)]
@@ -180,12 +187,24 @@ impl KeyNames {
         index
     }
 
+    /// Notes an argument of KEYS or SCAN in the first or the second trace.
+    pub(crate) fn add_glob(&mut self, glob: &[u8], is_second: bool) {
+        let index = self.globs.add(Shape::of_glob(glob));
+        self.globs.all[index].keys[usize::from(is_second)] = 1;
+    }
+
     pub(crate) fn patterns(self) -> Patterns {
-        let (mut keys, mut shapes) = (self.keys, self.shapes.all);
+        let (mut keys, mut shapes, globs) = (self.keys, self.shapes.all, self.globs.all);
+        let random = random_names::find(shapes.iter().chain(&globs));
+        let unmasked = if globs.is_empty() {
+            Vec::new()
+        } else {
+            shapes.clone()
+        };
         let mut merged_into: Vec<usize> = (0..shapes.len()).collect();
         for place in 1..=PARTS_MAX {
             let has_strays = (place == 1 || place == PARTS_MAX) && adopt_strays(&mut shapes);
-            if !mask_data(&mut shapes, place) && !has_strays {
+            if !mask_data(&mut shapes, place, &random) && !has_strays {
                 continue;
             }
             let mut merged = Shapes::default();
@@ -220,6 +239,7 @@ impl KeyNames {
         Patterns {
             keys,
             names,
+            globs: mask_globs(globs, [&unmasked, &shapes], &random),
             of_shapes: merged_into.iter().map(|one| indices[*one]).collect(),
             has_random_keys: in_traces.into_iter().map(is_random).collect(),
         }
@@ -258,6 +278,12 @@ impl Patterns {
     /// The index of the pattern for a result of [`KeyNames::add_new`].
     pub(crate) fn of_shape(&self, shape: usize) -> usize {
         self.of_shapes[shape]
+    }
+
+    /// The pattern of an argument of [`KeyNames::add_glob`].
+    pub(crate) fn of_glob(&self, glob: &[u8]) -> String {
+        let pattern = self.globs.get(&Shape::of_glob(glob).parts);
+        pattern.map_or(ANY, String::as_str).to_owned()
     }
 
     pub(crate) fn keys(&self) -> usize {
@@ -302,15 +328,28 @@ pub(super) fn of_name(name: &[u8]) -> String {
     }
 }
 
-/// The pattern of an argument of KEYS, in which `*` stays.
-pub(crate) fn of_glob(glob: &[u8]) -> String {
-    let digit_for_star = |byte: &u8| if *byte == b'*' { b'0' } else { *byte };
-    let glob: Vec<u8> = glob
+/// Hides in `globs` the `random` names, and the words that the keys had `before` their data was masked and lack `after` it.
+fn mask_globs(
+    globs: Vec<Shape>,
+    [before, after]: [&[Shape]; 2],
+    random: &HashSet<String>,
+) -> HashMap<Vec<String>, String> {
+    let kept: HashSet<&str> = after.iter().flat_map(Shape::words).collect();
+    let data = before
         .iter()
-        .take(NAME_BYTES_MAX)
-        .map(digit_for_star)
-        .collect();
-    of_name(&without_texts(&glob))
+        .flat_map(Shape::words)
+        .filter(|word| has_letters(word) && !kept.contains(word));
+    let data: HashSet<&str> = data.chain(random.iter().map(String::as_str)).collect();
+    let masked = globs.into_iter().map(|mut glob| {
+        let parts = glob.parts.clone();
+        for place in 1..parts.len() {
+            if !kept.contains(glob.word(place)) && has_name(glob.word(place), &data) {
+                glob.mask(place);
+            }
+        }
+        (parts, glob.text())
+    });
+    masked.collect()
 }
 
 pub(super) fn split_django_version(name: &[u8]) -> (Option<&[u8]>, &[u8]) {
@@ -354,6 +393,37 @@ fn split_part(part: &str) -> (&str, &str) {
 }
 
 impl Shape {
+    /// The shape of an argument of KEYS, in which `*` stays.
+    fn of_glob(glob: &[u8]) -> Self {
+        let digit_for_star = |byte: &u8| if *byte == b'*' { b'0' } else { *byte };
+        let glob: Vec<u8> = glob
+            .iter()
+            .take(NAME_BYTES_MAX)
+            .map(digit_for_star)
+            .collect();
+        Self::of("", &glob, glob.len())
+    }
+
+    /// The pattern without Django's start.
+    fn text(&self) -> String {
+        let mut text = String::new();
+        for (separators, word) in self.parts.iter().skip(1).map(|part| split_part(part)) {
+            let repeats_wildcard = word == ANY && text.ends_with('*');
+            if !repeats_wildcard || separators.contains(['{', '}']) {
+                text.extend([separators, word]);
+            }
+        }
+        text
+    }
+
+    fn mask(&mut self, place: usize) {
+        self.parts[place] = format!("{}*", split_part(&self.parts[place]).0);
+    }
+
+    fn words(&self) -> impl Iterator<Item = &str> {
+        (1..self.parts.len()).map(|place| self.word(place))
+    }
+
     fn word(&self, place: usize) -> &str {
         split_part(&self.parts[place]).1
     }
@@ -412,7 +482,7 @@ fn describes(pattern: &str, name: &str) -> bool {
 }
 
 /// Replaces the words at `place` that are data by `*`. Returns whether there were any.
-fn mask_data(shapes: &mut [Shape], place: usize) -> bool {
+fn mask_data(shapes: &mut [Shape], place: usize, random: &HashSet<String>) -> bool {
     let mut by_start = BTreeMap::<&[String], Vec<usize>>::new();
     for (index, shape) in shapes.iter().enumerate() {
         if shape.parts.len() > place && !shape.word(place).is_empty() {
@@ -422,13 +492,15 @@ fn mask_data(shapes: &mut [Shape], place: usize) -> bool {
     }
     let data = by_start.values().flat_map(|indices| {
         let siblings = Siblings::of(shapes, indices, place);
-        let is_data = move |index: &usize| siblings.is_data(&siblings.shapes[*index]);
+        let is_data = move |index: &usize| {
+            let shape = &siblings.shapes[*index];
+            random.contains(shape.word(place)) || siblings.is_data(shape)
+        };
         indices.iter().copied().filter(is_data)
     });
     let data: Vec<usize> = data.collect();
     for index in &data {
-        let part = &mut shapes[*index].parts[place];
-        *part = format!("{}*", split_part(part).0);
+        shapes[*index].mask(place);
     }
     !data.is_empty()
 }
@@ -464,6 +536,10 @@ struct Siblings<'a> {
     wildcards: Vec<&'a Shape>,
     /// Whether the words name kinds of keys, as in `rq:job:*` and `rq:queues`.
     is_namespace: bool,
+    /// Whether each trace has words in this place, and they share none.
+    is_replaced: bool,
+    /// The words that have the same keys as several others, as the users in `ann:cart` and `bob:cart`.
+    owners: HashSet<&'a str>,
 }
 
 impl<'a> Siblings<'a> {
@@ -487,6 +563,8 @@ impl<'a> Siblings<'a> {
             alike: BTreeMap::new(),
             wildcards: all().filter(|shape| shape.word(place) == ANY).collect(),
             is_namespace: named().any(has_identifier),
+            is_replaced: false,
+            owners: HashSet::new(),
         };
         for shape in named() {
             let word = siblings.words.entry(shape.word(place));
@@ -502,6 +580,20 @@ impl<'a> Siblings<'a> {
             if let (true, Some(trace)) = (words.all.insert(word), only_trace) {
                 words.in_one_trace[trace] += 1;
             }
+        }
+        let has = |wanted: [bool; 2]| siblings.words.values().any(|(traces, _)| *traces == wanted);
+        siblings.is_replaced = siblings.wildcards.is_empty()
+            && has([true, false])
+            && has([false, true])
+            && !has([true; 2]);
+        // The first words of different kinds of keys have nothing to do with each other, so one with ids says nothing about the rest.
+        if place == 1 || !siblings.is_namespace {
+            let kinds = named().filter(|shape| has_identifier(shape));
+            let kinds: HashSet<&str> = kinds.map(|shape| shape.word(place)).collect();
+            siblings.owners = owners(
+                named().filter(|shape| !kinds.contains(shape.word(place))),
+                place,
+            );
         }
         siblings
     }
@@ -530,6 +622,9 @@ impl<'a> Siblings<'a> {
         if shape.word(self.place) == ANY {
             return false;
         }
+        if self.owners.contains(shape.word(self.place)) {
+            return true;
+        }
         let (count, is_first) = (words.all.len(), self.place == 1);
         let random = match self.only_trace(shape) {
             Some(_) => words.in_one_trace[0].min(words.in_one_trace[1]),
@@ -545,37 +640,55 @@ impl<'a> Siblings<'a> {
                 && word.bytes().all(|byte| byte.is_ascii_alphabetic())
                 && !is_first
                 && self.wildcards.iter().any(|one| one.lengths != 0);
-            return count > most && is_rare || random >= RANDOM_PREFIXES_MIN || is_id;
+            // Where names are drawn from a list, some are in both traces by chance.
+            let [gone, new] = words.in_one_trace;
+            let is_among_random = gone.min(new) >= RANDOM_PREFIXES_MIN.max(count - gone - new)
+                && (has_word || !is_first);
+            return count > most && is_rare
+                || random >= RANDOM_PREFIXES_MIN
+                || is_id
+                || is_among_random
+                || self.is_replaced && !is_first && random > 1;
         }
         let used_alike = |one: &&&Shape| {
             one.parts.len() == shape.parts.len() && one.commands & shape.commands != 0
         };
         let mut wildcards = self.wildcards.iter().filter(used_alike).peekable();
         let fits_wildcards = self.wildcards.is_empty() || wildcards.peek().is_some();
-        let follows_identifier = (1..self.place).any(|place| shape.word(place) == ANY);
+        // The word after an id names a kind of key, as in `user:7:cart` and `shop:1:profile:ann`.
+        let follows_identifier = !is_first && shape.word(self.place - 1) == ANY;
         let slugs_min = match words.has_hyphen {
             true => HYPHENATED_SLUGS_MIN,
             false => SLUGS_MIN,
         };
         let may_be_slug = !is_first && !self.is_namespace && !follows_identifier && fits_wildcards;
         count > WORDS_MAX
-            || may_be_slug && count >= slugs_min
+            || may_be_slug && (count >= slugs_min || self.is_replaced)
             || random >= if is_first { RANDOM_PREFIXES_MIN } else { 1 }
             // A random identifier can look like a word by chance, but has the length of the others.
             || wildcards.any(|one| one.lengths & shape.lengths != 0)
     }
 }
 
+/// The words at `place` of single keys that go on with the same words.
+fn owners<'a>(shapes: impl Iterator<Item = &'a Shape>, place: usize) -> HashSet<&'a str> {
+    let mut by_rest = HashMap::<_, Vec<&str>>::new();
+    for shape in
+        shapes.filter(|shape| shape.most_keys() == 1 && shape.words().skip(place).any(has_letters))
+    {
+        by_rest
+            .entry(&shape.parts[place + 1..])
+            .or_default()
+            .push(shape.word(place));
+    }
+    by_rest.retain(|_, words| words.len() >= SLUGS_MIN);
+    by_rest.into_values().flatten().collect()
+}
+
 /// The pattern of each shape.
 fn names(shapes: &[Shape], django: &str) -> Vec<String> {
     let name = |shape: &Shape, is_short: bool| {
-        let mut rest = String::new();
-        for (separators, word) in shape.parts.iter().skip(1).map(|part| split_part(part)) {
-            let repeats_wildcard = word == ANY && rest.ends_with('*');
-            if !repeats_wildcard || separators.contains(['{', '}']) {
-                rest.extend([separators, word]);
-            }
-        }
+        let rest = shape.text();
         let is_django = shape.parts.first().is_some_and(|start| start == DJANGO);
         let rest = if is_short { first_word(&rest) } else { rest };
         format!("{}{rest}", if is_django { django } else { "" })
@@ -659,6 +772,79 @@ mod tests {
         ] {
             assert_eq!(found([keys, ""]).join(" "), expected);
         }
+    }
+
+    const USERS: [&str; 10] = [
+        "ann", "bob", "cyd", "dora", "eve", "finn", "gus", "hal", "ida", "joe",
+    ];
+
+    fn of_users(forms: &str, command: &str, users: &[&str]) -> String {
+        let keys = users.iter().flat_map(|user| {
+            forms
+                .split(' ')
+                .map(move |form| format!("{command}>{}", form.replace('@', user)))
+        });
+        keys.collect::<Vec<_>>().join(" ")
+    }
+
+    #[test]
+    fn random_names_are_masked_although_their_commands_have_changed() {
+        for (forms, users_min, expected) in [
+            ("shop:1:profile:@", 1, "shop:*:profile:*"),
+            ("profile_@", 1, "profile_*"),
+            ("user:@:cart user:@:prefs", 1, "user:*:cart user:*:prefs"),
+            ("@:cart @:order:1 @:order:2", 2, "*:cart *:order:*"),
+            ("{@}:cart", 2, "{*}:cart"),
+            ("inbox:@:1 inbox:@:2", 2, "inbox:*"),
+            (
+                "shop:1:@:cart shop:1:item:7",
+                2,
+                "shop:*:cart shop:*:item:*",
+            ),
+        ] {
+            for users in users_min..=5 {
+                let before = of_users(forms, "get", &USERS[..users]);
+                let now = of_users(forms, "exists", &USERS[5..5 + users]);
+                assert_eq!(found([&before, &now]).join(" "), expected, "{users}");
+            }
+        }
+    }
+
+    #[test]
+    fn a_log_has_the_same_patterns_alone_and_beside_another() {
+        for forms in ["shop:1:profile:@", "@:cart @:prefs", "user:@:cart"] {
+            let expected = forms.replace(['@', '1'], "*");
+            let before = of_users(forms, "get", &USERS[..5]);
+            for users in [
+                &USERS[..0],
+                &USERS[..5],
+                &USERS[2..7],
+                &USERS[3..],
+                &USERS[5..],
+            ] {
+                let now = of_users(forms, "exists", users);
+                assert_eq!(found([&before, &now]).join(" "), expected, "{users:?}");
+            }
+        }
+    }
+
+    #[test]
+    fn a_random_name_is_masked_in_new_keys_and_in_globs() {
+        let traces = ["cart:ann cart:bob", "cart:eve cart:joe lock:joe"];
+        assert_eq!(found(traces), ["cart:*", "lock:*"]);
+        let mut names = KeyNames::default();
+        for key in USERS.map(|user| format!("cart:{user}")) {
+            names.add(key.as_bytes(), key.as_bytes(), "get", false);
+        }
+        let globs = ["cart:ann*", "seen:bob:*", "app:search:*"].map(str::as_bytes);
+        for glob in globs {
+            names.add_glob(glob, true);
+        }
+        let patterns = names.patterns();
+        assert_eq!(
+            globs.map(|glob| patterns.of_glob(glob)),
+            ["cart:*", "seen:*", "app:search:*"]
+        );
     }
 
     #[test]
