@@ -232,9 +232,12 @@ pub(in crate::load::runner) fn warning(
             "cachebench had to wait for a CPU core. Stop other programs, or run the server on another machine"
         }
     };
-    let text = format!(
-        "the server may allow a higher rate. {rate} requests/s missed the objective because {why}"
-    );
+    let missed = match conclusion.highest_rate > 0.0 {
+        true => format!("{rate} requests/s"),
+        false => "At least one trial".to_owned(),
+    };
+    let text =
+        format!("the server may allow a higher rate. {missed} missed the objective because {why}");
     Some(
         Warning::new(Kind::SearchLimited, text)
             .at(variant, Some(phase))

@@ -207,6 +207,10 @@ impl<'a> History<'a> {
     /// if it has answered hardly more than `highest_rate` when it got clearly more.
     fn cause(self, rate: f64, highest_rate: f64) -> Limit {
         let trials = || self.of(Purpose::Search).chain(self.of(Purpose::Confirm));
+        // That no rate meets the objective rests on the trials of all rates, since a higher one can succeed where the lowest does not.
+        if highest_rate == 0.0 && trials().any(|trial| trial.missed == Some(Limit::Machine)) {
+            return Limit::Machine;
+        }
         let misses = trials().filter(|one| one.rate == rate);
         let causes: Vec<Limit> = misses.filter_map(|one| one.missed).collect();
         let count = |cause: &&Limit| causes.iter().filter(|one| one == cause).count();

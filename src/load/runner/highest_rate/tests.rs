@@ -205,6 +205,17 @@ fn on_a_busy_machine_the_server_is_the_limit_only_if_it_cannot_answer_more() {
 }
 
 #[test]
+fn a_result_of_0_is_not_blamed_on_the_server_if_the_machine_has_spoilt_trials() {
+    for cause in [Limit::Server, Limit::Machine] {
+        let (conclusion, _) = search(&settings(), |_, step| Trial {
+            missed: Some(if step.1 < 200.0 { Limit::Server } else { cause }),
+            ..limited(step, 1e4)
+        });
+        assert_eq!((conclusion.highest_rate, conclusion.limit), (0.0, cause));
+    }
+}
+
+#[test]
 fn a_search_ends_also_if_the_server_answers_at_random() {
     for seed in 0..200_u64 {
         let is_lucky = |number: usize| {

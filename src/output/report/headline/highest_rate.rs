@@ -65,6 +65,9 @@ fn tell_single(run: &Run<'_>, found: &Found, draft: &mut Draft) {
         draft.figure(&label, "none".to_owned(), None, Rating::Bad);
         let cause = match found.limit {
             Limit::Server => String::new(),
+            Limit::Machine => {
+                " The machine was too busy to tell whether the server can meet it.".to_owned()
+            }
             other => format!(" The reason was {}, not the server.", other.name()),
         };
         return draft.say(format!(
