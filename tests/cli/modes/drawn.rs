@@ -2,6 +2,7 @@
 //!
 //! `PROPTEST_CASES=100` tries more and other workloads. `settings.rs` has the settings that need several servers.
 
+use std::cell::Cell;
 use std::collections::BTreeSet;
 use std::fs;
 use std::process::Stdio;
@@ -76,6 +77,7 @@ struct Case {
     /// What `run` has sent, and its first repetition.
     sent: Vec<Command>,
     phases: Vec<PhaseRecord>,
+    was_taken: Cell<bool>,
 }
 
 impl Case {
@@ -138,6 +140,7 @@ impl Case {
     fn is_taken(&self, ending: &Ending) -> bool {
         if ending.code != Some(2) {
             ending.must_be(0, &[]);
+            self.was_taken.set(true);
             return true;
         }
         let mut messages = ending
@@ -196,6 +199,7 @@ fn for_each(seed: u64, threads: u32, check: impl Fn(&Case)) {
         0..1000_u32,
         subsequence(SETTINGS.lines().collect::<Vec<_>>(), 1..=5),
     );
+    let has_taken_any = Cell::new(false);
     let result = TestRunner::new(config).run(&cases, |(seed, lines)| {
         let mut case = Case {
             seed,
@@ -208,6 +212,7 @@ fn for_each(seed: u64, threads: u32, check: impl Fn(&Case)) {
             server: Server::start(Kind::Cachebench, &[]).unwrap(),
             sent: Vec::new(),
             phases: Vec::new(),
+            was_taken: Cell::new(false),
         };
         let trace: String = (0..40)
             .map(|line| format!("k@{}\n", line * 7 % 25))
@@ -222,9 +227,14 @@ fn for_each(seed: u64, threads: u32, check: impl Fn(&Case)) {
         assert!(sent.len() > 1000, "{sent:?}");
         (case.sent, case.phases) = (sent, case.recorded());
         check(&case);
+        has_taken_any.set(has_taken_any.get() || case.was_taken.get());
         Ok(())
     });
     result.unwrap_or_else(|failure| panic!("{failure}"));
+    assert!(
+        has_taken_any.get(),
+        "the mode has refused every workload, so nothing was compared"
+    );
 }
 
 #[test]
@@ -334,7 +344,7 @@ fn a_search_sends_the_kinds_of_commands_of_a_run() {
 /// Its writes go to the database.
 #[test]
 fn an_application_views_the_pages_that_a_run_reads() {
-    for_each(5, 1, |case| {
+    for_each(9, 1, |case| {
         let application = "application: { servers: 1, cache_timeout: 1m, on_write: write_through }";
         case.write(
             &[application, "origin: { embedded: { page_time: 1ms } }"],
@@ -349,11 +359,12 @@ fn an_application_views_the_pages_that_a_run_reads() {
 
 #[test]
 fn memcached_gets_the_reads_and_writes_of_a_run() {
+    if Memcached::start("-D @").is_none() {
+        return;
+    }
     for_each(6, 1, |case| {
         // It counts the commands for each beginning of a name, up to this character.
-        let Some(memcached) = Memcached::start("-D @") else {
-            return;
-        };
+        let memcached = Memcached::start("-D @").unwrap();
         if case.is_taken(
             &case
                 .logged(&format!("{RUN} {}?protocol=text", memcached.url()))
