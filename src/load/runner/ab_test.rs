@@ -182,6 +182,7 @@ pub(crate) fn measure_with(
         with_names_of(contest.baseline, contest.candidate),
         with_names_of(contest.candidate, contest.baseline),
     ];
+    runs.timed_phase = Some(contest.phase);
     whole::run_both(
         plans.each_ref(),
         (rules, &mut time_limit),

@@ -16,7 +16,7 @@ pub(crate) fn others(baseline: &Plan, candidate: &Plan) -> Vec<Difference> {
 
 fn unjudged(baseline: &Plan, candidate: &Plan) -> Vec<Difference> {
     let [baseline, mut candidate] = [baseline, candidate].map(without_ttls);
-    candidate.capacity = baseline.capacity;
+    undo_capacity(&baseline, &mut candidate);
     candidate.values = baseline.values.clone();
     for (space, before) in candidate.keys.spaces.iter_mut().zip(&baseline.keys.spaces) {
         space.values = before.values.clone();
@@ -32,6 +32,21 @@ fn unjudged(baseline: &Plan, candidate: &Plan) -> Vec<Difference> {
     }
     undo_ttls_of_spaces(&baseline, &mut candidate);
     plan_differences(&baseline, &candidate)
+}
+
+/// Traces bring their own keys. The keys of a plan that only replays serve to calibrate its capacity, and their number follows from that.
+fn undo_capacity(baseline: &Plan, candidate: &mut Plan) {
+    if candidate.capacity != baseline.capacity
+        && candidate.loads().all(|load| load.recorded.is_some())
+    {
+        candidate.keys.count = baseline.keys.count;
+        for (phase, before) in candidate.phases.iter_mut().zip(&baseline.phases) {
+            if let Some((load, before)) = phase.load_mut().zip(before.load()) {
+                load.keys.clone_from(&before.keys);
+            }
+        }
+    }
+    candidate.capacity = baseline.capacity;
 }
 
 /// The commands of a `traffic` phase follow from the key spaces, and have their TTLs as arguments.
@@ -193,4 +208,21 @@ fn has_other_trace(baseline: &Recording, candidate: &Recording, phase: usize) ->
     before.file_name() != now.file_name()
         || load.until.elapsed().is_none()
             && variants.any(|(a, b)| requests(baseline, a) != requests(candidate, b))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_replay_is_comparable_with_any_other_capacity() {
+        let plan = |capacity: &str| {
+            let yaml =
+                format!("capacity: {capacity}\nphases: [ replay: {{ file: a.txt, format: ids }} ]");
+            crate::requests::workload::parse(&yaml).unwrap()
+        };
+        for capacity in ["{ keys: 50 }", "{ bytes: 1mb }", "as_configured"] {
+            assert_eq!(others(&plan("{ keys: 200 }"), &plan(capacity)), []);
+        }
+    }
 }

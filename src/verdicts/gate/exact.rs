@@ -12,6 +12,7 @@ use super::changes;
 use super::comparable::matching_variants;
 use super::figures::{self, Figure};
 use super::limits::{Stance, stance};
+use super::warm_up;
 use crate::model::plan::metric::{AnyMetric, PhaseMeasure, RunMeasure};
 use crate::model::plan::{Action, Better, Capacity, ClockKind, Load, Plan, Target, Unit};
 use crate::model::recording::metric::{Scope, Selector};
@@ -75,6 +76,7 @@ pub(crate) fn compare(
     let has_memory = is_simulated(baseline) == is_simulated(candidate);
     let mut figures = figures::of(&baseline.plan);
     figures.retain(|one| has_memory || one.unit() != Unit::Bytes);
+    figures.retain(|figure| !warm_up::skips_figure(&candidate.plan, figure, allowances));
     let retraced = changes::phases_with_other_trace(baseline, candidate);
     let is_changed = !changes::described(baseline, candidate).is_empty();
     figures.retain(|one| {

@@ -182,8 +182,12 @@ impl Figure {
 
     /// Whether the figure counts failures, which the user can limit instead.
     pub(crate) fn is_failure(&self) -> bool {
-        let definition = self.metric.definition();
-        definition.kind == FigureKind::Errors
-            || matches!(definition.topic, Topic::Values | Topic::ReadBack)
+        counts_failures(self.metric)
     }
+}
+
+pub(crate) fn counts_failures(metric: AnyMetric) -> bool {
+    let definition = metric.definition();
+    definition.kind == FigureKind::Errors
+        || matches!(definition.topic, Topic::Values | Topic::ReadBack)
 }

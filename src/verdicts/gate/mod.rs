@@ -25,6 +25,7 @@ pub(crate) mod settings;
 pub(crate) mod side_by_side;
 pub(crate) mod traces;
 pub(crate) mod unanswered;
+pub(crate) mod warm_up;
 
 pub use ab_result::{AbResult, CacheFigures, Contested, Replayed};
 

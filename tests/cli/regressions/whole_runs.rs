@@ -45,6 +45,45 @@ fn hits_and_survivors_are_those_of_the_workload_whichever_phase_is_timed() {
     assert_eq!(failed(&place, &tolerated), "");
 }
 
+/// With room for all keys there are no evictions, so with less room they change far more than the hit ratio.
+const WARMED: &str = "
+target: { embedded: { maxmemory-policy: allkeys-lru, maxmemory: 10mb } }
+keys: { count: 60 }
+values: { fixed: 10kb }
+phases:
+  - read: { name: warm, warm_up: true, keys: uniform, count: 200, on_miss: set, pipeline: 8 }
+  - read: { name: day, keys: uniform, count: 200, on_miss: set, pipeline: 8 }
+";
+
+#[test]
+fn the_hit_ratio_comes_first_and_that_of_a_warm_up_counts_only_by_name() {
+    let place = Place::with(WARMED);
+    place.must_end(0, "run workload.yaml --out base --quiet");
+    let smaller = "target.embedded.maxmemory=200kb";
+    let stored = format!("--baseline base --out now --set {smaller}");
+    let ab = format!("--baseline embedded --candidate embedded {SHORT} --candidate-set {smaller}");
+    for (options, start) in [
+        (&*stored, "day.hit_ratio fell"),
+        (&*ab, "day.hit_ratio fell"),
+        ("--out now --objective hit_ratio==1", "day: hit_ratio"),
+    ] {
+        let said = place
+            .must_end(3, &format!("gate workload.yaml {options} --quiet"))
+            .stdout;
+        assert!(said.starts_with(&format!("FAILED  {start}")), "{said}");
+        assert!(said.contains("`warm` was not judged"), "{said}");
+    }
+    for (options, expected) in [
+        (format!("{stored} --tolerance hit_ratio=0.1%"), false),
+        (format!("{stored} --tolerance warm.hit_ratio=0.1%"), true),
+        (format!("{ab} --phase warm"), true),
+        ("--out now --objective warm.hit_ratio==1".to_owned(), true),
+    ] {
+        let names = failed(&place, &format!("workload.yaml {options}"));
+        assert_eq!(names.contains("warm."), expected, "{options}: {names}");
+    }
+}
+
 #[test]
 fn failures_before_the_timed_phase_fail() {
     let proxy = Proxy::start();

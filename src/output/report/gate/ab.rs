@@ -1,6 +1,6 @@
 //! The checks and the section of an A/B test in the result of a gate.
 
-use super::first_line::Change;
+use super::first_line::{Change, Rank};
 use super::sections::{mark, with_checks};
 use super::{Check, GateFigures, Kind, Passage};
 use crate::model::stats::format;
@@ -136,7 +136,11 @@ pub(super) fn changes(result: &AbResult) -> impl Iterator<Item = Change> {
             one.metric.title().to_owned(),
             one.values?,
             values(one)?,
-            true,
+            match one.metric {
+                AbMetric::HitRatio => Rank::HitRatio,
+                AbMetric::CpuPerRequest | AbMetric::Stall => Rank::Cause,
+                _ => Rank::Symptom,
+            },
         );
         Some(match result.judgement.of(one) {
             Verdict::CannotTell => change.in_doubt(),

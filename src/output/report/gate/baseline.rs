@@ -1,6 +1,6 @@
 //! The comparison with a stored baseline in the result of a gate: its checks, and the table of before and after.
 
-use super::first_line::Change;
+use super::first_line::{Change, Rank};
 use super::sections::{PASSED_SHOWN, mark};
 use super::{Check, Kind, Passage, in_variant};
 use crate::model::plan::Better;
@@ -30,8 +30,7 @@ pub(super) struct Row {
     doubt: Option<&'static str>,
     /// Whether the gate's tolerance is the scatter between seeds.
     is_scatter: bool,
-    /// Whether the figure is what users get from the cache, such as hits, and not a cause or a price of that.
-    is_benefit: bool,
+    rank: Rank,
     outcome: Passage,
     /// Whether the row is the highest rate of a search that the machine of the load generator has limited.
     is_spoilt: bool,
@@ -118,7 +117,7 @@ pub(super) fn rows(
                 better: figure.better(),
                 doubt,
                 is_scatter: gate.tolerance > given,
-                is_benefit: figure.is_main() && figure.better() == Better::Higher,
+                rank: Rank::of(figure.metric),
                 outcome,
                 is_spoilt,
                 has_no_fewer_misses: measure == Some(PhaseMeasure::HitRatio)
@@ -181,9 +180,9 @@ impl Row {
                 check.name,
                 values,
                 values.map(|value| self.say(value)),
-                self.is_benefit,
+                self.rank,
             ),
-            None => Change::of_check(&check, [0.0; 2]),
+            None => Change::of_check(&check, [0.0; 2], Rank::SideEffect),
         }
     }
 

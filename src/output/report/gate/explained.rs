@@ -6,11 +6,11 @@ use schemars::JsonSchema;
 use serde::Serialize;
 
 use super::baseline::{self, Excuses, Row};
-use super::first_line::Change;
+use super::first_line::{Change, Rank};
 use super::traces::ByPattern;
 use super::{Check, GateFigures, Kind, Parts, Passage, SCHEMA, SPEED_NOTE, ab, ab_notes, failures};
 use super::{candidate, incomparable, objective, passage, unchecked, whole_runs};
-use crate::model::plan::Plan;
+use crate::model::plan::{Expectation, Plan};
 use crate::model::recording::provenance::Provenance;
 use crate::model::recording::records::{Outcome, Recording};
 use crate::model::recording::warning;
@@ -20,7 +20,7 @@ use crate::verdicts::gate::ab::whole::WholeRuns;
 use crate::verdicts::gate::behaviour::{self, Measured};
 use crate::verdicts::gate::comparable::{Aspect, Difference};
 use crate::verdicts::gate::failures::Unexpected;
-use crate::verdicts::gate::{AbResult, changes, figures, settings, unanswered};
+use crate::verdicts::gate::{AbResult, changes, figures, settings, unanswered, warm_up};
 
 /// What a gate knows beside its [`Parts`].
 #[derive(Debug, Clone, Default)]
@@ -107,6 +107,7 @@ impl Explained {
                 Some(Change::of_check(
                     &objective(one, many),
                     [sides.left?, sides.right?],
+                    rank_of_objective(&recording.plan, &sides.text),
                 ))
             }));
             checks.extend(unexpected);
@@ -129,7 +130,6 @@ impl Explained {
         };
         let mut notes: Vec<String> = context.configuration_note().into_iter().collect();
         notes.extend(inherited.iter().map(|one| failures::inherited(one, many)));
-
         notes.extend(context.ab_test.iter().flat_map(ab_notes::notes));
         notes.extend(other_notes(parts, basis));
         let figures = GateFigures {
@@ -149,6 +149,15 @@ impl Explained {
         };
         Self { figures, context }
     }
+}
+
+fn rank_of_objective(plan: &Plan, text: &str) -> Rank {
+    let written = plan
+        .expect
+        .iter()
+        .filter(|objective| objective.text == text);
+    let ranks = written.flat_map(Expectation::metrics).map(Rank::of);
+    ranks.max().unwrap_or(Rank::Symptom)
 }
 
 /// The checks of an A/B test that are not among the `known` ones.
@@ -326,6 +335,13 @@ fn other_notes(parts: &Parts<'_>, basis: &Basis<'_>) -> Vec<String> {
     {
         notes.extend(whole_runs::note(runs, contest, plan));
     }
+    let warm_ups = parts
+        .recording
+        .into_iter()
+        .flat_map(|run| warm_up::unjudged(&run.plan, parts.exact));
+    notes.extend(warm_ups.map(|name| {
+        format!("The hit ratio of the warm-up `{name}` was not judged. To judge it, name `{name}.hit_ratio` in a tolerance or an objective.")
+    }));
     if parts.baseline.is_some() {
         notes.push(SPEED_NOTE.to_owned());
     }

@@ -1,9 +1,42 @@
 //! The first line of a verdict, which names the worst change.
 
-use super::{Check, Context, GateFigures, Passage};
+use super::{Check, Context, GateFigures, Kind, Passage};
+use crate::model::plan::metric::{AnyMetric, PhaseMeasure, RunMeasure};
+use crate::verdicts::gate::figures::counts_failures;
 
-/// What users notice, such as hits, weighs this much more than its causes and its price, which move with it and further.
-const NOTICED: f64 = 4.0;
+/// Later variants are named first. The size of a change decides only within a rank, because a symptom often moves much further than
+/// its cause: evictions can rise from none to thousands while the hit ratio loses a point.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum Rank {
+    /// Such as evictions, which nobody notices by themselves.
+    SideEffect,
+    /// Such as latency, throughput and memory.
+    Symptom,
+    /// Larger keys, more requests, more CPU time or a stall.
+    Cause,
+    Survivors,
+    HitRatio,
+    Failure,
+}
+
+impl Rank {
+    pub(super) fn of(metric: AnyMetric) -> Self {
+        match metric {
+            _ if counts_failures(metric) => Self::Failure,
+            AnyMetric::Phase(_, _, PhaseMeasure::HitRatio) => Self::HitRatio,
+            AnyMetric::Run(
+                RunMeasure::Survivors
+                | RunMeasure::GroupSurvivors(_)
+                | RunMeasure::GroupSurvival(_),
+            ) => Self::Survivors,
+            AnyMetric::Phase(_, _, PhaseMeasure::Operations | PhaseMeasure::CpuPerRequest)
+            | AnyMetric::Run(RunMeasure::BytesPerKey) => Self::Cause,
+            AnyMetric::Phase(..)
+            | AnyMetric::Run(RunMeasure::UsedMemory | RunMeasure::FinalMemory) => Self::Symptom,
+            AnyMetric::Run(_) => Self::SideEffect,
+        }
+    }
+}
 
 /// The two figures behind a check.
 #[derive(Debug, Clone)]
@@ -11,7 +44,7 @@ pub(super) struct Change {
     /// The name of the check.
     name: String,
     sentence: String,
-    weight: f64,
+    weight: (Rank, f64),
 }
 
 impl Change {
@@ -19,7 +52,7 @@ impl Change {
         name: String,
         values: [f64; 2],
         [before, now]: [String; 2],
-        is_noticed: bool,
+        rank: Rank,
     ) -> Self {
         let verb = if values[1] < values[0] {
             "fell"
@@ -29,7 +62,7 @@ impl Change {
         Self {
             sentence: format!("{name} {verb} from {before} to {now}"),
             name,
-            weight: apart(values) * if is_noticed { NOTICED } else { 1.0 },
+            weight: (rank, apart(values)),
         }
     }
 
@@ -38,11 +71,11 @@ impl Change {
         self
     }
 
-    pub(super) fn of_check(check: &Check, sides: [f64; 2]) -> Self {
+    pub(super) fn of_check(check: &Check, sides: [f64; 2], rank: Rank) -> Self {
         Self {
             name: check.name.clone(),
             sentence: found(check),
-            weight: NOTICED * apart(sides),
+            weight: (rank, apart(sides)),
         }
     }
 }
@@ -77,8 +110,15 @@ pub(super) fn reason(figures: &GateFigures, context: &Context) -> Option<String>
             |check| match context.changes.iter().find(|one| one.name == check.name) {
                 Some(change) => (change.weight, change.sentence.clone()),
                 // The checks of two traces are whole sentences, with the worst one first.
-                None if context.traces.is_some() => (0.0, observed(check).to_owned()),
-                None => (f64::INFINITY, found(check)),
+                None if context.traces.is_some() => {
+                    let sentence = if check.kind == Kind::Objective {
+                        found(check)
+                    } else {
+                        observed(check).to_owned()
+                    };
+                    ((Rank::Cause, 0.0), sentence)
+                }
+                None => ((Rank::Failure, f64::INFINITY), found(check)),
             },
         );
     let (_, sentence) = weighed.reduce(|worst, one| if one.0 > worst.0 { one } else { worst })?;

@@ -10,6 +10,7 @@ use crate::verdicts::gate::ab_decision::Verdict;
 use crate::verdicts::gate::exact::{self, ExactGate, LEVEL, SEEDS_MIN};
 use crate::verdicts::gate::figures::{self, Figure};
 use crate::verdicts::gate::limits::{Stance, stance};
+use crate::verdicts::gate::warm_up;
 
 const SEEDS_MAX: usize = 8;
 /// Standard errors beyond which chance does not explain a difference between two counts.
@@ -22,6 +23,8 @@ pub(crate) struct WholeRuns {
     /// The baseline and the candidate with a repetition for each seed, once both have completed a run.
     pub(crate) both: Option<[Recording; 2]>,
     pub(crate) figures: Vec<WholeFigure>,
+    /// The phase whose speed is measured. Its hit ratio is judged even if it is a warm-up.
+    pub(crate) timed_phase: Option<usize>,
 }
 
 #[derive(Debug, Clone)]
@@ -51,7 +54,7 @@ impl WholeRuns {
                 both
             }
         };
-        self.figures = compare(self.both.insert(both), rules);
+        self.figures = compare(self.both.insert(both), rules, self.timed_phase);
     }
 
     pub(crate) fn seeds(&self) -> usize {
@@ -125,8 +128,16 @@ impl WholeRuns {
     }
 }
 
-fn compare([baseline, candidate]: &[Recording; 2], rules: &Rules) -> Vec<WholeFigure> {
-    let figures = figures::of(&baseline.plan);
+fn compare(
+    [baseline, candidate]: &[Recording; 2],
+    rules: &Rules,
+    timed_phase: Option<usize>,
+) -> Vec<WholeFigure> {
+    let mut figures = figures::of(&baseline.plan);
+    figures.retain(|figure| {
+        figure.measure_in(timed_phase.as_slice()).is_some()
+            || !warm_up::skips_figure(&candidate.plan, figure, &rules.allowances)
+    });
     let variants = baseline
         .variants
         .iter()

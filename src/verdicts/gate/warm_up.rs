@@ -1,0 +1,92 @@
+//! The hits of a warm-up tell how fast an empty cache fills, so a gate judges them only if the user names the phase.
+
+use super::exact::ExactGate;
+use super::figures::{self, Figure};
+use crate::model::plan::metric::{AnyMetric, Topic};
+use crate::model::plan::{Expectation, Load, Phase, Plan};
+use crate::requests::workload::tolerance::Allowance;
+
+fn reads(phase: &Phase) -> bool {
+    phase.load().is_some_and(Load::reads)
+}
+
+/// The phase whose hits or misses `metric` counts.
+fn reading_phase(plan: &Plan, metric: AnyMetric) -> Option<&Phase> {
+    match metric {
+        AnyMetric::Phase(index, _, measure) if measure.topic() == Topic::Reads => {
+            plan.phases.get(index)
+        }
+        _ => None,
+    }
+}
+
+/// If only warm-ups read, a limit for the hit ratio can only mean them.
+fn is_exempt(plan: &Plan, phase: &Phase) -> bool {
+    phase.is_warm_up
+        && plan
+            .phases
+            .iter()
+            .any(|other| !other.is_warm_up && reads(other))
+}
+
+/// Whether `figure` stays out of the comparison with a baseline.
+pub(super) fn skips_figure(plan: &Plan, figure: &Figure, allowances: &[Allowance]) -> bool {
+    reading_phase(plan, figure.metric).is_some_and(|phase| {
+        let start = format!("{}.", phase.name);
+        let names_it = |allowance: &Allowance| {
+            allowance.name.starts_with(&start) && figure.answers_to(allowance)
+        };
+        is_exempt(plan, phase) && !allowances.iter().any(names_it)
+    })
+}
+
+/// The phase to which an objective for the hits of all phases was applied. Its text then begins with it: `warm: hit_ratio > 80%`.
+fn implied_phase<'a>(plan: &'a Plan, objective: &Expectation) -> Option<&'a Phase> {
+    let (name, _) = objective.text.split_once(": ")?;
+    objective
+        .metrics()
+        .filter_map(|metric| reading_phase(plan, metric))
+        .find(|phase| phase.name == name)
+}
+
+/// Removes the hits of warm-ups from the `expectations` of one objective, unless nothing else would be checked.
+pub(crate) fn without_warm_ups(
+    plan: &Plan,
+    mut expectations: Vec<Expectation>,
+) -> Vec<Expectation> {
+    let is_judged = |objective: &Expectation| {
+        !implied_phase(plan, objective).is_some_and(|phase| phase.is_warm_up)
+    };
+    if expectations.iter().any(is_judged) {
+        expectations.retain(is_judged);
+    }
+    expectations
+}
+
+/// The warm-ups whose hits were not judged, although a comparison or an objective has judged those of all other phases.
+pub(crate) fn unjudged<'a>(plan: &'a Plan, gates: &[ExactGate]) -> Vec<&'a str> {
+    let compared = figures::of(plan)
+        .into_iter()
+        .filter(|figure| gates.iter().any(|gate| gate.figure == figure.name));
+    let mut judged: Vec<&Phase> = compared
+        .filter_map(|figure| reading_phase(plan, figure.metric))
+        .collect();
+    if judged.is_empty()
+        && plan
+            .expect
+            .iter()
+            .all(|objective| implied_phase(plan, objective).is_none())
+    {
+        return Vec::new();
+    }
+    let expected = plan.expect.iter().flat_map(Expectation::metrics);
+    judged.extend(expected.filter_map(|metric| reading_phase(plan, metric)));
+    let warm_ups = plan
+        .phases
+        .iter()
+        .filter(|phase| is_exempt(plan, phase) && reads(phase));
+    warm_ups
+        .map(|phase| phase.name.as_str())
+        .filter(|name| judged.iter().all(|phase| phase.name != *name))
+        .collect()
+}
