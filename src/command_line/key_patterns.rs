@@ -118,6 +118,13 @@ pub(super) fn read(files: [&Path; 2], is_quiet: bool) -> Result<[Usage; 2], BadI
     count(files, [None; 2], is_quiet)
 }
 
+/// Reads the only trace of a gate.
+pub(super) fn read_one(file: &Path, is_quiet: bool) -> Result<Usage, BadInput> {
+    let files = [file.to_owned()];
+    let reactions = Some(analyse(&files, is_quiet)?).filter(Reactions::shows_warm_server);
+    count([&files[..]], [reactions.as_ref()], is_quiet).map(|[usage]| usage)
+}
+
 /// Reads whole logs. A log without a command for a key is an error.
 fn count<const N: usize>(
     files: [&[PathBuf]; N],

@@ -80,7 +80,7 @@ pub(crate) struct Sent {
     pub(crate) commands_per_visit: Histogram,
     /// A streak is a visit without any other command in it, so it does not depend on how pipelines were cut.
     pub(crate) commands_per_streak: Histogram,
-    /// Whether a worker uses the keys while it waits for a job.
+    /// Whether a worker uses the keys while it waits for a job, or a timer does.
     pub(crate) is_of_idle_worker: bool,
     /// Commands that were repeated while a client waited.
     pub(crate) polls: u64,
@@ -103,6 +103,10 @@ impl Sent {
 pub(crate) struct CommandUses {
     pub(crate) commands: u64,
     pub(crate) is_write: bool,
+    /// Whether a client has repeated this command while it waited.
+    pub(crate) is_polled: bool,
+    /// The calls that have asked for all that their key holds.
+    pub(crate) whole_reads: u64,
     /// How many commands have named each number of keys.
     pub(crate) widths: BTreeMap<u64, u64>,
     /// The keys that were named in transactions.
@@ -136,6 +140,15 @@ pub(crate) struct Stored {
     pub(crate) incomplete_hits: u64,
     /// Misses of keys that another connection has created afterwards. With other timing, they would have been hits.
     pub(crate) early_misses: u64,
+    /// The misses of keys that a flush had removed, and of those that the application had deleted. Each removal counts once.
+    pub(crate) flushed_misses: u64,
+    pub(crate) deleted_misses: u64,
+    /// For each key, how often it was changed after a read.
+    pub(crate) rewrites_per_key: Histogram,
+    /// The keys that were read after their last change.
+    pub(crate) read_last: u64,
+    /// The keys that got their TTL only after they were read or a job was taken from a queue, as the record of a job does.
+    pub(crate) late_ttls: u64,
     /// Whether collections were emptied element by element, as those are that hold work in progress.
     pub(crate) is_drained: bool,
     pub(crate) written_bytes: Histogram,

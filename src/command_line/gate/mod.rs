@@ -57,7 +57,8 @@ pub(super) struct Arguments {
         conflicts_with = "target"
     )]
     candidate: Option<String>,
-    /// A condition such as "p99 < 2ms" (in every phase) or "mix.hit_ratio >= 92%" (in one phase); may be repeated
+    /// A condition such as "p99 < 2ms" (in every phase) or "mix.hit_ratio >= 92%" (in one phase); for a trace, "round_trips <= 500" or
+    /// "product:*.hit_ratio >= 80%"; may be repeated
     #[arg(long, value_name = "EXPRESSION")]
     objective: Vec<String>,
     /// How much worse a metric may be than in the baseline: hit_ratio=0.5% (percentage points), mix.sessions.hit_ratio=2%rel (of the
@@ -161,10 +162,8 @@ pub(super) fn after_wrong_usage(args: &[OsString]) {
 
 /// Runs the gate. `figures` gets its result, if there is one, also if an error follows.
 fn judge(arguments: &Arguments, figures: &mut Option<GateFigures>) -> anyhow::Result<Exit> {
-    if let (Some(baseline), None) = (&arguments.baseline, &arguments.candidate)
-        && traces::are_meant(&arguments.subject, Path::new(baseline))
-    {
-        return judge_traces(arguments, Path::new(baseline), figures);
+    if let Some(verdict) = judge_traces(arguments)? {
+        return publish(arguments, verdict, None, arguments.out.as_deref(), figures);
     }
     if !arguments.accept.is_empty() {
         let message = "--accept is for two traces, as in `cachebench gate new.trace --baseline main.trace`; use --tolerance instead";
@@ -216,20 +215,40 @@ fn judge(arguments: &Arguments, figures: &mut Option<GateFigures>) -> anyhow::Re
     write_verdict(arguments, &result, baseline.as_ref(), &basis, figures)
 }
 
-fn judge_traces(
-    arguments: &Arguments,
-    baseline: &Path,
-    figures: &mut Option<GateFigures>,
-) -> anyhow::Result<Exit> {
-    if arguments.changes.is_any() || !arguments.objective.is_empty() {
-        let message = "two traces are compared as they were recorded, so --objective and the options of a run, such as --target, --set, \
-                       --capacity and --on-miss, have no effect; leave them out, or check objectives in a second gate without \
-                       --baseline";
+/// Returns nothing unless the gate is for traces as they were recorded.
+fn judge_traces(arguments: &Arguments) -> anyhow::Result<Option<Explained>> {
+    let (file, objectives) = (&arguments.subject, traces::objectives(&arguments.objective));
+    let Some(baseline) = arguments.baseline.as_deref().map(Path::new) else {
+        let has_only_objectives = !arguments.changes.is_any()
+            && arguments.tolerance.is_empty()
+            && arguments.accept.is_empty();
+        // A log is replayed if a run has all metrics of the objectives.
+        let objectives = objectives.ok().filter(|objectives| {
+            has_only_objectives
+                && !objectives.is_empty()
+                && super::key_patterns::is_log(file)
+                && subject(arguments).is_err()
+        });
+        return Ok(objectives
+            .map(|objectives| traces::without_baseline(file, &objectives, arguments.quiet))
+            .transpose()?);
+    };
+    if arguments.candidate.is_some() || !traces::are_meant(file, baseline) {
+        return Ok(None);
+    }
+    if arguments.changes.is_any() {
+        let message = "two traces are compared as they were recorded, so the options of a run, such as --target, --set, --capacity and \
+                       --on-miss, have no effect; leave them out";
         return Err(BadInput(message.to_owned()).into());
     }
     let leeway = Leeway::parse(&arguments.tolerance, &arguments.accept)?;
-    let verdict = traces::verdict(&arguments.subject, baseline, &leeway, arguments.quiet)?;
-    publish(arguments, verdict, None, arguments.out.as_deref(), figures)
+    Ok(Some(traces::verdict(
+        file,
+        baseline,
+        &leeway,
+        &objectives?,
+        arguments.quiet,
+    )?))
 }
 
 /// Parses the tolerances for the comparison with a recording. An A/B test has its own, and without a baseline they have no effect.
@@ -247,7 +266,8 @@ fn tolerances(arguments: &Arguments, plan: &Plan) -> anyhow::Result<Vec<Allowanc
 fn objectives(texts: &[String], plan: &Plan) -> anyhow::Result<Vec<Expectation>> {
     let mut all = Vec::new();
     for text in texts {
-        all.extend(objectives::objective("--objective", text, plan)?);
+        let of_phases = objectives::objective("--objective", text, plan)?;
+        all.extend(gate::warm_up::without_warm_ups(plan, of_phases));
     }
     Ok(all)
 }

@@ -4,9 +4,11 @@ use std::path::Path;
 
 use crate::command_line::{file_kind, key_patterns, terminal, workload_source};
 use crate::output::report::gate::Explained;
+use crate::requests::workload::Problems;
 use crate::support::input::BadInput;
 use crate::verdicts::gate::traces::compare;
 use crate::verdicts::gate::traces::leeway::Leeway;
+use crate::verdicts::gate::traces::limits::Objective;
 
 /// Whether `baseline` is meant to be a trace. One that is empty or missing must get an error that says so.
 pub(super) fn are_meant(subject: &Path, baseline: &Path) -> bool {
@@ -20,6 +22,7 @@ pub(super) fn verdict(
     subject: &Path,
     baseline: &Path,
     leeway: &Leeway,
+    objectives: &[Objective],
     is_quiet: bool,
 ) -> Result<Explained, BadInput> {
     [subject, baseline].into_iter().try_for_each(require_log)?;
@@ -38,7 +41,29 @@ pub(super) fn verdict(
         );
     }
     let name = key_patterns::name(subject);
-    Ok(Explained::of_traces(&name, &compare(&before, &now, leeway)))
+    Ok(Explained::of_traces(
+        &name,
+        &compare(&before, &now, leeway),
+        objectives,
+    ))
+}
+
+pub(super) fn objectives(texts: &[String]) -> Result<Vec<Objective>, Problems> {
+    texts.iter().map(|text| Objective::parse(text)).collect()
+}
+
+/// Judges the objectives of a trace as it was recorded.
+pub(super) fn without_baseline(
+    subject: &Path,
+    objectives: &[Objective],
+    is_quiet: bool,
+) -> Result<Explained, BadInput> {
+    let trace = key_patterns::read_one(subject, is_quiet)?;
+    Ok(Explained::of_one_trace(
+        &key_patterns::name(subject),
+        &trace,
+        objectives,
+    ))
 }
 
 fn require_log(file: &Path) -> Result<(), BadInput> {

@@ -127,12 +127,42 @@ impl Lookup {
 impl Command {
     /// Whether a hit returns about all that its key holds, so that the size of the key tells that of the reply.
     pub(crate) fn returns_whole_value(&self, words: &[Vec<u8>]) -> bool {
-        let is_whole_range =
-            matches!(words, [_, _, start, stop, ..] if start == b"0" && stop == b"-1");
+        let ends = words.get(2).zip(words.get(3));
+        let is_whole_range = ends.is_some_and(|(start, stop)| {
+            matches!(
+                (&start[..], &stop[..]),
+                (b"0", b"-1") | (b"-", b"+") | (b"-inf", b"+inf" | b"inf")
+            )
+        });
+        let is_limited = || {
+            words.iter().skip(4).any(|word| {
+                word.eq_ignore_ascii_case(b"limit") || word.eq_ignore_ascii_case(b"count")
+            })
+        };
         matches!(
             self.name,
-            "get" | "mget" | "getex" | "getdel" | "getset" | "hgetall" | "hvals" | "smembers"
-        ) || self.name.ends_with("range") && is_whole_range
+            "get"
+                | "mget"
+                | "getex"
+                | "getdel"
+                | "getset"
+                | "hgetall"
+                | "hkeys"
+                | "hvals"
+                | "smembers"
+        ) || self.name.contains("range")
+            && self.has(Flag::Readonly)
+            && is_whole_range
+            && !is_limited()
+    }
+
+    /// Whether it writes only if its key is missing, as a command that takes a lock does.
+    pub(crate) fn is_conditional(&self, words: &[Vec<u8>]) -> bool {
+        self.has(Flag::IfAbsent)
+            || words
+                .iter()
+                .skip(3)
+                .any(|word| word.eq_ignore_ascii_case(b"nx"))
     }
 
     /// The lookups of this command with the arguments `words`, which begin with its name. The result is none if it has none.

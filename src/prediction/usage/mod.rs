@@ -3,6 +3,7 @@
 //! A log is read twice. The first pass collects the names of the keys, from which the patterns follow. The second counts the commands
 //! as they were sent, and executes them to learn what they did to the keys. What its lookups have found comes from its analysis.
 
+mod polls;
 mod sent;
 mod shared_words;
 mod stored;
@@ -14,7 +15,7 @@ use crate::model::command_table::Command;
 use crate::model::server_memory::ServerMemory;
 use crate::model::usage::{NO_KEY, PatternUsage, Usage};
 use crate::prediction::execution::{DATABASES, EventKind, Executed, Execution};
-use crate::requests::key_pattern::of_traces::{KeyNames, Patterns, of_glob};
+use crate::requests::key_pattern::of_traces::{KeyNames, Patterns};
 use crate::requests::reactions::Reactions;
 use crate::requests::trace::{Action, Exchange, Outcome, Request, Trace};
 use sent::{SentCommand, SentCounter, is_pop};
@@ -55,6 +56,9 @@ pub(crate) fn read<const N: usize>(logs: &[Log<'_>; N], limit: u64) -> Result<[U
                 for name in keys.iter().filter_map(|place| words.get(*place)) {
                     names.add(name, &shared.comparable(name), command.name, index > 0);
                 }
+            }
+            if let Some(glob) = glob_of(words) {
+                names.add_glob(&shared.comparable(glob), index > 0);
             }
         })?;
         are_recorded &= trace.is_recorded();
@@ -110,6 +114,7 @@ fn count(
     let mut counter = Counter {
         usage: Usage::default(),
         shared,
+        patterns,
         sent: SentCounter::new(patterns),
         stored: StoredCounter::new(patterns, log.reactions),
         keys: Vec::new(),
@@ -162,9 +167,22 @@ fn count(
     })
 }
 
+/// The argument of KEYS, or of SCAN's MATCH.
+fn glob_of(words: &[Vec<u8>]) -> Option<&Vec<u8>> {
+    match words {
+        [name, glob] if name.eq_ignore_ascii_case(b"keys") => Some(glob),
+        [name, options @ ..] if name.eq_ignore_ascii_case(b"scan") => options
+            .iter()
+            .skip_while(|word| !word.eq_ignore_ascii_case(b"match"))
+            .nth(1),
+        _ => None,
+    }
+}
+
 struct Counter<'a> {
     usage: Usage,
     shared: &'a SharedWords,
+    patterns: &'a Patterns,
     sent: SentCounter<'a>,
     stored: StoredCounter<'a>,
     keys: Vec<usize>,
@@ -189,7 +207,6 @@ impl Counter<'_> {
             return;
         }
         self.sent.count(&SentCommand {
-            at_ns: request.at_ns,
             database: request.database,
             connection: exchange.connection,
             round_trip: exchange.round_trip,
@@ -210,17 +227,12 @@ impl Counter<'_> {
         words: &[Vec<u8>],
         database: u32,
     ) {
-        let glob = match command.name {
-            "keys" => words.get(1),
-            _ => words
-                .iter()
-                .skip_while(|word| !word.eq_ignore_ascii_case(b"match"))
-                .nth(1),
-        };
         let calls = &mut self.usage.database_commands;
         let mut call = (
             command.name,
-            glob.map_or(String::new(), |glob| of_glob(&self.shared.comparable(glob))),
+            glob_of(words).map_or(String::new(), |glob| {
+                self.patterns.of_glob(&self.shared.comparable(glob))
+            }),
         );
         if calls.len() >= GLOBS_MAX && !calls.contains_key(&call) {
             call.1.clear();
@@ -235,6 +247,13 @@ impl Counter<'_> {
 
     fn count_executed(&mut self, executed: &Executed<'_>) {
         self.stored.count(executed);
+        for event in executed
+            .events
+            .iter()
+            .filter(|event| matches!(event.kind, EventKind::Expired))
+        {
+            self.sent.note_expiry(executed.keys.name(event.key));
+        }
         if is_pop(executed.command.command) {
             let mut kinds = executed.events.iter().map(|event| event.kind);
             let has_taken =

@@ -2,6 +2,7 @@
 
 use std::collections::HashMap;
 
+use super::polls::{Call, CallKind, TIMER_KEYS_MAX, Timer, Waiter};
 use crate::model::command_table::{Command, Flag};
 use crate::model::usage::{Sent, Step};
 use crate::requests::key_pattern::of_traces::Patterns;
@@ -12,11 +13,6 @@ const PIECE_BYTES_MIN: usize = 4096;
 const REPEATED_WITHIN: u64 = 3;
 /// A worker that sends more commands between two pops on an empty queue is not idle.
 const IDLE_COMMANDS_MAX: usize = 32;
-/// A client that sends the same read so often, with pauses of [`PAUSE_NS_MIN`], is waiting.
-const PAUSES_MIN: u64 = 4;
-const PAUSE_NS_MIN: u64 = 5_000_000;
-/// The same for any commands, such as those of a heartbeat.
-const TICK_NS_MIN: u64 = 40_000_000;
 const SEQUENCES_MAX: usize = 100_000;
 /// A log has no ends of connections, so all are forgotten when there are so many.
 const CONNECTIONS_MAX: usize = 100_000;
@@ -24,7 +20,6 @@ const ERROR_KINDS_MAX: usize = 20;
 
 /// A command as a client has sent it, or as a script has executed it.
 pub(super) struct SentCommand<'a> {
-    pub(super) at_ns: u64,
     pub(super) database: u32,
     pub(super) connection: u64,
     /// Without it, each command is a round trip. A transaction is always one.
@@ -56,8 +51,9 @@ struct Connection {
     /// Whether `previous` describes the current command or transaction.
     has_step: bool,
     writes: u64,
-    /// The patterns that were used since a pop has found nothing.
-    since_empty_pop: Option<Vec<usize>>,
+    /// The patterns and commands that were used since a pop has found nothing.
+    since_empty_pop: Option<Vec<(usize, &'static str)>>,
+    timer: Timer,
 }
 
 struct OpenSeries {
@@ -76,24 +72,10 @@ struct KeyUses {
     last: (u64, u64),
     last_command: u64,
     last_step: u64,
-    last_ns: u64,
     streak: u64,
-    visit_ticks: u64,
     visit_round_trips: u64,
     visit_commands: u64,
-    reader: Option<Reader>,
-}
-
-/// A connection that may be waiting for a key to change.
-struct Reader {
-    connection: u64,
-    command: &'static str,
-    /// The connection's writes at its last read. A client that writes is not waiting.
-    writes: u64,
-    at_ns: u64,
-    repeats: u64,
-    pauses: u64,
-    has_changed: bool,
+    waiter: Waiter,
 }
 
 pub(super) struct SentCounter<'a> {
@@ -103,6 +85,7 @@ pub(super) struct SentCounter<'a> {
     pub(super) round_trips: u64,
     pub(super) sequences: HashMap<[Step; 2], u64>,
     connections: HashMap<u64, Connection>,
+    test_commands: u64,
     /// By database and number of the name.
     keys: HashMap<u32, HashMap<usize, KeyUses>>,
     /// The commands of each name in the whole trace.
@@ -120,6 +103,7 @@ impl<'a> SentCounter<'a> {
             round_trips: 0,
             sequences: HashMap::new(),
             connections: HashMap::new(),
+            test_commands: 0,
             keys: HashMap::new(),
             commands_of_names: vec![0; patterns.keys() + 1],
             widths: Vec::new(),
@@ -131,6 +115,8 @@ impl<'a> SentCounter<'a> {
             self.end_connections();
         }
         let mut connection = self.connections.remove(&one.connection).unwrap_or_default();
+        connection.timer.runs_tests |= one.command.name.starts_with("flush");
+        connection.timer.step(&mut self.test_commands);
         let mut is_joined = false;
         if !one.is_in_script {
             is_joined = self.continues_round_trip(&mut connection, one);
@@ -159,6 +145,10 @@ impl<'a> SentCounter<'a> {
             self.count_name(name, number, pattern);
             if !one.is_in_script {
                 self.count_key(&mut connection, one, number, pattern);
+            } else if one.command.has(Flag::Write)
+                && let Some(key) = self.keys.entry(one.database).or_default().get_mut(&number)
+            {
+                key.waiter.changed_by(one.connection);
             }
         }
         for width in widths.drain(..).filter(|_| !one.is_in_script) {
@@ -250,7 +240,8 @@ impl<'a> SentCounter<'a> {
         sent.is_of_idle_worker |= one.command.has(Flag::Blocking);
         let idle = &mut connection.since_empty_pop;
         idle.take_if(|patterns| patterns.len() >= IDLE_COMMANDS_MAX);
-        idle.iter_mut().for_each(|patterns| patterns.push(pattern));
+        idle.iter_mut()
+            .for_each(|patterns| patterns.push((pattern, one.command.name)));
         if one.is_in_script {
             sent.commands_in_scripts += 1;
             return;
@@ -259,6 +250,8 @@ impl<'a> SentCounter<'a> {
         let uses = sent.by_command.entry(one.command.name).or_default();
         uses.commands += 1;
         uses.is_write = one.command.has(Flag::Write);
+        uses.is_polled |= one.command.has(Flag::Blocking);
+        uses.whole_reads += u64::from(one.command.returns_whole_value(one.words));
         if let Some(error) = one.error.filter(|_| sent.errors.len() < ERROR_KINDS_MAX) {
             *sent.errors.entry(error.to_owned()).or_default() += 1;
         }
@@ -303,17 +296,19 @@ impl<'a> SentCounter<'a> {
         }
         connection.steps += u64::from(!connection.has_step);
         let steps = connection.steps.wrapping_sub(key.last_step);
-        let has_paused = one.at_ns.saturating_sub(key.last_ns) >= TICK_NS_MIN;
-        key.visit_ticks += u64::from(has_paused && distance == Some(1));
         (key.last_command, key.last_step) = (connection.commands, connection.steps);
-        key.last_ns = one.at_ns;
         key.commands += 1;
         key.streak += 1;
         key.visit_round_trips += u64::from(distance != Some(0));
         key.visit_commands += 1;
         key.last = (one.connection, connection.serial);
         sent.key_uses += 1;
-        sent.polls += key.polls(one, connection.writes, distance == Some(1));
+        add_polls(
+            sent,
+            one.command.name,
+            key.waiter.polls(connection.call(one)),
+        );
+        connection.timer.note(pattern, one.command.name, number);
         let is_repeated = is_same_connection && steps <= REPEATED_WITHIN + 1;
         self.note_step(connection, one.command, pattern, is_repeated);
     }
@@ -365,10 +360,21 @@ impl<'a> SentCounter<'a> {
                 .uses
                 .iter()
                 .filter(|(_, command, _)| is_pop(command) || command.has(Flag::Scripting));
-            let queues = uses.map(|(pattern, ..)| *pattern);
-            for pattern in between.into_iter().flatten().chain(queues) {
-                self.sent[pattern].is_of_idle_worker = true;
+            let queues = uses.map(|(pattern, command, _)| (*pattern, command.name));
+            for (pattern, command) in between.into_iter().flatten().chain(queues) {
+                mark_idle(&mut self.sent[pattern], command);
             }
+        }
+    }
+
+    pub(super) fn note_expiry(&mut self, name: &[u8]) {
+        let (number, pattern) = self.patterns.of(name);
+        for (command, polls) in self
+            .keys
+            .values_mut()
+            .filter_map(|keys| keys.get_mut(&number)?.waiter.expired())
+        {
+            add_polls(&mut self.sent[pattern], command, polls);
         }
     }
 
@@ -389,6 +395,11 @@ impl<'a> SentCounter<'a> {
         for mut connection in std::mem::take(&mut self.connections).into_values() {
             self.end_round_trip(&mut connection);
             self.end_series(connection.series);
+            for (pattern, command) in connection.timer.ticks() {
+                if self.sent[pattern].keys <= TIMER_KEYS_MAX {
+                    mark_idle(&mut self.sent[pattern], command);
+                }
+            }
         }
     }
 
@@ -424,57 +435,40 @@ impl KeyUses {
             sent.round_trips_per_visit.add(self.visit_round_trips);
             sent.commands_per_visit.add(self.visit_commands);
         }
-        if std::mem::take(&mut self.visit_ticks) >= PAUSES_MIN {
-            sent.polls += self.visit_commands;
-        }
         (self.visit_round_trips, self.visit_commands) = (0, 0);
     }
+}
 
-    /// Returns how many reads `one` shows to have been polls: they were repeated until another connection changed the key, or after
-    /// pauses with nothing between them.
-    fn polls(&mut self, one: &SentCommand<'_>, writes: u64, is_next_round_trip: bool) -> u64 {
-        let is_own = |reader: &Reader| reader.connection == one.connection;
-        if !one.command.has(Flag::Readonly) {
-            self.reader.take_if(|reader| is_own(reader));
-            self.reader
-                .iter_mut()
-                .for_each(|reader| reader.has_changed = true);
-            return 0;
-        }
-        match &mut self.reader {
-            Some(reader)
-                if is_own(reader)
-                    && reader.command == one.command.name
-                    && reader.writes == writes =>
-            {
-                let pause_ns = one
-                    .at_ns
-                    .saturating_sub(std::mem::replace(&mut reader.at_ns, one.at_ns));
-                let has_paused = is_next_round_trip && pause_ns >= PAUSE_NS_MIN;
-                reader.pauses = if has_paused { reader.pauses + 1 } else { 0 };
-                reader.repeats += 1;
-                if !std::mem::take(&mut reader.has_changed) && reader.pauses < PAUSES_MIN {
-                    return 0;
-                }
-                // With a pool of connections, one often reads what another has just written.
-                match std::mem::take(&mut reader.repeats) {
-                    1 if reader.pauses < PAUSES_MIN => 0,
-                    repeats => repeats,
-                }
-            }
-            Some(reader) if !is_own(reader) && reader.repeats > 0 => 0,
-            reader => {
-                *reader = Some(Reader {
-                    connection: one.connection,
-                    command: one.command.name,
-                    writes,
-                    at_ns: one.at_ns,
-                    repeats: 0,
-                    pauses: 0,
-                    has_changed: false,
-                });
-                0
-            }
+impl Connection {
+    fn call(&self, sent: &SentCommand<'_>) -> Call {
+        let command = sent.command;
+        let kind = if command.has(Flag::Readonly) {
+            CallKind::Read
+        } else if command.has(Flag::Scripting) || command.is_conditional(sent.words) {
+            CallKind::Attempt
+        } else {
+            CallKind::Write
+        };
+        Call {
+            connection: sent.connection,
+            command: command.name,
+            kind,
+            writes: self.writes,
+            round_trip: self.serial,
         }
     }
+}
+
+fn add_polls(sent: &mut Sent, command: &str, polls: u64) {
+    if polls > 0
+        && let Some(uses) = sent.by_command.get_mut(command)
+    {
+        uses.is_polled = true;
+        sent.polls += polls;
+    }
+}
+
+fn mark_idle(sent: &mut Sent, command: &str) {
+    sent.is_of_idle_worker = true;
+    add_polls(sent, command, 1);
 }

@@ -1,5 +1,6 @@
 //! Counts what happens to the keys of each pattern in the server: lookups, sizes and TTLs.
 
+use super::sent::is_pop;
 use crate::model::command_table::{Flag, Miss};
 use crate::model::usage::Stored;
 use crate::prediction::execution::{EventKind, Executed, KeyState, Keys};
@@ -24,6 +25,10 @@ struct Life {
     /// Whether the key holds a value that someone is meant to read, unlike a lock, a counter or a queue.
     is_value: bool,
     is_read: bool,
+    is_read_since_change: bool,
+    rewrites: u64,
+    /// While it has had no TTL, the number of pops before its creation.
+    waits_since: Option<u64>,
 }
 
 /// All lives of the keys with one name.
@@ -35,6 +40,12 @@ struct Name {
     has_known_ttl: bool,
 }
 
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum Removal {
+    Flush,
+    Deletion,
+}
+
 #[derive(Debug, Default)]
 struct Key {
     name: usize,
@@ -42,6 +53,8 @@ struct Key {
     life: Option<Life>,
     /// The misses since the key was last created, and a bit for each of their connections.
     missed: (u64, u64),
+    /// What has removed it, until that causes a miss.
+    removal: Option<Removal>,
 }
 
 pub(super) struct StoredCounter<'a> {
@@ -54,6 +67,7 @@ pub(super) struct StoredCounter<'a> {
     bytes: Vec<u64>,
     /// By the numbers that the execution has given them.
     keys: Vec<Key>,
+    pops: u64,
     has_flushed: bool,
     /// Whether a lookup has surely missed, and whether one has surely found a key from before the log.
     has_missed: bool,
@@ -72,6 +86,7 @@ impl<'a> StoredCounter<'a> {
                 .collect(),
             bytes: vec![0; count],
             keys: Vec::new(),
+            pops: 0,
             has_flushed: false,
             has_missed: false,
             has_older_keys: false,
@@ -88,6 +103,7 @@ impl<'a> StoredCounter<'a> {
             });
         }
         self.note_removals(executed.command);
+        self.pops += u64::from(is_pop(executed.command.command));
         let mut lookups = 0;
         for event in executed.events {
             let key = event.key as usize;
@@ -109,7 +125,13 @@ impl<'a> StoredCounter<'a> {
                     let takes_elements =
                         ["pop", "rem", "hdel"].iter().any(|one| name.contains(one));
                     self.stored[self.keys[key].pattern].is_drained |= takes_elements;
-                    self.end(key, !name.starts_with("flush"));
+                    let removal = if name.starts_with("flush") {
+                        Removal::Flush
+                    } else {
+                        Removal::Deletion
+                    };
+                    self.keys[key].removal = Some(removal);
+                    self.end(key, removal == Removal::Deletion);
                 }
                 EventKind::Expired => self.end(key, false),
             }
@@ -154,8 +176,7 @@ impl<'a> StoredCounter<'a> {
             self.names[key.name].has_known_ttl |= !outcome.is_hit;
         }
         if !outcome.is_hit {
-            stored.misses += 1;
-            key.missed = (key.missed.0 + 1, key.missed.1 | connection_bit(command));
+            key.miss(command, stored);
             return;
         }
         stored.hits += 1;
@@ -168,7 +189,7 @@ impl<'a> StoredCounter<'a> {
         let is_hash = command.command.name.starts_with('h');
         stored.incomplete_hits += u64::from(lacks_field && is_hash);
         if let Some(life) = &mut key.life {
-            life.is_read = true;
+            (life.is_read, life.is_read_since_change) = (true, true);
             life.has_lost_ttl |= life.has_just_lost_ttl;
         }
         let is_string = command
@@ -206,7 +227,7 @@ impl<'a> StoredCounter<'a> {
         if readers != own {
             stored.early_misses += misses - u64::from(readers & own != 0);
         }
-        let (command, life) = (replayed.command, key.life.get_or_insert_default());
+        let (command, life) = (replayed.command, key.change(state, self.pops, stored));
         *bytes = *bytes + state.bytes - life.bytes;
         stored.memory_bytes = stored.memory_bytes.max(*bytes);
         stored.has_collections |= state.type_name != "string";
@@ -242,7 +263,8 @@ impl<'a> StoredCounter<'a> {
             .words
             .last()
             .is_some_and(|word| word.eq_ignore_ascii_case(b"keepttl"));
-        let replaces = command.has(Flag::WholeValue) && !keeps && !is_conditional(replayed);
+        let replaces =
+            command.has(Flag::WholeValue) && !keeps && !command.is_conditional(replayed.words);
         self.names[key.name].has_known_ttl |= replaces || self.has_flushed || deadline_ms.is_some();
         if let Some(ttl_ms) = state.ttl_ms.filter(|_| !is_kept || is_set && !keeps) {
             stored.ttls_ms.add(ttl_ms);
@@ -258,6 +280,8 @@ impl<'a> StoredCounter<'a> {
         self.bytes[key.pattern] -= life.bytes;
         let stored = &mut self.stored[key.pattern];
         stored.bytes_per_key.add(life.most_bytes);
+        stored.rewrites_per_key.add(life.rewrites);
+        stored.read_last += u64::from(life.is_read_since_change);
         let name = &mut self.names[key.name];
         name.has_unread_value |= life.is_value && !life.is_read;
         match life.deadline_ms {
@@ -292,6 +316,32 @@ impl<'a> StoredCounter<'a> {
     }
 }
 
+impl Key {
+    fn miss(&mut self, command: &Replayed<'_>, stored: &mut Stored) {
+        stored.misses += 1;
+        self.missed = (self.missed.0 + 1, self.missed.1 | connection_bit(command));
+        match self.removal.take() {
+            Some(Removal::Flush) => stored.flushed_misses += 1,
+            Some(Removal::Deletion) => stored.deleted_misses += 1,
+            None => {}
+        }
+    }
+
+    /// `pops` is the number of pops in the trace so far.
+    fn change(&mut self, state: KeyState, pops: u64, stored: &mut Stored) -> &mut Life {
+        self.removal = None;
+        let life = self.life.get_or_insert_with(|| Life {
+            waits_since: Some(pops),
+            ..Life::default()
+        });
+        life.rewrites += u64::from(std::mem::take(&mut life.is_read_since_change));
+        if let Some(since) = life.waits_since.take_if(|_| state.ttl_ms.is_some()) {
+            stored.late_ttls += u64::from(life.rewrites > 0 || pops > since);
+        }
+        life
+    }
+}
+
 fn connection_bit(replayed: &Replayed<'_>) -> u64 {
     1 << (replayed.exchange.connection % 64)
 }
@@ -304,11 +354,6 @@ fn note_size(stored: &mut Stored, name: &[u8], bytes: u64) {
     }
 }
 
-fn is_conditional(replayed: &Replayed<'_>) -> bool {
-    let mut options = replayed.words.iter().skip(3);
-    replayed.command.has(Flag::IfAbsent) || options.any(|word| word.eq_ignore_ascii_case(b"nx"))
-}
-
 /// A write with NX takes a lock or marks something as done, and its reply is all that the application wants to know. The same command
 /// fills a cache, but with a longer value.
 fn stores_value(replayed: &Replayed<'_>) -> bool {
@@ -318,7 +363,7 @@ fn stores_value(replayed: &Replayed<'_>) -> bool {
         .words
         .get(2)
         .is_none_or(|value| value.len() <= TOKEN_BYTES_MAX);
-    command.has(Flag::WholeValue) && !(is_conditional(replayed) && is_token)
+    command.has(Flag::WholeValue) && !(command.is_conditional(replayed.words) && is_token)
         || matches!(command.name, "hset" | "hmset")
 }
 

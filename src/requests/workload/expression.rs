@@ -6,7 +6,8 @@
 use std::time::Duration;
 
 use super::from_yaml::FromText;
-use super::problem::TextProblem;
+use super::objectives::in_option;
+use super::problem::{Problems, TextProblem};
 use super::quantity::{Count, Fraction, Size, decimal, per_second};
 use crate::model::plan::metric::{AnyMetric, Part, PhaseMeasure, RunMeasure, Topic};
 use crate::model::plan::{Comparison, Expectation, Group, Phase, Plan, Side, Unit};
@@ -95,8 +96,10 @@ pub(super) fn parse(
                 "both sides are numbers; one side must be a metric, as in mix.errors == 0",
             ));
         }
-        (Some((left, unit)), None) => (Side::Metric(left), number(unit, right_part)?),
-        (None, Some((right, unit))) => (number(unit, left_part)?, Side::Metric(right)),
+        (Some((left, unit)), None) => (Side::Metric(left), Side::Number(number(unit, right_part)?)),
+        (None, Some((right, unit))) => {
+            (Side::Number(number(unit, left_part)?), Side::Metric(right))
+        }
         (Some((left, one)), Some((right, other))) if one == other => {
             (Side::Metric(left), Side::Metric(right))
         }
@@ -113,6 +116,29 @@ pub(super) fn parse(
         comparison,
         right,
     })
+}
+
+/// Parses the value of `option` that compares one of the `known` metrics, which are not those of a plan, with a number.
+pub(crate) fn bound<M: Copy>(
+    option: &str,
+    text: &str,
+    known: &[(&str, M, Unit)],
+) -> Result<(M, Comparison, f64), Problems> {
+    let parsed = comparison(text).and_then(|(at, sign, comparison)| {
+        let name = trimmed(text, 0..at);
+        let Some((_, metric, unit)) = known.iter().find(|(known, ..)| *known == name.text) else {
+            return Err(name.unknown(
+                "metric",
+                &Vec::from_iter(known.iter().map(|(known, ..)| *known)),
+            ));
+        };
+        Ok((
+            *metric,
+            comparison,
+            number(*unit, trimmed(text, at + sign..text.len()))?,
+        ))
+    });
+    parsed.map_err(|problem| in_option(option, text, problem))
 }
 
 /// Parses a single metric, such as `mix.p99`.
@@ -258,7 +284,7 @@ fn side(part: TextPart<'_>, names: &Names<'_>) -> Result<Option<(AnyMetric, Unit
 }
 
 /// Parses the number on one side of a comparison. `unit` is the unit of the metric on the other side.
-fn number(unit: Unit, part: TextPart<'_>) -> Result<Side, TextProblem> {
+fn number(unit: Unit, part: TextPart<'_>) -> Result<f64, TextProblem> {
     let text = part.text;
     let number = match unit {
         Unit::Seconds => Duration::from_text(text).map(|time| time.as_secs_f64()),
@@ -271,7 +297,7 @@ fn number(unit: Unit, part: TextPart<'_>) -> Result<Side, TextProblem> {
             decimal(text).map_or_else(|| Count::from_text(text).map(|count| count.0 as f64), Ok)
         }
     };
-    number.map(Side::Number).map_err(|_| {
+    number.map_err(|_| {
         let (what, example) = described(unit);
         part.problem(format!(
             "`{text}` cannot be compared with {what}; write {what} such as {example}"

@@ -263,6 +263,9 @@ fn intended_changes_can_be_accepted_and_all_outputs_have_the_cause() {
         ("--tolerance bytes=100%", 0),
         ("--tolerance bytes=100% --tolerance user:*.bytes=99b", 3),
         ("--tolerance throughput=1%", 2),
+        ("--accept user:* --objective user:*.bytes<=200b", 0),
+        ("--accept user:* --objective round_trips<160", 3),
+        ("--objective p99<1ms", 2),
         ("--junit main.log", 2),
     ] {
         place.must_end(code, &format!("gate new.log --baseline main.log {options}"));
@@ -283,6 +286,19 @@ fn intended_changes_can_be_accepted_and_all_outputs_have_the_cause() {
     assert!(ending.stdout.contains("--accept 'user:*.bytes'"));
     let schema: Value = serde_json::from_str(&place.must_end(0, "schema gate").stdout).unwrap();
     jsonschema::validate(&schema, &place.json("out/gate.json")).unwrap();
+}
+
+#[test]
+fn objectives_for_a_trace_need_no_baseline() {
+    let place = place(&suite(), "");
+    place.must_end(0, "gate main.log --objective round_trips<=160");
+    let said = place
+        .must_end(3, "gate main.log --objective user:*.hit_ratio>=90%")
+        .stdout;
+    assert!(
+        said.starts_with("FAILED  user:*.hit_ratio>=90%: was 66.7%."),
+        "{said}"
+    );
 }
 
 #[test]

@@ -1,6 +1,7 @@
 //! Describes the result of a gate: the verdict, the checks of each kind, and the notes.
 
 use super::baseline::with_table;
+use super::traces::ByPattern;
 use super::{Check, Context, GateFigures, Kind, Passage, first_line};
 use crate::model::recording::provenance::Provenance;
 use crate::model::recording::records::Outcome;
@@ -55,16 +56,20 @@ impl GateFigures {
             None => detail(format!("Workload: {}. Target: ", self.workload)),
         };
         let mut sections = match &context.traces {
-            Some(traces) => traces.sections().into(),
+            Some(traces) => traces.sections(self).into(),
             None => self.results(context, svg),
         };
         sections.push(Section::default().with_all(report));
         sections.push(Section::new("Notes").with(Block::list(Tone::Plain, notes)));
         let reason =
             first_line::reason(self, context).filter(|_| self.outcome == Outcome::Complete);
+        let reservation = context.traces.as_ref().and_then(ByPattern::reservation);
         let (answer, count) = match reason {
             Some(reason) => (reason, format!(". {}", self.sentence()).into()),
-            None => (self.sentence(), detail(".")),
+            None => (
+                self.sentence() + &reservation.unwrap_or_default(),
+                detail("."),
+            ),
         };
         Document {
             name: format!("{}: gate – cachebench", self.workload),

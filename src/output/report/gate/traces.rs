@@ -3,7 +3,7 @@
 use schemars::JsonSchema;
 use serde::Serialize;
 
-use super::sections::mark;
+use super::sections::{mark, with_checks};
 use super::{Check, Context, Explained, GateFigures, Kind, Passage, SCHEMA, passage};
 use crate::model::recording::records::Outcome;
 use crate::model::stats::format;
@@ -14,7 +14,8 @@ use crate::output::report::document::{
 use crate::output::report::key_patterns::ttls;
 use crate::prediction::usage::table::PatternRow;
 use crate::support::words::counted;
-use crate::verdicts::gate::traces::{Comparison, Finding, Pair, Verdict};
+use crate::verdicts::gate::traces::limits::Objective;
+use crate::verdicts::gate::traces::{Comparison, Finding, Pair, Unjudged, Verdict};
 
 /// Of the patterns without a finding, the terminal shows so many, and pages fold the others.
 const PATTERNS_SHOWN: usize = 15;
@@ -30,8 +31,19 @@ pub(crate) struct ByPattern {
     has_round_trips: bool,
     /// What has changed, regressions first.
     findings: Vec<Finding>,
+    /// The patterns that are only partly judged.
+    unjudged: Vec<UnjudgedPattern>,
     /// The figures of all patterns.
     patterns: Vec<BeforeAndAfter>,
+}
+
+/// A pattern that is only partly judged.
+#[derive(Debug, Clone, Serialize, JsonSchema)]
+struct UnjudgedPattern {
+    /// Such as `job:*`.
+    pattern: String,
+    /// What is left out.
+    reason: Unjudged,
 }
 
 /// A key pattern in both traces.
@@ -44,7 +56,11 @@ struct BeforeAndAfter {
 }
 
 impl Explained {
-    pub(crate) fn of_traces(name: &str, comparison: &Comparison<'_>) -> Self {
+    pub(crate) fn of_traces(
+        name: &str,
+        comparison: &Comparison<'_>,
+        objectives: &[Objective],
+    ) -> Self {
         let Comparison {
             baseline,
             candidate,
@@ -61,6 +77,11 @@ impl Explained {
                 .any(|one| one.subject == name)
         };
         checks.extend(pairs().filter(|pair| !has_finding(pair.name())).map(passed));
+        checks.extend(
+            objectives
+                .iter()
+                .map(|objective| of_objective(objective, candidate)),
+        );
         let outcome = match &candidate.gaps {
             Some(gaps) => Outcome::Failed(gaps.trim_end_matches('.').to_owned()),
             None => Outcome::Complete,
@@ -74,6 +95,12 @@ impl Explained {
         let by_pattern = ByPattern {
             has_round_trips: baseline.is_recorded && candidate.is_recorded,
             findings: findings.clone(),
+            unjudged: Vec::from_iter(comparison.unjudged.iter().flat_map(|(&reason, names)| {
+                names
+                    .iter()
+                    .cloned()
+                    .map(move |pattern| UnjudgedPattern { pattern, reason })
+            })),
             patterns: patterns.collect(),
         };
         let figures = GateFigures {
@@ -94,6 +121,35 @@ impl Explained {
             ..Context::default()
         };
         Self { figures, context }
+    }
+
+    /// The verdict on the `objectives` of a trace without a baseline.
+    pub(crate) fn of_one_trace(name: &str, trace: &Usage, objectives: &[Objective]) -> Self {
+        let nothing = Comparison {
+            baseline: trace,
+            candidate: trace,
+            pairs: Vec::new(),
+            findings: Vec::new(),
+            unjudged: Default::default(),
+            unused: Vec::new(),
+        };
+        let mut verdict = Self::of_traces(name, &nothing, objectives);
+        verdict.figures.baseline = None;
+        verdict
+    }
+}
+
+fn of_objective(objective: &Objective, trace: &Usage) -> Check {
+    let (is_met, detail) = objective.check(trace);
+    Check {
+        kind: Kind::Objective,
+        name: objective.text.clone(),
+        outcome: if is_met {
+            Passage::Passed
+        } else {
+            Passage::Failed
+        },
+        detail,
     }
 }
 
@@ -134,6 +190,10 @@ fn passed(pair: &Pair<'_>) -> Check {
     let detail = match pair.both(PatternUsage::is_used) {
         [false, _] => "new".to_owned(),
         [_, false] => "no longer used".to_owned(),
+        _ if pair.is_polled() => {
+            "values and TTLs are not worse; the numbers of commands and misses are not judged"
+                .to_owned()
+        }
         _ if pair.is_renamed() => format!("not worse than `{}` in the baseline", pair.before.name),
         _ => "not worse than in the baseline".to_owned(),
     };
@@ -146,18 +206,26 @@ fn passed(pair: &Pair<'_>) -> Check {
 }
 
 fn notes(comparison: &Comparison<'_>, has_round_trips: bool) -> Vec<String> {
-    let mut notes = Vec::new();
-    let polled = comparison
-        .pairs
-        .iter()
-        .filter(|pair| pair.is_polled() && pair.name() != NO_KEY);
-    let polled: Vec<String> = polled.map(|pair| format!("`{}`", pair.name())).collect();
-    if !polled.is_empty() {
-        notes.push(format!(
-            "Clients poll {}, so the numbers of their commands and misses depend on timing, and are not judged.",
-            format::list(&polled, 4)
-        ));
-    }
+    let mut notes = Vec::from_iter(comparison.unjudged.iter().map(|(reason, names)| {
+        let names = format::list(
+            &Vec::from_iter(names.iter().map(|name| format!("`{name}`"))),
+            usize::MAX,
+        );
+        match reason {
+            Unjudged::Polled => format!(
+                "Not judged: the numbers of commands and misses of {names}, which clients poll."
+            ),
+            Unjudged::Backlog => format!(
+                "Not judged: the memory of {names}, which depends on how much work is waiting."
+            ),
+            Unjudged::Scripts => format!(
+                "Not judged: the contents of {names}, because only one trace shows what scripts do."
+            ),
+            Unjudged::Moved => format!(
+                "Not judged: changes of {names} that other patterns with random names offset."
+            ),
+        }
+    }));
     notes.extend((!has_round_trips).then(|| MONITOR_NOTE.to_owned()));
     notes.extend(comparison.candidate.left_out.clone());
     if let Some(code) = comparison.baseline.exit_code.filter(|code| *code != 0) {
@@ -171,7 +239,18 @@ fn notes(comparison: &Comparison<'_>, has_round_trips: bool) -> Vec<String> {
 }
 
 impl ByPattern {
-    pub(super) fn sections(&self) -> [Section; 2] {
+    /// What follows the number of passed checks.
+    pub(super) fn reservation(&self) -> Option<String> {
+        let patterns = self.unjudged.len() as u64;
+        (patterns > 0).then(|| {
+            format!(
+                " {} could be judged only in part; see the notes.",
+                counted(patterns, "pattern")
+            )
+        })
+    }
+
+    pub(super) fn sections(&self, figures: &GateFigures) -> [Section; 3] {
         let checks = self.findings.iter().map(|finding| document::Check {
             mark: mark(outcome(finding)),
             name: prose(&finding.sentence),
@@ -188,7 +267,14 @@ impl ByPattern {
             [Block::from(Text::from(advice)), Block::Listing(options)]
         });
         let causes = Section::headed("What changed").with(Block::Checks(checks.collect()));
-        [causes.with_all(advice.into_iter().flatten()), self.table()]
+        [
+            causes.with_all(advice.into_iter().flatten()),
+            with_checks(
+                Section::headed(Kind::Objective.name()),
+                figures.of_kind(Kind::Objective),
+            ),
+            self.table(),
+        ]
     }
 
     fn table(&self) -> Section {

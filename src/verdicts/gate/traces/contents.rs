@@ -27,26 +27,43 @@ pub(super) fn changes(traces: [&Usage; 2], pair: &Pair<'_>) -> Vec<Change> {
     if pair.name() == NO_KEY {
         return Vec::new();
     }
-    let [before, now] = pair.both(|one| &one.stored);
     let errors = errors(pair).filter(|_| traces.iter().all(|one| one.is_recorded));
-    // A trace of another server than the embedded one lacks the commands that scripts have executed.
-    let is_hidden = |one: &Stored| one.hits + one.misses + one.bytes_per_key.count() == 0;
-    let has_scripts = pair.both(|one| one.sent.is_used_by_scripts) == [true; 2];
     let found = match pair.both(|one| one.is_used()) {
         [false, _] => vec![never_read(pair), new_without_ttl(pair)],
         [_, false] => vec![gone(pair)],
-        _ if has_scripts && is_hidden(before) != is_hidden(now) => Vec::new(),
+        _ if is_hidden_in_scripts(pair) => Vec::new(),
         _ => vec![
             lost_ttl(pair),
             other_ttl(pair),
             never_read(pair),
             hidden_misses(pair)
                 .or_else(|| misses(pair))
-                .filter(|_| !pair.is_polled()),
+                .filter(|_| !pair.is_polled() || is_no_longer_stored(pair)),
             sizes(traces, pair),
         ],
     };
     found.into_iter().chain([errors]).flatten().collect()
+}
+
+/// A trace of another server than the embedded one lacks the commands that scripts have executed.
+pub(super) fn is_hidden_in_scripts(pair: &Pair<'_>) -> bool {
+    let [before, now] = pair.both(|usage| {
+        usage.stored.hits + usage.stored.misses + usage.stored.bytes_per_key.count() == 0
+    });
+    pair.both(|usage| usage.sent.is_used_by_scripts) == [true; 2] && before != now
+}
+
+/// Whether the keys hold work in progress, whose amount depends on the speed of the workers.
+pub(super) fn is_backlog(pair: &Pair<'_>) -> bool {
+    pair.both(|usage| usage.stored.is_drained) == [true; 2] && !pair.now.has_random_keys
+}
+
+/// Polls change how often a key is missed, but not whether it is ever stored.
+fn is_no_longer_stored(pair: &Pair<'_>) -> bool {
+    let [before, now] = pair.both(|usage| &usage.stored);
+    !before.is_drained
+        && 2 * now.written_bytes.count() < before.written_bytes.count()
+        && 2 * now.reused_keys < before.reused_keys
 }
 
 fn errors(pair: &Pair<'_>) -> Option<Change> {
@@ -142,7 +159,8 @@ fn lost_ttl(pair: &Pair<'_>) -> Option<Change> {
     } else if now.keys_with_ttl == 0 && before.keys_with_ttl > 0 {
         format!("`{name}` no longer has a TTL")
     } else if more.min(fewer_with_ttl) > least(before.keys_with_ttl)
-        || before.keys_without_ttl == 0 && before.keys_with_ttl > 0 && !pair.is_polled()
+        // A new test may leave a job in its queue, and so before the step that sets its TTL.
+|| before.keys_without_ttl == 0 && before.keys_with_ttl > 2 * before.late_ttls && !pair.is_polled()
     {
         on_some_keys(name, now.keys_without_ttl, now.keys_with_ttl)
     } else if more.min(fewer_deleted) > least(before.deleted_keys).max(FEW) {
@@ -223,7 +241,7 @@ fn never_read(pair: &Pair<'_>) -> Option<Change> {
             more.min(fewer_reused) > FEW.max(before.reused_keys / 10).max(least as u64)
         }
     };
-    if more == 0 || pair.is_polled() || !is_regression {
+    if more == 0 || pair.is_polled() || is_backlog(pair) || !is_regression {
         return None;
     }
     let keys = match now.unread_keys {
@@ -254,7 +272,7 @@ fn lost_races(pair: &Pair<'_>) -> u64 {
 }
 
 /// The standard deviation of the difference between two counts of random events. Tests draw random keys, and threads race for them.
-fn chance([before, now]: [u64; 2]) -> f64 {
+pub(super) fn chance([before, now]: [u64; 2]) -> f64 {
     ((before + now) as f64).sqrt()
 }
 
@@ -270,6 +288,19 @@ fn hidden_misses(pair: &Pair<'_>) -> Option<Change> {
     })
 }
 
+/// Names the removals that explain most of the `extra` misses, if any do.
+fn cause_of_misses(pair: &Pair<'_>, extra: u64) -> &'static str {
+    let explain =
+        |misses: fn(&Stored) -> u64| 2 * rise(pair.both(|usage| misses(&usage.stored))) > extra;
+    if explain(|stored| stored.flushed_misses) {
+        "more flushes remove its keys, so "
+    } else if explain(|stored| stored.deleted_misses) {
+        "its keys are deleted more often, so "
+    } else {
+        ""
+    }
+}
+
 /// More tests never take hits away, and fewer tests never add misses.
 fn misses(pair: &Pair<'_>) -> Option<Change> {
     // For an application that keeps a cache in one hash, a missing field is a miss.
@@ -283,8 +314,9 @@ fn misses(pair: &Pair<'_>) -> Option<Change> {
     }
     let [old, new] = ratios.map(format::percent);
     let sentence = format!(
-        "`{}`: the hit ratio has fallen from {old} to {new}",
-        pair.name()
+        "`{}`: {}the hit ratio has fallen from {old} to {new}",
+        pair.name(),
+        cause_of_misses(pair, unexplained)
     );
     let mut change = Change::of_count(pair.name(), Metric::Misses, (misses, "miss"), sentence);
     change.worse_by = unexplained as f64;
@@ -325,13 +357,10 @@ fn sizes(traces: [&Usage; 2], pair: &Pair<'_>) -> Option<Change> {
         &one.bytes_per_key
     });
     // A list or hash that all tests share grows with their number, and a queue with the delay of its worker.
-    let is_of_one_test = !pair.now.stored.has_collections
-        || pair.now.has_random_keys
-        || traces.iter().all(|one| one.flushes > 1);
+    let is_of_one_test = !pair.now.stored.has_collections || pair.is_of_single_tests(traces);
     let [old_writes, new_writes] = pair.both(|one| one.stored.written_bytes.count());
     let has_more_writes = new_writes > old_writes && !is_of_one_test;
     let [before, now] = pair.both(|one| &one.stored);
-    let is_backlog = before.is_drained && now.is_drained && !pair.now.has_random_keys;
     // Timing decides which of the strings of other clients are there in time, and their sizes are judged as they are written.
     let read = read.filter(|_| now.has_collections || before.early_misses + now.early_misses == 0);
     let of_contents = [read, memory]
@@ -349,7 +378,7 @@ fn sizes(traces: [&Usage; 2], pair: &Pair<'_>) -> Option<Change> {
         });
     let all = written
         .into_iter()
-        .chain(of_contents.filter(|_| !pair.is_polled() && !is_backlog));
+        .chain(of_contents.filter(|_| !pair.is_polled() && !is_backlog(pair)));
     let may_be_chance =
         may_be_of_processes(pair) && before.hits + now.hits == 0 && now.has_collections;
     all.min_by_key(Change::rank).map(|change| Change {

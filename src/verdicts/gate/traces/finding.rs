@@ -48,6 +48,11 @@ impl Metric {
         ("errors", Self::Errors, Unit::Count),
     ];
 
+    pub(super) fn unit(self) -> Unit {
+        let row = Self::ALL.iter().find(|(_, metric, _)| *metric == self);
+        row.map_or(Unit::Count, |(.., unit)| *unit)
+    }
+
     pub(crate) fn name(self) -> &'static str {
         let row = Self::ALL.iter().find(|(_, metric, _)| *metric == self);
         row.map_or("", |(name, ..)| name)
@@ -89,10 +94,33 @@ pub(crate) struct Finding {
 }
 
 impl Finding {
+    /// Causes come before what they lead to: a flush changes all patterns, and errors and shorter TTLs cause misses.
+    pub(super) fn stage(&self) -> u8 {
+        match self.metric {
+            _ if matches!(self.subject.as_str(), "FLUSHDB" | "FLUSHALL" | "SWAPDB") => 0,
+            Metric::Errors | Metric::Ttl => 1,
+            _ => 2,
+        }
+    }
+
     /// By what factor the metric has changed. A count that was 0 is taken to have been 1.
     pub(super) fn factor(&self) -> f64 {
         self.baseline.max(self.candidate) / self.baseline.min(self.candidate).max(1.0)
     }
+}
+
+/// What the gate does not judge of a pattern, and why.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, JsonSchema)]
+#[serde(rename_all = "snake_case")]
+pub(crate) enum Unjudged {
+    /// The numbers of its commands and misses, and the sizes of its replies, because clients poll it.
+    Polled,
+    /// Its memory, its unread keys and the sizes of its replies, because it holds work in progress.
+    Backlog,
+    /// Its contents, because only one of the traces shows what scripts do.
+    Scripts,
+    /// A change that is offset by other patterns with random names.
+    Moved,
 }
 
 /// A finding before tolerances are applied.

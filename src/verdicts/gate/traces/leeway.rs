@@ -2,7 +2,7 @@
 
 use super::finding::{Change, Finding, Metric, Verdict};
 use crate::requests::workload::Problems;
-use crate::requests::workload::tolerance::{self, Allowance};
+use crate::requests::workload::tolerance::{self, Allowance, Amount};
 
 #[derive(Debug, Default)]
 pub(crate) struct Leeway {
@@ -32,15 +32,31 @@ impl Leeway {
         })
     }
 
-    /// How much worse than `baseline` the metric may be. The most specific tolerance applies, and of several equal ones the last.
-    fn tolerance(&self, change: &Change, metric: Metric, baseline: f64) -> Option<f64> {
+    /// The most specific tolerance for a metric, and of several equal ones the last. Also returns whether it names the `subject`.
+    pub(super) fn given(&self, subject: &str, metric: Metric) -> Option<(Amount, bool)> {
         let given = |wanted: Option<&str>| {
             let mut all = self.tolerances.iter();
             all.rfind(|(pattern, one)| pattern.as_deref() == wanted && one.name == metric.name())
         };
-        let (_, allowance) = given(Some(&change.finding.subject))
-            .or_else(|| given(None).filter(|_| change.is_of_pattern))?;
-        Some(allowance.amount.beside(baseline))
+        let (pattern, allowance) = given(Some(subject)).or_else(|| given(None))?;
+        Some((allowance.amount, pattern.is_some()))
+    }
+
+    /// How much worse than `baseline` the metric may be.
+    fn tolerance(&self, change: &Change, metric: Metric, baseline: f64) -> Option<f64> {
+        let (amount, is_named) = self.given(&change.finding.subject, metric)?;
+        (is_named || change.is_of_pattern).then(|| amount.beside(baseline))
+    }
+
+    pub(super) fn limits(&self, metric: Metric) -> bool {
+        self.tolerances
+            .iter()
+            .any(|(_, allowance)| allowance.name == metric.name())
+    }
+
+    pub(super) fn accepts(&self, finding: &Finding) -> bool {
+        let name = format!("{}.{}", finding.subject, finding.metric.name());
+        self.accepted.contains(&finding.subject) || self.accepted.contains(&name)
     }
 
     /// Returns `None` for a change that is too small to mention.
@@ -53,12 +69,10 @@ impl Leeway {
             Some(worse_by <= self.tolerance(change, metric, baseline)? + 1e-9)
         });
         let is_within = within.reduce(|one, other| one || other);
-        let name = format!("{}.{}", finding.subject, finding.metric.name());
-        let is_accepted = self.accepted.contains(&finding.subject) || self.accepted.contains(&name);
         finding.verdict = match (finding.verdict, is_within) {
             (Verdict::Harmless, _) => Verdict::Harmless,
             (_, Some(true)) => Verdict::Accepted,
-            _ if is_accepted => Verdict::Accepted,
+            _ if self.accepts(&finding) => Verdict::Accepted,
             _ if change.may_be_chance => Verdict::Inconclusive,
             // The user has said how much is too much, whatever the cause.
             (_, Some(false)) => {

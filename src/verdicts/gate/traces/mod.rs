@@ -7,14 +7,20 @@
 mod batches;
 mod chance;
 mod contents;
+mod costlier;
 mod finding;
 pub(crate) mod leeway;
+pub(crate) mod limits;
 mod pairs;
 mod requests;
+#[cfg(test)]
+mod tests;
 mod whole;
 
-pub(crate) use finding::{Finding, Verdict};
+pub(crate) use finding::{Finding, Unjudged, Verdict};
 pub(crate) use pairs::Pair;
+
+use std::collections::{BTreeMap, BTreeSet};
 
 use crate::model::usage::{NO_KEY, Usage};
 use finding::Change;
@@ -29,6 +35,8 @@ pub(crate) struct Comparison<'a> {
     pub(crate) pairs: Vec<Pair<'a>>,
     /// The worst comes first.
     pub(crate) findings: Vec<Finding>,
+    /// The names of the patterns that are only partly judged, by the reason.
+    pub(crate) unjudged: BTreeMap<Unjudged, BTreeSet<String>>,
     /// The tolerances and acceptances that name nothing in the traces.
     pub(crate) unused: Vec<String>,
 }
@@ -43,22 +51,43 @@ pub(crate) fn compare<'a>(
     let traces = [baseline, candidate];
     let mut changes = whole::changes(traces, &pairs);
     let cuts = batches::cuts_by_chance(&pairs);
+    let mut unjudged = BTreeMap::<_, BTreeSet<_>>::new();
     for pair in &pairs {
+        let mut leave = |reason| {
+            unjudged
+                .entry(reason)
+                .or_default()
+                .insert(pair.name().to_owned())
+        };
+        if let Some(reason) = excuse(pair) {
+            leave(reason);
+        }
         let contents = contents::changes(traces, pair);
         let split = batches::split(traces, pair, cuts).filter(|_| pair.name() != NO_KEY);
-        let causes = split
-            .into_iter()
-            .chain(requests::changes(traces, pair, &contents));
+        let causes = [
+            split,
+            costlier::whole_reads(pair),
+            requests::changes(traces, pair, &contents),
+            costlier::rewrites(traces, pair),
+        ];
+        let causes = causes.into_iter().flatten();
         for mut change in causes.min_by_key(Change::rank).into_iter().chain(contents) {
             change.may_be_chance |= pair.is_guessed;
             if !chance::has_only_moved(&pairs, pair, change.finding.metric) {
                 changes.push(change);
+            } else if leeway.judge(&change).is_some() {
+                leave(Unjudged::Moved);
             }
         }
     }
     let findings = changes.iter().filter_map(|one| leeway.judge(one));
     let mut findings: Vec<Finding> = findings.collect();
-    findings.sort_by(|a, b| (a.verdict.cmp(&b.verdict)).then(b.factor().total_cmp(&a.factor())));
+    limits::enforce(baseline, &pairs, leeway, &mut findings);
+    findings.extend(whole::unchecked_errors(traces, leeway));
+    findings.sort_by(|a, b| {
+        ((a.verdict, a.stage()).cmp(&(b.verdict, b.stage())))
+            .then(b.factor().total_cmp(&a.factor()))
+    });
     let patterns = pairs.iter().flat_map(|pair| [pair.before, pair.now]);
     let patterns = patterns.map(|one| one.name.as_str());
     let subjects = patterns.chain(findings.iter().map(|one| one.subject.as_str()));
@@ -68,5 +97,17 @@ pub(crate) fn compare<'a>(
         unused: leeway.unused(&subjects.collect::<Vec<_>>()),
         pairs,
         findings,
+        unjudged,
     }
+}
+
+fn excuse(pair: &Pair<'_>) -> Option<Unjudged> {
+    let reasons = [
+        (contents::is_hidden_in_scripts(pair), Unjudged::Scripts),
+        (pair.is_polled(), Unjudged::Polled),
+        (contents::is_backlog(pair), Unjudged::Backlog),
+    ];
+    reasons
+        .into_iter()
+        .find_map(|(applies, reason)| applies.then_some(reason))
 }

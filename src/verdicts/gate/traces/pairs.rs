@@ -29,6 +29,11 @@ impl<'a> Pair<'a> {
         [of(self.before), of(self.now)]
     }
 
+    /// Whether each key belongs to one test, so that new tests cannot change what is done with it.
+    pub(super) fn is_of_single_tests(&self, traces: [&Usage; 2]) -> bool {
+        self.now.has_random_keys || traces.iter().all(|trace| trace.flushes > 1)
+    }
+
     pub(crate) fn is_polled(&self) -> bool {
         self.before.sent.is_polled() || self.now.sent.is_polled()
     }

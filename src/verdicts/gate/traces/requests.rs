@@ -25,9 +25,12 @@ pub(super) fn changes(traces: [&Usage; 2], pair: &Pair<'_>, known: &[Change]) ->
     if !pair.before.is_used() || !pair.now.is_used() {
         return None;
     }
+    if pair.is_polled() {
+        return new_beside_polls(traces, pair);
+    }
     let (command, [before, now]) = most_risen(pair, |uses| uses.commands)?;
     let has_more_misses = known.iter().any(|one| one.finding.metric == Metric::Misses);
-    if pair.is_polled() || has_more_misses && uses(&pair.now.sent, command).is_write {
+    if has_more_misses && uses(&pair.now.sent, command).is_write {
         return None;
     }
     let cause = cause(command, [before, now]);
@@ -39,11 +42,7 @@ pub(super) fn changes(traces: [&Usage; 2], pair: &Pair<'_>, known: &[Change]) ->
         pair.both(|one| &one.sent.round_trips_per_visit),
         before == 0,
     );
-    let detours = if pair.is_renamed() {
-        0
-    } else {
-        detours(traces, pair.index)
-    };
+    let detours = u64::from(!pair.is_renamed()) * detours(traces, pair.index, None);
     let commands = pair.both(|one| one.sent.commands);
     let lengths = match before > 0 && may_be_cut(pair) {
         true => pair.both(|one| &one.sent.commands_per_streak),
@@ -83,6 +82,35 @@ pub(super) fn changes(traces: [&Usage; 2], pair: &Pair<'_>, known: &[Change]) ->
             .filter(|other| other.worse_by > other.accepted_by_default)
             .or(Some(Change { worse_by, ..change })),
     }
+}
+
+/// Polls excuse other numbers of the usual commands, but not a new command that stands between them for most keys.
+fn new_beside_polls(traces: [&Usage; 2], pair: &Pair<'_>) -> Option<Change> {
+    let is_new = |command: &str| uses(&pair.before.sent, command).commands == 0;
+    let new = pair
+        .now
+        .sent
+        .by_command
+        .iter()
+        .filter(|(command, uses)| is_new(command) && !uses.is_polled);
+    let (extra, command, calls) = new
+        .map(|(command, uses)| {
+            (
+                detours(traces, pair.index, Some(*command)),
+                command,
+                uses.alone,
+            )
+        })
+        .max()?;
+    let sentence = format!(
+        "`{}`: an extra round trip: {}",
+        pair.name(),
+        cause(command, [0, calls])
+    );
+    (2 * extra.min(calls) > pair.before.sent.keys && !pair.is_renamed()).then(|| Change {
+        worse_by: extra as f64,
+        ..of_round_trips(pair, sentence)
+    })
 }
 
 fn cause(command: &str, [before, now]: [u64; 2]) -> String {
@@ -132,13 +160,16 @@ fn longer([before, now]: [&Histogram; 2], has_new_command: bool) -> f64 {
     if is_general { pairs.growth() } else { 0.0 }
 }
 
-/// How often a command of `pattern` now stands between two that followed each other in the baseline.
-fn detours(traces: [&Usage; 2], pattern: usize) -> u64 {
+/// How often a command of `pattern`, or the `only` one, now stands between two that followed each other in the baseline.
+fn detours(traces: [&Usage; 2], pattern: usize, only: Option<&str>) -> u64 {
     let counts =
         |steps: [Step; 2]| traces.map(|one| one.sequences.get(&steps).copied().unwrap_or(0));
     let sequences = traces[1].sequences.keys();
-    let entries =
-        sequences.filter(|steps| steps[1].pattern == pattern && rise(counts(**steps)) > 0);
+    let entries = sequences.filter(|steps| {
+        steps[1].pattern == pattern
+            && only.is_none_or(|only| only == steps[1].command)
+            && rise(counts(**steps)) > 0
+    });
     let entries: Vec<&[Step; 2]> = entries.collect();
     let broken = traces[0].sequences.keys().filter_map(|&[first, last]| {
         let [before, now] = counts([first, last]);
@@ -160,7 +191,7 @@ fn keyless(traces: [&Usage; 2], pair: &Pair<'_>) -> Option<Change> {
         return None;
     }
     let round_trips = pair.both(|one| one.sent.round_trips);
-    let worse_by = detours(traces, pair.index).min(rise(round_trips)) as f64;
+    let worse_by = detours(traces, pair.index, None).min(rise(round_trips)) as f64;
     let change = of_round_trips(
         pair,
         format!("an extra round trip: {}", cause(command, counts)),

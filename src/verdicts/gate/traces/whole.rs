@@ -2,7 +2,8 @@
 
 use std::collections::BTreeSet;
 
-use super::finding::{Change, Metric, Verdict, upper};
+use super::finding::{Change, Finding, Metric, Verdict, upper};
+use super::leeway::Leeway;
 use super::pairs::Pair;
 use crate::model::stats::format;
 use crate::model::usage::Usage;
@@ -53,6 +54,15 @@ fn database_command(traces: [&Usage; 2], command: &'static str) -> Option<Change
         Some(_) if !has_own_globs => change,
         _ => change.beyond(1.0, 5.0).verdict(Verdict::Inconclusive),
     })
+}
+
+/// A limit that cannot be checked has not been kept.
+pub(super) fn unchecked_errors(traces: [&Usage; 2], leeway: &Leeway) -> Option<Finding> {
+    let sentence =
+        "the tolerance for errors cannot be checked, because a log of MONITOR has no replies";
+    let change = Change::new(TRACE, Metric::Errors, [0.0; 2], sentence.to_owned());
+    (leeway.limits(Metric::Errors) && traces.iter().any(|trace| !trace.is_recorded))
+        .then(|| change.verdict(Verdict::Inconclusive).finding)
 }
 
 /// Such as the commands of modules.

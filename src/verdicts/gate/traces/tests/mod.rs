@@ -1,0 +1,265 @@
+//! Tests of the rules, on logs in which `;` separates commands and `>` marks those of a second connection.
+
+#[cfg(test)]
+mod pace;
+
+use std::io::Cursor;
+
+use super::limits::Objective;
+use super::*;
+use crate::model::plan::TraceFormat;
+use crate::prediction::usage::{self, Log};
+use crate::requests::trace::Trace;
+
+fn read(files: [Vec<u8>; 2]) -> [Usage; 2] {
+    let open = files.map(|bytes| {
+        move || {
+            Ok(Trace::of_format("log", Cursor::new(bytes.clone()), &TraceFormat::Monitor).unwrap())
+        }
+    });
+    let logs = open.each_ref().map(|open| Log {
+        file: String::new(),
+        open,
+        reactions: None,
+    });
+    usage::read(&logs, u64::MAX).unwrap()
+}
+
+/// The commands are 50 ms apart, as in a slow suite.
+fn log(commands: &str) -> Vec<u8> {
+    let commands = commands
+        .split(';')
+        .map(str::trim)
+        .filter(|command| !command.is_empty());
+    let lines = commands.zip(0_u32..).map(|(command, number)| {
+        let (port, words) = (
+            1 + u8::from(command.starts_with('>')),
+            command.trim_start_matches('>').replace(' ', "\" \""),
+        );
+        format!(
+            "{:.6} [0 127.0.0.1:{port}] \"{words}\"\n",
+            1.7e9 + f64::from(number) / 20.0
+        )
+    });
+    lines.collect::<String>().into_bytes()
+}
+
+/// Twelve tests, each with its number in place of `#`.
+fn tests(commands: &str) -> String {
+    (10..22)
+        .map(|test| commands.replace('#', &test.to_string()) + ";")
+        .collect()
+}
+
+/// The findings that have not passed, with `?` before an inconclusive one.
+fn objections(files: [Vec<u8>; 2], tolerances: &[String]) -> Vec<String> {
+    let [before, now] = read(files);
+    let findings = compare(&before, &now, &Leeway::parse(tolerances, &[]).unwrap()).findings;
+    let open = findings
+        .into_iter()
+        .filter_map(|finding| match finding.verdict {
+            Verdict::Failed => Some(finding.sentence),
+            Verdict::Inconclusive => Some(format!("?{}", finding.sentence)),
+            Verdict::Accepted | Verdict::Harmless => None,
+        });
+    open.collect()
+}
+
+fn gate(before: &str, now: &str) -> String {
+    objections([before, now].map(log), &[]).join("; ")
+}
+
+#[test]
+fn repeated_reads_of_a_slow_test_are_no_polls() {
+    for beside in ["", ">ZRANGEBYSCORE schedule 0 5;"] {
+        let reads = format!("GET page:#; {beside}").repeat(5);
+        let [before, now] = ["SET page:# a EX 600;", ""]
+            .map(|refill| tests(&format!("GET page:#; {refill} {reads}")));
+        assert_eq!(
+            gate(&before, &now),
+            "`page:*`: the hit ratio has fallen from 83.3% to 0%"
+        );
+    }
+}
+
+#[test]
+fn waiting_for_a_change_a_lock_an_expiry_or_a_timer_is_polling() {
+    for (start, poll, end) in [
+        ("", "GET key:#;", ">SET key:# done EX 60; GET key:#"),
+        (
+            ">SET key:# a NX EX 60;",
+            "SET key:# b NX EX 60;",
+            ">DEL key:#; SET key:# b NX EX 60",
+        ),
+        ("SET key:# a PX 900;", "EXISTS key:#;", "GET other"),
+        ("FLUSHDB; INCR tests;", ">SET key:1 alive EX 60;", ""),
+    ] {
+        let [few, many] =
+            [5, 20].map(|polls| log(&tests(&format!("{start} {} {end}", poll.repeat(polls)))));
+        let [before, now] = read([few, many]);
+        let comparison = compare(&before, &now, &Leeway::default());
+        assert_eq!(comparison.findings, [], "{poll}");
+        assert_eq!(
+            Vec::from_iter(&comparison.unjudged[&Unjudged::Polled]),
+            ["key:*"],
+            "{poll}"
+        );
+    }
+}
+
+#[test]
+fn polls_excuse_neither_a_lost_write_nor_a_new_command() {
+    let job = ">INCR jobs; GET result:#; GET result:#; >SET result:# done EX 60; GET result:#";
+    let changed = |old, new| gate(&tests(job), &tests(&job.replace(old, new)));
+    assert_eq!(
+        changed(">SET result:# done EX 60;", ""),
+        "`result:*`: the hit ratio has fallen from 33.3% to 0%"
+    );
+    assert_eq!(
+        changed("EX 60;", "EX 60; >TTL result:#;"),
+        "`result:*`: an extra round trip: 12 TTLs where there were none"
+    );
+}
+
+#[test]
+fn work_in_progress_need_not_be_read() {
+    let jobs = tests("HSET running # job; HDEL running #");
+    assert_eq!(
+        gate(&jobs.replacen("HDEL", "HGET running 10; HDEL", 1), &jobs),
+        ""
+    );
+}
+
+#[test]
+fn a_tolerance_limits_what_more_tests_would_explain() {
+    let before = tests("SET lock:# 1 EX 60; GET lock:#");
+    for (added, tolerance, expected) in [
+        ("GET lock:1#", "round_trips=50%", ""),
+        (
+            "GET lock:1#",
+            "round_trips=20%",
+            "`lock:*`: round_trips rose from 24 to 36",
+        ),
+        (
+            "GET lock:1#",
+            "lock:*.hit_ratio=10%",
+            "`lock:*`: the hit ratio has fallen from 100% to 50%",
+        ),
+        (
+            "INCR seen:#",
+            "keys_without_ttl=0",
+            "`seen:*`: keys_without_ttl rose from 0 to 12",
+        ),
+        ("INCR seen:#", "commands=50%", ""),
+        (
+            "INCR seen:#",
+            "commands=20%",
+            "`seen:*`: commands rose from 0 to 12",
+        ),
+        (
+            "",
+            "errors=0",
+            "?the tolerance for errors cannot be checked, because a log of MONITOR has no replies",
+        ),
+    ] {
+        let files = [log(&before), log(&(before.clone() + &tests(added)))];
+        assert_eq!(
+            objections(files, &[tolerance.to_owned()]).join("; "),
+            expected,
+            "{tolerance}"
+        );
+    }
+}
+
+#[test]
+fn an_objective_is_for_the_whole_trace_or_for_one_pattern() {
+    let suite = tests("GET a.b:#; SET a.b:# 1 EX 60; GET a.b:#; GET c:#");
+    let [_, trace] = read([log(&suite), log(&suite)]);
+    for (text, is_met, found) in [
+        ("round_trips <= 48", true, "was 48"),
+        ("hit_ratio>=0.5", false, "was 33.3%"),
+        ("a.b:*.hit_ratio >= 49.5%", true, "was 50%"),
+        ("a.b:*.ttl > 5m", false, "was 1 min"),
+        ("c:*.ttl > 5m", false, "the trace does not show this metric"),
+        ("d:*.misses == 0", false, "the trace has no such pattern"),
+    ] {
+        assert_eq!(
+            Objective::parse(text).unwrap().check(&trace),
+            (is_met, found.to_owned()),
+            "{text}"
+        );
+    }
+    assert!(Objective::parse("p99 < 2ms").is_err());
+}
+
+#[test]
+fn a_new_key_lacks_its_ttl_only_if_the_old_ones_get_theirs_at_once() {
+    let with_new_test = |suite: &str| gate(&tests(suite), &(tests(suite) + "HSET job:99 a b"));
+    assert_eq!(
+        with_new_test("HSET job:# a b; RPUSH queue #; LPOP queue; EXPIRE job:# 500"),
+        ""
+    );
+    assert_eq!(
+        with_new_test("HSET job:# a b; EXPIRE job:# 500"),
+        "`job:*` no longer has a TTL on 1 of 13 keys"
+    );
+}
+
+#[test]
+fn a_session_that_is_saved_on_every_request_fails_and_a_new_test_of_updates_does_not() {
+    let suite = |save: &str| {
+        let request = format!("GET session:#; INCR a; INCR b; INCR c; INCR d; {save} INCR e;");
+        tests(&format!("SET session:# a EX 600; {}", request.repeat(3)))
+    };
+    let saving = suite("GET session:#; INCR f; SET session:# a EX 600;");
+    assert_eq!(
+        gate(&suite(""), &saving),
+        "`session:*` is written again after it is read, with SET"
+    );
+    assert_eq!(
+        gate(
+            &suite(""),
+            &(suite("") + &tests("SET session:# b EX 600; GET session:#"))
+        ),
+        ""
+    );
+}
+
+#[test]
+fn a_count_that_becomes_a_read_of_all_fails_even_on_a_queue() {
+    let suite = |read: &str| tests(&format!("RPUSH queue #; {read}; >BLPOP queue 1"));
+    let sentence = "`queue`: LRANGE reads the whole collection where LLEN returned a number";
+    assert_eq!(
+        gate(&suite("LLEN queue"), &suite("LRANGE queue 0 -1")),
+        sentence
+    );
+    assert_eq!(
+        gate(
+            &suite("LLEN queue"),
+            &(suite("LLEN queue") + "LRANGE queue 0 -1")
+        ),
+        ""
+    );
+}
+
+#[test]
+fn a_flush_is_named_before_the_misses_that_it_causes() {
+    let (fill, read) = (
+        tests("GET page:#; SET page:# a EX 600"),
+        tests("GET page:#"),
+    );
+    let symptom =
+        "`page:*`: more flushes remove its keys, so the hit ratio has fallen from 75% to 50%";
+    for (start, expected) in [
+        ("", format!("new: FLUSHDB; {symptom}")),
+        ("FLUSHDB;", symptom.to_owned()),
+    ] {
+        assert_eq!(
+            gate(
+                &format!("{start}{fill}{read}{read}{read}"),
+                &format!("{start}{fill}{read}FLUSHDB;{fill}{read}")
+            ),
+            expected
+        );
+    }
+}
