@@ -94,11 +94,11 @@ pub(crate) struct Finding {
 }
 
 impl Finding {
-    /// Causes come before what they lead to: a flush changes all patterns, and errors and shorter TTLs cause misses.
+    /// Causes come before what they lead to: a flush changes all patterns, errors and shorter TTLs cause misses, and other commands other replies.
     pub(super) fn stage(&self) -> u8 {
         match self.metric {
             _ if matches!(self.subject.as_str(), "FLUSHDB" | "FLUSHALL" | "SWAPDB") => 0,
-            Metric::Errors | Metric::Ttl => 1,
+            Metric::Errors | Metric::Ttl | Metric::Commands => 1,
             _ => 2,
         }
     }

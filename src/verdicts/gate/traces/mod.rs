@@ -11,6 +11,8 @@ mod costlier;
 mod finding;
 pub(crate) mod leeway;
 pub(crate) mod limits;
+#[cfg(test)]
+mod pace_tests;
 mod pairs;
 mod requests;
 #[cfg(test)]
@@ -67,8 +69,8 @@ pub(crate) fn compare<'a>(
         let causes = [
             split,
             costlier::whole_reads(pair),
-            requests::changes(traces, pair, &contents),
             costlier::rewrites(traces, pair),
+            requests::changes(traces, pair, &contents),
         ];
         let causes = causes.into_iter().flatten();
         for mut change in causes.min_by_key(Change::rank).into_iter().chain(contents) {
@@ -82,12 +84,13 @@ pub(crate) fn compare<'a>(
     }
     let findings = changes.iter().filter_map(|one| leeway.judge(one));
     let mut findings: Vec<Finding> = findings.collect();
-    limits::enforce(baseline, &pairs, leeway, &mut findings);
     findings.extend(whole::unchecked_errors(traces, leeway));
     findings.sort_by(|a, b| {
         ((a.verdict, a.stage()).cmp(&(b.verdict, b.stage())))
             .then(b.factor().total_cmp(&a.factor()))
     });
+    limits::enforce(baseline, &pairs, leeway, &mut findings);
+    findings.sort_by_key(|finding| finding.verdict);
     let patterns = pairs.iter().flat_map(|pair| [pair.before, pair.now]);
     let patterns = patterns.map(|one| one.name.as_str());
     let subjects = patterns.chain(findings.iter().map(|one| one.subject.as_str()));

@@ -1,8 +1,5 @@
 //! Tests of the rules, on logs in which `;` separates commands and `>` marks those of a second connection.
 
-#[cfg(test)]
-mod pace;
-
 use std::io::Cursor;
 
 use super::limits::Objective;
@@ -52,7 +49,7 @@ fn tests(commands: &str) -> String {
 }
 
 /// The findings that have not passed, with `?` before an inconclusive one.
-fn objections(files: [Vec<u8>; 2], tolerances: &[String]) -> Vec<String> {
+pub(super) fn objections(files: [Vec<u8>; 2], tolerances: &[String]) -> Vec<String> {
     let [before, now] = read(files);
     let findings = compare(&before, &now, &Leeway::parse(tolerances, &[]).unwrap()).findings;
     let open = findings

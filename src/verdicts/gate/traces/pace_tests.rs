@@ -4,7 +4,7 @@ use rand::rngs::Xoshiro256PlusPlus as Random;
 use rand::seq::SliceRandom as _;
 use rand::{RngExt as _, SeedableRng as _};
 
-use super::objections;
+use super::tests::objections;
 use crate::model::command_table::Command;
 use crate::model::plan::TraceFormat;
 use crate::requests::trace::recorded::write::{Block, Detail, Packer, StoredReply, Word};
