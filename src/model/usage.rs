@@ -73,6 +73,8 @@ pub(crate) struct Sent {
     /// Counts a command once for each of its keys.
     pub(crate) key_uses: u64,
     pub(crate) by_command: BTreeMap<&'static str, CommandUses>,
+    /// The commands that scripts have executed, of which only the calls and the whole reads are counted.
+    pub(crate) by_script_command: BTreeMap<&'static str, CommandUses>,
     /// The commands of each key between two flushes.
     pub(crate) commands_per_key: Histogram,
     /// A visit is a series of round trips of one connection that all use the same key.

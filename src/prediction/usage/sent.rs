@@ -244,6 +244,9 @@ impl<'a> SentCounter<'a> {
             .for_each(|patterns| patterns.push((pattern, one.command.name)));
         if one.is_in_script {
             sent.commands_in_scripts += 1;
+            let uses = sent.by_script_command.entry(one.command.name).or_default();
+            uses.commands += 1;
+            uses.whole_reads += u64::from(one.command.returns_whole_value(one.words));
             return;
         }
         sent.commands += 1;

@@ -312,14 +312,16 @@ fn misses(pair: &Pair<'_>) -> Option<Change> {
     if unexplained == 0 || loss <= 0.0 {
         return None;
     }
+    let cause = cause_of_misses(pair, unexplained);
     let [old, new] = ratios.map(format::percent);
     let sentence = format!(
         "`{}`: {}the hit ratio has fallen from {old} to {new}",
         pair.name(),
-        cause_of_misses(pair, unexplained)
+        cause
     );
     let mut change = Change::of_count(pair.name(), Metric::Misses, (misses, "miss"), sentence);
     change.worse_by = unexplained as f64;
+    change.finding.names_cause = !cause.is_empty();
     change.also = Some((Metric::HitRatio, ratios[0], loss));
     let lost_hits = hits[0].saturating_sub(hits[1]) as f64;
     let least = if hits[1] == 0 { 0.0 } else { FEW as f64 };

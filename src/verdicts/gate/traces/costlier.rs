@@ -1,10 +1,12 @@
 //! The rules for requests that do more work with their keys: they write what they only read before, or read all instead of a count.
 
+use std::collections::BTreeMap;
+
 use super::contents::chance;
 use super::finding::{Change, Metric, upper};
 use super::pairs::Pair;
-use super::requests::{EXTRA_MAX, fall, most_risen, rise, uses};
-use crate::model::usage::Usage;
+use super::requests::{EXTRA_MAX, fall, most_risen, rise};
+use crate::model::usage::{CommandUses, Usage};
 
 /// The commands that answer a question about a collection with one number.
 const COUNTS: [&str; 9] = [
@@ -50,16 +52,14 @@ pub(super) fn rewrites(traces: [&Usage; 2], pair: &Pair<'_>) -> Option<Change> {
 
 /// The collections of tests are so small that their replies hardly show this.
 pub(super) fn whole_reads(pair: &Pair<'_>) -> Option<Change> {
-    let (whole, calls) = most_risen(pair, |uses| uses.whole_reads)
-        .filter(|(command, _)| !matches!(*command, "get" | "mget"))?;
-    let is_replaced = |count: &&str| {
-        let both = pair.both(|usage| uses(&usage.sent, count));
-        let fewer = fall(both.map(|uses| uses.commands));
-        let may_be_timing = both.iter().any(|uses| uses.is_polled) && both[1].commands > 0;
-        // One read instead of many questions saves round trips.
-        fewer > 0 && fewer < 2 * rise(calls) && !may_be_timing
+    let sent = replaced_count(pair.both(|usage| &usage.sent.by_command));
+    // Timers run scripts too, so there the read must be new.
+    let in_scripts = || {
+        replaced_count(pair.both(|usage| &usage.sent.by_script_command))
+            .filter(|(.., calls)| calls[0] == 0)
     };
-    let count = upper(COUNTS.into_iter().find(is_replaced)?);
+    let (count, whole, calls) = sent.or_else(in_scripts)?;
+    let count = upper(count);
     let sentence = format!(
         "`{}`: {} reads the whole collection where {count} returned a number",
         pair.name(),
@@ -71,4 +71,24 @@ pub(super) fn whole_reads(pair: &Pair<'_>) -> Option<Change> {
         (calls, "such read"),
         sentence,
     ))
+}
+
+/// Returns a count that has become rarer, the read that has taken its place, and the calls of that read.
+fn replaced_count(
+    commands: [&BTreeMap<&'static str, CommandUses>; 2],
+) -> Option<(&'static str, &'static str, [u64; 2])> {
+    let counted =
+        |name: &str, of: fn(&CommandUses) -> u64| commands.map(|all| all.get(name).map_or(0, of));
+    let of_collections = commands[1]
+        .keys()
+        .filter(|name| !matches!(**name, "get" | "mget"));
+    let reads = of_collections.map(|name| (*name, counted(name, |uses| uses.whole_reads)));
+    let (whole, calls) = reads.max_by_key(|(_, calls)| rise(*calls))?;
+    let is_replaced = |count: &&str| {
+        let own = counted(count, |uses| uses.commands);
+        let may_be_timing = counted(count, |uses| uses.is_polled.into()) != [0; 2] && own[1] > 0;
+        // One read instead of many questions saves round trips.
+        fall(own) > 0 && fall(own) < 2 * rise(calls) && !may_be_timing
+    };
+    Some((COUNTS.into_iter().find(is_replaced)?, whole, calls))
 }

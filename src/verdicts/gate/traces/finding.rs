@@ -91,6 +91,9 @@ pub(crate) struct Finding {
     pub(crate) figures: String,
     /// What the finding means for the gate.
     pub(crate) verdict: Verdict,
+    /// Whether the sentence about a symptom also says what has caused it.
+    #[serde(skip)]
+    pub(super) names_cause: bool,
 }
 
 impl Finding {
@@ -99,6 +102,7 @@ impl Finding {
         match self.metric {
             _ if matches!(self.subject.as_str(), "FLUSHDB" | "FLUSHALL" | "SWAPDB") => 0,
             Metric::Errors | Metric::Ttl | Metric::Commands => 1,
+            _ if self.names_cause => 1,
             _ => 2,
         }
     }
@@ -152,6 +156,7 @@ impl Change {
                 sentence,
                 figures: String::new(),
                 verdict: Verdict::Failed,
+                names_cause: false,
             },
             worse_by: (candidate - baseline).abs(),
             accepted_by_default: 0.0,

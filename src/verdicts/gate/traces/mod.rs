@@ -52,6 +52,8 @@ pub(crate) fn compare<'a>(
     let pairs = pairs::of(baseline, candidate);
     let traces = [baseline, candidate];
     let mut changes = whole::changes(traces, &pairs);
+    // A signal ends the baseline in the middle of a test, whose rest then looks like extra work.
+    let was_killed = baseline.exit_code > Some(128);
     let cuts = batches::cuts_by_chance(&pairs);
     let mut unjudged = BTreeMap::<_, BTreeSet<_>>::new();
     for pair in &pairs {
@@ -74,7 +76,7 @@ pub(crate) fn compare<'a>(
         ];
         let causes = causes.into_iter().flatten();
         for mut change in causes.min_by_key(Change::rank).into_iter().chain(contents) {
-            change.may_be_chance |= pair.is_guessed;
+            change.may_be_chance |= pair.is_guessed || was_killed;
             if !chance::has_only_moved(&pairs, pair, change.finding.metric) {
                 changes.push(change);
             } else if leeway.judge(&change).is_some() {

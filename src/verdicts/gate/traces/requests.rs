@@ -30,7 +30,9 @@ pub(super) fn changes(traces: [&Usage; 2], pair: &Pair<'_>, known: &[Change]) ->
     }
     let (command, [before, now]) = most_risen(pair, |uses| uses.commands)?;
     let has_more_misses = known.iter().any(|one| one.finding.metric == Metric::Misses);
-    if has_more_misses && uses(&pair.now.sent, command).is_write {
+    // Threads that race for a key add a call or two of each command.
+    let is_slight = before > 0 && (now - before) as f64 <= EXTRA_MAX;
+    if is_slight || has_more_misses && uses(&pair.now.sent, command).is_write {
         return None;
     }
     let cause = cause(command, [before, now]);
