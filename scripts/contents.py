@@ -14,15 +14,15 @@ FILL = pathlib.Path(__file__).resolve().parent.parent / "tests/cli/planning/cont
 cachebench, program, port, folder = sys.argv[1:]
 
 
-def output(*words):
+def output(*words: object) -> str:
     return subprocess.check_output([str(word) for word in words], text=True)
 
 
-def redis(*words):
+def redis(*words: object) -> str:
     return output("redis-cli", "-s", f"{folder}/socket", *words)
 
 
-def used_memory():
+def used_memory() -> int:
     return int(redis("info", "memory").split("used_memory:")[1].split()[0])
 
 

@@ -44,7 +44,7 @@ fi
 if command -v python-tools >/dev/null; then
     python-tools -m ruff check --quiet --no-cache examples scripts tests
     python-tools -m ruff format --quiet --no-cache --check examples
-    python-tools -m mypy --strict --no-error-summary --cache-dir target/mypy examples/shop/shop.py scripts/highest_rate.py scripts/pin_release.py
+    python-tools -m mypy --strict --no-error-summary --cache-dir target/mypy examples/shop/shop.py scripts/contents.py scripts/highest_rate.py scripts/pin_release.py
 else
     skip "ruff and mypy: scripts/peers.sh installs them"
 fi
