@@ -20,8 +20,8 @@ pub(super) struct Arguments {
     /// Number of replicas per master
     #[arg(long, default_value_t = 1)]
     replicas: usize,
-    /// Port of the first node; the other nodes use the ports after it. With 0, every node uses a free port. The port of a
-    /// node's cluster bus is higher by 10000
+    /// Port of the first node; the other nodes use the ports after it. With 0, every node uses a free port. Each node's cluster
+    /// bus uses its port plus 10000
     #[arg(long, default_value_t = 7000)]
     port: u16,
     /// Folder for the nodes.conf files of the nodes [default: a temporary folder]

@@ -3,6 +3,7 @@
 use std::path::PathBuf;
 
 use super::output_format::ReportFormat;
+use super::png_args::PngArgs;
 use super::{Exit, run};
 use crate::model::recording::records::{Outcome, Recording};
 use crate::output::report::comparison;
@@ -16,15 +17,17 @@ const RECORDINGS_MAX: usize = 7;
 
 #[derive(Debug, clap::Args)]
 pub(super) struct Arguments {
-    /// Recordings, or folders that contain one; the first is the baseline
-    #[arg(value_name = "RECORDING", required = true, num_args = 2..=RECORDINGS_MAX)]
+    /// Results to compare, as recording.json files or their folders; the first is the baseline
+    #[arg(value_name = "RESULTS", required = true, num_args = 2..=RECORDINGS_MAX)]
     recordings: Vec<PathBuf>,
-    /// Compare the recordings although they differ in this respect
+    /// Compare the results even if they differ in this respect
     #[arg(long, value_name = "ASPECT", value_delimiter = ',')]
     allow: Vec<Allowed>,
-    /// Folder for the page and the plots [default: reports/compare-NAME-TIME]
+    /// Folder for the report and the plots [default: reports/compare-NAME-TIME]
     #[arg(long, value_name = "DIR")]
     out: Option<PathBuf>,
+    #[command(flatten)]
+    png: PngArgs,
     #[command(flatten)]
     format: ReportFormat,
 }
@@ -63,12 +66,12 @@ pub(super) fn run(arguments: &Arguments) -> anyhow::Result<Exit> {
     let mut figures = ComparisonFigures::new(&recordings);
     let name = format!("compare-{}", figures.workload);
     let folder = run::folder(arguments.out.as_deref(), &name);
-    let files = comparison::write(&recordings, &figures, &folder)?;
+    let files = comparison::write(&recordings, &figures, &folder, arguments.png.wanted())?;
     figures.files = files
         .iter()
         .map(|file| file.display().to_string())
         .collect();
-    let written = format!("Written to {}: compare.html, plots", folder.display());
+    let written = super::report::describe_files(&folder, &files);
     let output = WithAnswer::of(&recordings, figures);
     let report = output.figures.describe(&output.answer, &[]);
     arguments.format.print(&output, &report, Some(written))?;

@@ -16,15 +16,15 @@ use crate::support::input::BadInput;
 #[derive(Debug, clap::Args)]
 pub(super) struct Arguments {
     /// A recording.json, or the folder that contains it
-    #[arg(value_name = "RECORDING")]
+    #[arg(value_name = "RESULTS")]
     recording: PathBuf,
-    /// The format of the service
+    /// Output format
     #[arg(long, value_name = "FORMAT", ignore_case = true)]
     to: Service,
     /// Export only this metric, named as under `expect` in a workload, for example mix.hit_ratio; may be repeated
     #[arg(long, value_name = "METRIC")]
     metric: Vec<String>,
-    /// Accepted as by other commands, but without effect, because all formats are JSON
+    /// Ignored, because the output is always JSON
     #[command(flatten)]
     format: Format,
 }
@@ -47,7 +47,7 @@ pub(super) fn run(arguments: &Arguments) -> anyhow::Result<Exit> {
         read::read(&arguments.recording).map_err(|error| BadInput(error.to_string()))?;
     if recording.outcome != Outcome::Complete {
         let message = format!(
-            "{} is the recording of an incomplete run, whose figures would look like a change; run the workload again",
+            "{} contains the results of an incomplete run, whose figures would look like a change; run the workload again",
             arguments.recording.display()
         );
         return Err(BadInput(message).into());
@@ -90,7 +90,7 @@ fn asked(text: &str, recording: &Recording, better: Option<Better>) -> anyhow::R
     let metric = objectives::any_metric("--metric", text, &recording.plan)?;
     let message = match metric.definition().better {
         _ if export::values(recording, &[metric]).is_empty() => {
-            format!("the recording has no value for `{text}`; leave it out")
+            format!("the results have no value for `{text}`; leave it out")
         }
         own if better.is_none_or(|better| better == own) => return Ok(metric),
         Better::Higher => format!("a bigger `{text}` is better; use --to customBiggerIsBetter"),

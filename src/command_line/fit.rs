@@ -18,6 +18,7 @@ use crate::prediction::sizing::details::KeySpaceName;
 use crate::prediction::workload_writer::{Traffic, names};
 use crate::requests::workload::{self, Overrides, describe};
 use crate::support::input::BadInput;
+use crate::support::shell;
 
 /// The name and version of the JSON format that `cachebench fit` prints.
 const SCHEMA: &str = "cachebench.fit/1";
@@ -26,7 +27,7 @@ const SCHEMA: &str = "cachebench.fit/1";
 pub(super) struct Arguments {
     #[command(flatten)]
     sources: SourceArgs,
-    /// File for the workload, which must not exist yet
+    /// Workload file to create; it must not exist yet
     #[arg(long, value_name = "FILE.yaml", default_value = "traffic.yaml")]
     out: PathBuf,
     #[command(flatten)]
@@ -72,10 +73,11 @@ pub(super) fn run(arguments: &Arguments) -> anyhow::Result<Exit> {
         .workload()
         .map_err(|error| BadInput(error.to_string()))?;
     drop(step);
+    let notes = [fitted.notes.as_slice(), &fitted.peak_notes].concat();
     let created = create(path, &text);
     if created.is_err() && !arguments.format.is_json() {
         terminal::result(text.trim_end())?;
-        fitted.notes.iter().for_each(|note| terminal::warning(note));
+        notes.iter().for_each(|note| terminal::warning(note));
     }
     created.with_context(|| format!("cannot write {file}; name another file with --out"))?;
     if arguments.format.is_json() {
@@ -83,16 +85,17 @@ pub(super) fn run(arguments: &Arguments) -> anyhow::Result<Exit> {
             schema: SCHEMA,
             file,
             key_spaces,
-            notes: fitted.notes,
+            notes,
         })?;
         return Ok(Exit::Done);
     }
     let description = describe(&workload::load(&file, &text, &Overrides::default())?);
     terminal::result(&format!(
-        "{description}\n\n{}.\nWritten to {file}. To run it: cachebench run {file}",
-        KeySpaceName::list(&key_spaces)
+        "{description}\n\n{}.\nWritten to {file}. To run it: cachebench run {}",
+        KeySpaceName::list(&key_spaces),
+        shell::path(path)
     ))?;
-    fitted.notes.iter().for_each(|note| terminal::warning(note));
+    notes.iter().for_each(|note| terminal::warning(note));
     Ok(Exit::Done)
 }
 

@@ -39,7 +39,8 @@ struct Tables {
 /// The option of all subcommands whose results name keys of a trace.
 #[derive(Debug, Clone, Copy, Default, clap::Args)]
 pub(super) struct NameArgs {
-    /// Show and store the whole names of the hottest and largest keys of a trace, which can contain ids of sessions [default: shortened ids]
+    /// Show and store the full names of a trace's hottest and largest keys. They may contain session IDs [default: IDs are
+    /// shortened]
     #[arg(long)]
     show_names: bool,
 }

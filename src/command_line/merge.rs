@@ -22,8 +22,8 @@ const TOGETHER: f64 = 0.9;
 
 #[derive(Debug, clap::Args)]
 pub(super) struct Arguments {
-    /// Recordings of the same workload, or folders that contain one
-    #[arg(value_name = "RECORDING", required = true, num_args = 2..=RECORDINGS_MAX)]
+    /// Results of the same workload, as recording.json files or their folders
+    #[arg(value_name = "RESULTS", required = true, num_args = 2..=RECORDINGS_MAX)]
     recordings: Vec<PathBuf>,
     /// Folder for the results [default: reports/NAME-TIME]
     #[arg(long, value_name = "DIR")]
@@ -89,7 +89,7 @@ fn all_different(recordings: &[(String, Recording)]) -> Result<Vec<MergedRecord>
             if let Some((first, _)) = known.iter().find(|(_, other)| *other == source) {
                 return Err(format!(
                     "{name} contains the run of {}, which {first} contains too, so its requests would be counted twice; leave one of the \
-                     two recordings out",
+                     two out",
                     source.started_at
                 ));
             }
@@ -140,8 +140,8 @@ fn check(first: &str, whole: &Recording, name: &str, other: &Recording) -> Resul
     match other.parts.iter().find(is_known) {
         None => Ok(()),
         Some(PartRecord { part, .. }) => Err(format!(
-            "part {part} of the run is already in the recordings before {name}, and its requests would be counted twice; leave {name} \
-             out, or run the workload again"
+            "part {part} of the run is already in the results before {name}, and its requests would be counted twice; leave \
+             {name} out, or run the workload again"
         )),
     }
 }

@@ -33,6 +33,7 @@ mod password_command;
 mod plan;
 mod plan_sale;
 mod plan_sources;
+mod png_args;
 mod program_name;
 mod progress;
 mod progress_view;
@@ -81,9 +82,9 @@ struct Arguments {
 enum Command {
     /// Run a workload, answer its question, and write a report
     Run(run::Arguments),
-    /// Benchmark a server by its URL, or with options of redis-benchmark
+    /// Benchmark a server; takes a URL or redis-benchmark's options
     Bench(Box<one_line::bench::Arguments>),
-    /// Benchmark a server with the options of memtier_benchmark
+    /// Benchmark a server with memtier_benchmark's options
     Memtier(Box<one_line::memtier::Arguments>),
     /// List the example workloads and the questions that they answer
     Examples(examples::Arguments),
@@ -91,29 +92,29 @@ enum Command {
     Init(init::Arguments),
     /// Find errors in workloads, and print what a run would do
     Check(check::Arguments),
-    /// Show what fills a cache, or write the report of a run again
+    /// Show what fills a cache, or rebuild the report of a run
     Report(report::Arguments),
-    /// Compare recordings in tables and plots
+    /// Compare the results of several runs in tables and plots
     Compare(compare::Arguments),
-    /// Fail if a server became worse: check objectives, compare with a baseline, or A/B-test two servers
+    /// Fail on a regression: check objectives, compare with a baseline, or A/B-test two servers
     Gate(Box<gate::Arguments>),
-    /// Add the recordings of load generators that ran at the same time
+    /// Combine the results of load generators that ran at the same time
     Merge(merge::Arguments),
-    /// Plot one metric over many recordings and find significant changes
+    /// Plot one metric over many runs and find significant changes
     Trend(trend::Arguments),
-    /// Print the metrics of a recording for Bencher or github-action-benchmark
+    /// Print the metrics of a run for Bencher or github-action-benchmark
     Export(export::Arguments),
-    /// Compute the miss ratios of caches with different sizes and eviction policies from a trace, without a server
+    /// Predict hit ratios for different cache sizes and eviction policies from a workload, trace or capture, without a server
     Simulate(simulate::Arguments),
     /// Record the traffic of a test suite or an application as a trace, through a proxy
     Record(record::Arguments),
-    /// Sample the keys of a production server without disturbing it, to plan the size of a cache
+    /// Sample the keys of a running server, and optionally log its commands, to plan the size of a cache
     Capture(capture::Arguments),
-    /// Say how much cache to order for more traffic, from a trace, a dump.rdb or a sample of a running server
+    /// Recommend a cache size for more traffic, from a trace, a dump.rdb or a sample of a running server
     Plan(plan::Arguments),
-    /// Write the traffic of a cache as a workload without its data, from the same sources as `plan`
+    /// Turn a capture or trace into a workload with similar traffic and none of your data
     Fit(fit::Arguments),
-    /// Run only the embedded server, cachebench's own Redis-compatible cache, with the command line of redis-server
+    /// Run cachebench's own Redis-compatible server; takes redis-server's options
     #[command(disable_help_flag = true, alias = "redis-server")]
     Serve(serve::Arguments),
     /// Run a local cluster of embedded servers until Ctrl-C
@@ -124,7 +125,7 @@ enum Command {
     /// Check whether the server in this container answers
     #[command(hide = true)]
     Health,
-    /// Print the JSON Schema of a workload, a recording, or the JSON output of a subcommand
+    /// Print the JSON Schema of a workload, a results file, or the JSON output of a subcommand
     Schema(schema::Arguments),
     /// Print the completion script for a shell
     Completions(completions::Completions),
@@ -142,10 +143,11 @@ Try, in any folder:
 const EXIT_CODES: &str = "\
 Exit codes:
   0    the command succeeded and all expectations were met
-  1    the command failed, as with a refused connection or a full disk
+  1    the command failed, for example on a refused connection or a full disk
   2    the arguments or the workload are invalid; nothing was started
   3    an `expect` line of the workload was not met, or a gate failed
-  4    a gate with --strict was inconclusive
+  4    inconclusive: a check of `gate --strict`, or an `expect` line of `run`
+       on a machine that was too busy
   130  interrupted; the results so far are kept, except after a second Ctrl-C";
 
 /// Runs the command line `args` (program name first) and returns the exit code.

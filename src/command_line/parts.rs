@@ -24,8 +24,8 @@ pub(super) struct PartArgs {
     /// --meet
     #[arg(long, value_name = "PART/PARTS")]
     part: Option<String>,
-    /// Where the parts find each other: the machine of part 1 and a free port, or a Redis server that is not measured, as
-    /// redis://HOST:PORT; without --part, Slurm, Open MPI or CACHEBENCH_RANK and CACHEBENCH_SIZE say which part this is
+    /// Where the parts connect to each other: the host of part 1 with a free port, or a Redis server other than the target, as
+    /// redis://HOST:PORT. Without --part, the part number comes from Slurm, Open MPI, or CACHEBENCH_RANK and CACHEBENCH_SIZE
     #[arg(long, value_name = "URL")]
     meet: Option<String>,
     /// How long to wait for the other parts [default: 60s]

@@ -31,7 +31,8 @@ pub(super) struct PasswordArgs {
     /// Environment variable with the password of the server [default: VALKEYCLI_AUTH or REDISCLI_AUTH, if no other password is given]
     #[arg(long, value_name = "NAME")]
     password_env: Option<String>,
-    /// Shell command that prints the password of the server, such as a token of IAM or Entra ID; it runs again before that expires
+    /// Shell command that prints the password of the server, such as an IAM or Entra ID token; it runs again before the token
+    /// expires
     #[arg(long, value_name = "COMMAND", conflicts_with = "password_env")]
     password_command: Option<String>,
     /// Time after which --password-command runs again; it also runs when the server rejects the password [default: 2m]

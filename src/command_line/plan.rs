@@ -6,9 +6,11 @@ use std::time::Duration;
 use super::long_step::LongStep;
 use super::output_format::ScreenFormat;
 use super::plan_sources::{SourceArgs, policy, rate};
+use super::png_args::PngArgs;
 use super::{Exit, plan_sale, run, terminal};
 use crate::model::server_memory::ServerMemory;
 use crate::output::report::plan as report;
+use crate::output::report::plot_files::{ANSWER_FILE, Pngs};
 use crate::prediction::planning::patterns::PatternRules;
 use crate::prediction::planning::policy as plan_policy;
 use crate::prediction::sizing::details::{DetailedAnswer, Mismatch};
@@ -23,57 +25,60 @@ use crate::support::words;
 
 #[derive(Debug, clap::Args)]
 pub(super) struct Arguments {
-    /// The expected traffic divided by today's, such as 6x
+    /// Expected traffic as a multiple of today's, such as 6x. The report calls this period of high traffic the sale
     #[arg(long, value_name = "FACTOR")]
     traffic: String,
-    /// Highest number of requests per second that the database behind the cache can answer, such as 3k/s [default: no limit; the
-    /// hit ratio is then within 1 point of the highest possible one]
+    /// Requests per second that the database behind the cache can handle, such as 3k/s [default: no limit; aim for a hit ratio
+    /// within 1 percentage point of the best possible]
     #[arg(long, value_name = "RATE")]
     database_limit: Option<String>,
     /// Price list of nodes, a CSV file with the columns name, memory and price (per month), and optionally usable (the maxmemory that
     /// the provider allows), network (Mbit/s) and requests (per second) [default: nodes of common sizes]
     #[arg(long, value_name = "FILE.csv")]
     nodes: Option<PathBuf>,
-    /// Requests per second that a node serves, unless the price list says it: a rate, or the results of a run that has searched for the
-    /// highest rate [default: 80k/s]
-    #[arg(long, value_name = "RATE|RECORDING")]
+    /// Requests per second that one node can serve, if the price list does not say. Give a rate, or the results of a search for
+    /// the highest rate [default: 80k/s]
+    #[arg(long, value_name = "RATE|RESULTS")]
     node_rate: Option<String>,
     #[command(flatten)]
     sources: SourceArgs,
     /// Keys that must never be evicted, as in --keep 'cart:*'; may be repeated
     #[arg(long, value_name = "PATTERN")]
     keep: Vec<String>,
-    /// Keys whose misses reach the database, as in --database 'page:*'; may be repeated [default: those that a log refills, or all]
+    /// Keys whose misses reach the database, as in --database 'page:*'; may be repeated [default: the keys that are refilled in
+    /// the log, or all keys]
     #[arg(long, value_name = "PATTERN")]
     database: Vec<String>,
-    /// What a miss means after which nothing is stored [default: what a log shows, or a query]
+    /// Whether a miss that is never refilled costs a database query [default: inferred from the log, otherwise query]
     #[arg(long, value_enum, value_name = "MEANING")]
     absent: Option<Absent>,
-    /// Share of today's traffic that does not grow and is spread evenly over the keys, as a crawler's: 20%, or 'page:*=20%' of the
-    /// traffic of a pattern; may be repeated
+    /// Share of today's traffic that will not grow and is spread evenly over the keys, such as crawler traffic: 20%, or
+    /// 'page:*=20%' for one pattern; may be repeated
     #[arg(long, value_name = "[PATTERN=]SHARE")]
     constant: Vec<String>,
-    /// How long the sale lasts, such as 6h [default: an hour or a day, whichever needs more]
+    /// How long the sale lasts, such as 6h [default: an hour or a day, whichever needs more memory]
     #[arg(long, value_name = "TIME", value_parser = objectives::length)]
     lasts: Option<Duration>,
-    /// How long the traffic takes to rise from today's to that of the sale, such as 30m [default: it jumps]
+    /// How long the traffic takes to ramp up to its peak, such as 30m [default: no ramp-up]
     #[arg(long, value_name = "TIME", value_parser = objectives::length)]
     rise: Option<Duration>,
-    /// Who requests a key again within a short time [default: whichever needs more]
+    /// Who requests a key again within a short time [default: whichever needs more memory]
     #[arg(long, value_enum, value_name = "WHO")]
     repeats: Option<Repeats>,
-    /// Plan with another TTL than today's, as in --ttl 'page:*=10m' or 'page:*=none'; may be repeated
+    /// Plan with a different TTL, as in --ttl 'page:*=10m' or 'page:*=none'; may be repeated
     #[arg(long, value_name = "PATTERN=TIME")]
     ttl: Vec<String>,
-    /// Plan with another `maxmemory-policy` than today's
+    /// Plan with a different `maxmemory-policy`
     #[arg(long, value_name = "POLICY", value_parser = policy)]
     policy: Option<String>,
-    /// Number of replicas of each master
+    /// Number of replicas per master
     #[arg(long, value_name = "N", default_value_t = 1, value_parser = clap::value_parser!(u32).range(0..=5))]
     replicas: u32,
-    /// Folder for the report page and its plots [default: reports/plan-NAME-TIME]
+    /// Folder for the report and its plots [default: reports/plan-NAME-TIME]
     #[arg(long, value_name = "DIR")]
     out: Option<PathBuf>,
+    #[command(flatten)]
+    png: PngArgs,
     #[command(flatten)]
     format: ScreenFormat,
 }
@@ -88,9 +93,9 @@ enum Repeats {
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, clap::ValueEnum)]
 enum Absent {
-    /// The database is asked, and has nothing to store
+    /// The application queries the database and finds nothing to cache
     Query,
-    /// The absence is the answer, as for a revoked token
+    /// The application needs no query, as when it checks whether a token is revoked
     Answer,
 }
 
@@ -106,12 +111,13 @@ pub(super) fn run(arguments: &Arguments) -> anyhow::Result<Exit> {
         .unwrap_or_default()
         .to_string_lossy();
     let folder = run::folder(arguments.out.as_deref(), &format!("plan-{name}"));
+    let pngs = arguments.png.wanted();
     let mut planned = match planned {
         Ok(planned) => planned,
-        Err(mismatch) => return Err(refusal(&mismatch, &folder).into()),
+        Err(mismatch) => return Err(refusal(&mismatch, &folder, pngs).into()),
     };
     planned.details.key_spaces = names::of(&planned.sale, arguments.sources.pattern_names);
-    let written = save(&mut planned, &folder);
+    let written = save(&mut planned, &folder, pngs);
     let (answer, details) = (planned.answer, planned.details);
     let report = report::sections::describe(&answer, &details, &[]);
     let (output, format) = (DetailedAnswer { answer, details }, arguments.format);
@@ -121,10 +127,13 @@ pub(super) fn run(arguments: &Arguments) -> anyhow::Result<Exit> {
 }
 
 /// Writes the report and the workloads, and lists them in the answer. Returns the line that says where they are.
-fn save(planned: &mut Planned, folder: &Path) -> anyhow::Result<String> {
-    let files = report::write_detailed(&planned.answer, &planned.details, folder)?;
+fn save(planned: &mut Planned, folder: &Path, pngs: Pngs) -> anyhow::Result<String> {
+    let files = report::write_detailed(&planned.answer, &planned.details, folder, pngs)?;
     let workloads = plan_sale::write(planned, folder)?;
-    let names = workloads.iter().filter_map(|path| path.file_name());
+    let picture = files.iter().filter(|file| file.ends_with(ANSWER_FILE));
+    let names = picture
+        .chain(&workloads)
+        .filter_map(|path| path.file_name());
     let names: String = names.map(|name| format!("{}, ", name.display())).collect();
     let files = files.iter().chain(&workloads);
     planned.answer.files = files.map(|file| file.display().to_string()).collect();
@@ -136,14 +145,14 @@ fn save(planned: &mut Planned, folder: &Path) -> anyhow::Result<String> {
 }
 
 /// Writes the page that shows why there is no order. The reason is more important than a page that cannot be written.
-fn refusal(mismatch: &Mismatch, folder: &Path) -> BadInput {
-    let page = report::mismatch::write(mismatch, folder).map_err(anyhow::Error::from);
+fn refusal(mismatch: &Mismatch, folder: &Path, pngs: Pngs) -> BadInput {
+    let page = report::mismatch::write(mismatch, folder, pngs).map_err(anyhow::Error::from);
     let rest = match page.and_then(|_| plan_sale::put_aside(folder)) {
         Ok(()) => format!(
             "{} shows the model and the server side by side",
             folder.join(report::PAGE_FILE).display()
         ),
-        Err(error) => format!("The page that shows this is incomplete: {error}"),
+        Err(error) => format!("The report that shows this is incomplete: {error}"),
     };
     BadInput(format!("{}. {rest}", mismatch.reason))
 }
@@ -229,7 +238,7 @@ fn rise_s(arguments: &Arguments) -> Result<f64, BadInput> {
 fn factor(text: &str) -> Result<f64, BadInput> {
     workload::factor(text).ok_or_else(|| {
         BadInput(format!(
-            "--traffic {text}: write the expected traffic divided by today's, such as 6x"
+            "--traffic {text}: write the expected traffic as a multiple of today's, such as 6x"
         ))
     })
 }

@@ -51,7 +51,7 @@ fn save(path: &Path, text: Option<&str>) -> std::io::Result<()> {
         let old = names.find(|old| !exists(old)).unwrap_or_default();
         fs::rename(path, &old)?;
         let [path, old] = [path, &old].map(Path::display);
-        terminal::warning(&format!("{path} was there already, and is now {old}"));
+        terminal::warning(&format!("{path} already existed and was renamed to {old}"));
     }
     text.map_or(Ok(()), |text| fit::create(path, text))
 }

@@ -23,18 +23,19 @@ use crate::requests::workload;
 use crate::requests::workload::{Overrides, POLICIES};
 use crate::support::input;
 use crate::support::input::BadInput;
+use crate::support::shell;
 use crate::support::words;
 
 #[derive(Debug, clap::Args)]
 pub(super) struct SourceArgs {
-    /// What is known of today's traffic: files of `cachebench capture`, logs of MONITOR or of `cachebench record`, RDB files and outputs
-    /// of INFO, in any number and from all masters; or one trace, workload (.yaml) or example; `-` is stdin
+    /// Data on today's traffic, from all masters: any number of captures, MONITOR logs, `cachebench record` traces, RDB files and
+    /// INFO outputs. Or a single trace, workload (.yaml) or example; `-` is stdin
     #[arg(value_name = "SOURCE")]
     pub(super) source: PathBuf,
     #[command(flatten)]
     today: TodayArgs,
-    /// Server that will run on the nodes, whose memory per key counts: embedded, redis-7.0 (of Debian), redis-7.4, redis-8.2, redis-8.8
-    /// or valkey-9.1 [default: the sampled server, or redis-8.2]
+    /// Server that will run on the nodes, which determines the memory per key: embedded, redis-7.0 (Debian's build), redis-7.4,
+    /// redis-8.2, redis-8.8 or valkey-9.1 [default: the sampled server, or redis-8.2]
     #[arg(long = "memory-like", alias = "server", value_name = "SERVER")]
     server: Option<String>,
     /// How keys whose names match a pattern grow with traffic: `same` (a catalogue), `per_visitor` (sessions, carts) or `flash`
@@ -51,7 +52,7 @@ pub(super) struct SourceArgs {
 
 #[derive(Debug, Clone, Default, PartialEq, clap::Args)]
 pub(super) struct TodayArgs {
-    /// Today's requests per second at the busiest time, such as 35k/s [default: that of the source]
+    /// Today's requests per second at the busiest time, such as 35k/s [default: taken from the source]
     #[arg(long, value_name = "RATE")]
     rate: Option<String>,
     /// Today's hit ratio, such as 93%, if no source contains it
@@ -63,8 +64,7 @@ pub(super) struct TodayArgs {
     /// Today's `maxmemory-policy`, if no source contains it
     #[arg(long, value_name = "POLICY", value_parser = policy)]
     maxmemory_policy: Option<String>,
-    /// File of `cachebench capture`, or a dump.rdb, with the sizes of the keys in a trace. Unlike a SOURCE, it may be from another
-    /// time or server
+    /// A capture or dump.rdb that supplies the key sizes for a trace. Unlike a SOURCE, it may be from another time or server
     #[arg(long, value_name = "FILE")]
     sizes: Option<PathBuf>,
 }
@@ -218,7 +218,8 @@ fn add(files: &mut Files, path: &Path) -> anyhow::Result<()> {
     let name = path.display();
     if is_server(&path.to_string_lossy()) {
         let message = format!(
-            "{name} is a server; sample it with `cachebench capture {name} --out keys.json`, then use keys.json as the source"
+            "{name} is a server; sample it with `cachebench capture {} --out keys.json`, then use keys.json as the source",
+            shell::path(path)
         );
         return Err(BadInput(message).into());
     }

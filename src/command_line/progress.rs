@@ -300,7 +300,7 @@ impl Observer for Progress {
                 fitting_keys,
             } => {
                 self.print_line(&format!(
-                    "maxmemory: {} bytes, with room for {} keys{}",
+                    "maxmemory: {} bytes, enough for {} keys{}",
                     format::count(maxmemory_bytes),
                     format::count(fitting_keys),
                     label.map(|label| format!(" ({label})")).unwrap_or_default()

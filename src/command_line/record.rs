@@ -45,33 +45,33 @@ pub(super) struct Arguments {
     /// File for the trace [default: record-TIME.trace]. An earlier trace there is renamed to FILE.1, FILE.2 and so on
     #[arg(long, value_name = "FILE")]
     out: Option<PathBuf>,
-    /// Replace the file of --out if it exists
+    /// Replace the output file if it exists
     #[arg(long)]
     overwrite: bool,
     /// The server: redis://[user:password@]host[:port], rediss://…[?ca=FILE] (TLS) or unix:///path. Clients still send their password
     /// themselves [default: an empty embedded server]
     #[arg(long, value_name = "URL")]
     to: Option<String>,
-    /// Where clients connect: a port of this machine only, HOST:PORT, or the path of a Unix socket [default with a command: a free port]
+    /// Where clients connect: a port on localhost, HOST:PORT, or the path of a Unix socket [default with a command: a free port]
     #[arg(long, value_name = "ADDRESS", value_parser = listen_address)]
     listen: Option<Listen>,
     /// How long to record [default: until the command ends, or until Ctrl-C]
     #[arg(long = "for", value_name = "TIME", value_parser = objectives::length)]
     length: Option<Duration>,
-    /// Hash the names of keys and channels. Their lengths and hash tags stay, and so does the constant first word of a pattern such as
-    /// session:*
+    /// Hash key and channel names. This preserves their lengths, their hash tags, and the constant first word of a pattern such
+    /// as session:*
     #[arg(long)]
     hash_names: bool,
-    /// With --hash-names, leave these words readable and no others, separated by commas; '' keeps none [default: the constant first words]
+    /// With --hash-names, leave only these comma-separated words readable; '' keeps none [default: the constant first words]
     #[arg(long, value_name = "WORD,...", value_delimiter = ',', requires = "hash_names", value_parser = kept_word)]
     keep_words: Option<Vec<String>>,
     /// Environment variable with a secret for the hashes, so that they are the same in several traces [default: a random secret]
     #[arg(long, value_name = "NAME")]
     hash_key_env: Option<String>,
-    /// Also give the command the URL in this environment variable, such as CELERY_BROKER_URL; can be repeated
+    /// Also give the command the URL in this environment variable, such as CELERY_BROKER_URL; may be repeated
     #[arg(long, value_name = "NAME", requires = "command", value_parser = variable_name)]
     url_env: Vec<String>,
-    /// Record nothing, but print what a trace contains, with a line of JSON for each command
+    /// Print an existing trace as one line of JSON per command
     #[arg(long, value_name = "FILE", exclusive = true)]
     show: Option<PathBuf>,
     #[command(flatten)]
@@ -150,7 +150,7 @@ impl Arguments {
         let Some(url) = &self.to else { return Ok(None) };
         let mut endpoint = workload::endpoint(url).map_err(BadInput)?;
         if endpoint.deployment != Default::default() {
-            let message = "cachebench record stands before one Redis server; write its address, as in redis://HOST:PORT";
+            let message = "cachebench record is a proxy for one Redis server; write its address, as in redis://HOST:PORT";
             return Err(BadInput(message.to_owned()).into());
         }
         self.password.apply(&mut endpoint);

@@ -7,6 +7,7 @@ use super::terminal;
 use crate::model::plan::Endpoint;
 use crate::model::stats::format;
 use crate::prediction::record::{Listen, Notice, Server, Summary, Totals};
+use crate::support::shell;
 use crate::support::words::counted;
 
 const FOR_CLUSTERS: &str = "To record a whole cluster, use `cachebench capture URL --monitor`";
@@ -32,8 +33,8 @@ pub(super) fn warn_about(server: &Server, endpoint: Option<&Endpoint>, address: 
     }
     if matches!(address, Listen::Tcp(address) if !address.ip().is_loopback()) {
         terminal::warning(&format!(
-            "other machines can reach the server through {address}, without TLS, and the server takes them for this machine; to allow \
-             only this machine, give --listen just a port"
+            "other machines can reach the server through {address}, without TLS, and the server sees them as this machine; to \
+             allow only this machine, give --listen just a port"
         ));
     }
 }
@@ -79,7 +80,7 @@ pub(super) fn notice(notice: &Notice) {
 /// Prints what was recorded and what is missing. Returns whether the disk has taken all of it.
 pub(super) fn end(summary: &Summary, path: &Path, address: &Listen, has_command: bool) -> bool {
     let Summary { totals, written } = summary;
-    let path = path.display();
+    let (argument, path) = (shell::path(path), path.display());
     let dropped = totals.commands - totals.too_large - written.commands;
     if dropped > 0 || !written.is_closed {
         terminal::warning(&format!(
@@ -93,7 +94,7 @@ pub(super) fn end(summary: &Summary, path: &Path, address: &Listen, has_command:
             true => {
                 "the command must take the address from REDIS_URL; for another variable add --url-env NAME, and for a fixed port --listen PORT"
             }
-            false => "set the application's address of the server to this one",
+            false => "point the application at this address",
         };
         terminal::warning(&format!(
             "no client has connected to {address}, so the trace is empty; {advice}"
@@ -115,16 +116,16 @@ pub(super) fn end(summary: &Summary, path: &Path, address: &Listen, has_command:
     }
     if let Some(words) = &written.kept_words {
         text.push_str(&match words.is_empty() {
-            true => "\nAll words of names are hashed. To keep some readable: --keep-words WORD,WORD".to_owned(),
+            true => "\nAll words in key names are hashed. To keep some readable: --keep-words WORD,WORD".to_owned(),
             false => format!(
-                "\nThese words of names stay readable: {}. To keep other ones, or none: --keep-words WORD,WORD",
+                "\nThese words in key names stay readable: {}. To keep other ones, or none: --keep-words WORD,WORD",
                 words.join(",")
             ),
         });
     }
     if written.commands > 0 {
         text.push_str(&format!(
-            "\nTo see its keys by pattern: cachebench report {path}"
+            "\nTo see its keys by pattern: cachebench report {argument}"
         ));
     }
     terminal::note(&text);
@@ -137,7 +138,7 @@ fn warnings(totals: &Totals) -> impl Iterator<Item = String> {
         (
             totals.too_large,
             "command",
-            "could not be stored, being beyond the limits in docs/limits.md".to_owned(),
+            "could not be stored because of the limits in docs/limits.md".to_owned(),
         ),
         (
             totals.end.unread_connections,

@@ -32,7 +32,7 @@ pub(super) struct Arguments {
     /// Print replies with types and quotes, which is the default if stdout is a terminal
     #[arg(long)]
     no_raw: bool,
-    /// Accepted for scripts; there is no warning about passwords in arguments
+    /// Ignored; accepted for compatibility with redis-cli
     #[arg(long)]
     no_auth_warning: bool,
     /// Form a cluster of new servers: --cluster create HOST:PORT... [--cluster-replicas N]

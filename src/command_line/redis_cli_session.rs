@@ -42,7 +42,7 @@ pub(super) struct ServerArgs {
     password: Option<String>,
     #[command(flatten)]
     variable: PasswordArgs,
-    /// Number of the database
+    /// Database number
     #[arg(short = 'n', value_name = "DATABASE", default_value_t = 0)]
     database: u32,
     /// Follow redirections to other nodes of a cluster

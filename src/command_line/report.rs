@@ -6,12 +6,14 @@ use super::exit_code::Exit;
 use super::key_patterns::NameArgs;
 use super::long_step::LongStep;
 use super::output_format::ScreenFormat;
+use super::png_args::PngArgs;
 use super::{file_kind, key_patterns, plan_sources, terminal};
 use crate::model::recording::records::Recording;
 use crate::output::report;
 use crate::output::report::contents::ContentsReport;
 use crate::output::report::document::Document;
 use crate::output::report::metric_values::WithMetrics;
+use crate::output::report::plot_files::Pngs;
 use crate::output::report::{Figures, ReportError};
 use crate::prediction::planning::{contents, files::Files};
 use crate::prediction::usage::table::KeyTable;
@@ -20,14 +22,14 @@ use crate::support::input::BadInput;
 
 #[derive(Debug, clap::Args)]
 pub(super) struct Arguments {
-    /// A file of `cachebench capture`, a dump.rdb or the output of INFO, for what fills the cache; a trace or a log of MONITOR, for its
-    /// table by key pattern; or a recording.json or the folder that contains it
+    /// What to report on. A capture, dump.rdb or INFO output shows what fills the cache. A trace or MONITOR log shows traffic by
+    /// key pattern. A recording.json or its folder rebuilds the report of that run
     #[arg(value_name = "SOURCE")]
     recording: PathBuf,
-    /// More samples, dumps, outputs of INFO and logs of the same cache
+    /// More samples, dumps, INFO outputs and logs of the same cache
     #[arg(value_name = "MORE")]
     more: Vec<PathBuf>,
-    /// Folder for the report and the plots [default: the recording's folder; for other sources, reports/NAME-TIME]
+    /// Folder for the report and the plots [default: the folder of the results; for other sources, reports/NAME-TIME]
     #[arg(long, value_name = "DIR")]
     out: Option<PathBuf>,
     #[command(flatten)]
@@ -39,6 +41,8 @@ pub(super) struct Arguments {
 /// How the result is printed.
 #[derive(Debug, clap::Args)]
 pub(super) struct Output {
+    #[command(flatten)]
+    pub(super) png: PngArgs,
     #[command(flatten)]
     format: ScreenFormat,
 }
@@ -54,7 +58,7 @@ pub(super) fn run(arguments: &Arguments) -> anyhow::Result<Exit> {
         return report_of_cache(arguments);
     }
     file_kind::check(source)?;
-    let mut recording = LongStep::run("reading the recording", false, || {
+    let mut recording = LongStep::run("reading the results", false, || {
         read::read(&arguments.recording)
     })
     .map_err(|error| BadInput(error.to_string()))?;
@@ -64,7 +68,8 @@ pub(super) fn run(arguments: &Arguments) -> anyhow::Result<Exit> {
         .clone()
         .unwrap_or_else(|| folder_of(&arguments.recording));
     let tables = key_patterns::stored(&recording, &folder_of(source), arguments.names);
-    let written = write_report(&recording, &tables, &folder, false);
+    let pngs = arguments.output.png.wanted();
+    let written = write_report(&recording, &tables, &folder, pngs, false);
     let files = written.as_deref().unwrap_or_default();
     let printed = arguments.output.print(&recording, &tables, &folder, files);
     written?;
@@ -115,6 +120,10 @@ fn publish(
     figures: &impl serde::Serialize,
     report: &Document,
 ) -> anyhow::Result<Exit> {
+    arguments
+        .output
+        .png
+        .ignore("a report on keys or a log has no plots");
     let format = arguments.output.format;
     let folder = super::run::folder(
         arguments.out.as_deref(),
@@ -132,10 +141,13 @@ pub(super) fn write_report(
     recording: &Recording,
     tables: &[KeyTable],
     folder: &Path,
+    pngs: Pngs,
     is_quiet: bool,
 ) -> Result<Vec<PathBuf>, ReportError> {
     let step = LongStep::begin("writing the report", is_quiet);
-    report::write_with_progress(recording, tables, folder, &mut |share| step.reached(share))
+    report::write_with_progress(recording, tables, folder, pngs, &mut |share| {
+        step.reached(share)
+    })
 }
 
 fn folder_of(recording: &Path) -> PathBuf {
@@ -187,8 +199,8 @@ pub(super) fn describe_files(folder: &Path, files: &[PathBuf]) -> String {
     if files.is_empty() {
         return String::new();
     }
-    let is_plot = |file: &&PathBuf| file.extension().is_some_and(|ending| ending == "svg");
-    let plots = files.iter().filter(is_plot).count();
+    let plots = folder.join("plots");
+    let is_plot = |file: &&PathBuf| file.starts_with(&plots);
     let names = files
         .iter()
         .rev()
@@ -197,8 +209,12 @@ pub(super) fn describe_files(folder: &Path, files: &[PathBuf]) -> String {
     let mut names: Vec<String> = names
         .map(|name| name.to_string_lossy().into_owned())
         .collect();
-    if plots > 0 {
-        names.push(format!("plots/*.svg ({plots})"));
+    for format in ["svg", "png"] {
+        let has_format = |file: &&PathBuf| file.extension().is_some_and(|ending| ending == format);
+        let count = files.iter().filter(is_plot).filter(has_format).count();
+        if count > 0 {
+            names.push(format!("plots/*.{format} ({count})"));
+        }
     }
     let text = format!("Written to {}: {}", folder.display(), names.join(", "));
     report::text::wrap(&text, "  ", terminal::columns())

@@ -19,6 +19,7 @@ use crate::load::runner::{Event, Observer, RunError, StopFlag};
 use crate::model::plan::Plan;
 use crate::model::recording::provenance::Provenance;
 use crate::model::recording::records::{Outcome, Recording};
+use crate::output::report::plot_files::Pngs;
 use crate::output::report::text::wrap;
 use crate::prediction::usage::table::KeyTable;
 use crate::requests::workload::outline;
@@ -185,6 +186,7 @@ pub(super) fn save_and_report(
         provenance,
         folder,
         names,
+        output.png.wanted(),
         is_quiet,
         &|recording, tables, folder, files| output.print(recording, tables, folder, files),
     )
@@ -199,11 +201,12 @@ pub(super) fn save_and_print(
     provenance: &Provenance,
     folder: &Path,
     names: NameArgs,
+    pngs: Pngs,
     is_quiet: bool,
     print: Print<'_>,
 ) -> anyhow::Result<Exit> {
     let folder = &folder_for(&recording.outcome, folder);
-    let saving = LongStep::begin("saving the recording", is_quiet);
+    let saving = LongStep::begin("saving the results", is_quiet);
     let saved = save(recording, provenance, folder)?;
     let folder = saved.path.parent().unwrap_or(folder);
     let exit = match &saved.instead {
@@ -214,7 +217,7 @@ pub(super) fn save_and_print(
         // The run is over, and its results must not be lost to a limit for reading.
         Err(error @ read::ReadError::TooLarge { .. }) => {
             terminal::warning(&format!(
-                "other commands cannot read this recording: {error}"
+                "other commands cannot read these results: {error}"
             ));
             None
         }
@@ -223,7 +226,7 @@ pub(super) fn save_and_print(
     let recording = stored.as_ref().unwrap_or(recording);
     drop(saving);
     let tables = super::key_patterns::save(recording, folder, names);
-    let drawn = write_report(recording, &tables, folder, is_quiet);
+    let drawn = write_report(recording, &tables, folder, pngs, is_quiet);
     let files: Vec<PathBuf> = [saved.path.clone()]
         .into_iter()
         .chain(drawn.iter().flatten().cloned())
@@ -284,7 +287,7 @@ pub(super) fn save(
     let saved = write::save_with_provenance(recording, provenance, folder, &fallback)?;
     if let (Some(error), Some(folder)) = (&saved.instead, saved.path.parent()) {
         terminal::warning(&format!(
-            "{error}; the recording was saved in {} instead",
+            "{error}; the results were saved in {} instead",
             folder.display()
         ));
     }

@@ -24,7 +24,7 @@ use crate::requests::workload;
 pub(super) struct Arguments {
     /// The document that the schema describes
     of: Of,
-    /// Accepted as by other commands, but without effect, because a schema is always JSON
+    /// Ignored, because a schema is always JSON
     #[command(flatten)]
     _format: Format,
 }
@@ -33,7 +33,7 @@ pub(super) struct Arguments {
 enum Of {
     /// The workload file
     Workload,
-    /// The recording that `cachebench run` writes
+    /// The results file (recording.json) that `cachebench run` writes
     Recording,
     /// JSON output of `cachebench run` and `report`
     Summary,

@@ -7,7 +7,8 @@ use super::key_patterns::NameArgs;
 use super::long_step::LongStep;
 use super::output_format::ScreenFormat;
 use super::plan_sources::{SourceArgs, TodayArgs};
-use super::server_name::server_named;
+use super::png_args::PngArgs;
+use super::server_name::{modelled, server_named};
 use super::trace_args::TraceArgs;
 use super::workload_args::{read_plan, warn_of_replaced};
 use super::workload_source::is_workload;
@@ -60,35 +61,37 @@ pub(super) struct SimulationOutput {
 
 #[derive(Debug, clap::Args)]
 pub(super) struct Arguments {
-    /// The file of `cachebench capture` or another source of `plan`, a trace, possibly compressed, a workload file (.yaml), or the name of an example; `-` is stdin
+    /// A workload file (.yaml), the name of an example, a trace (which may be compressed), or a capture or any other source that
+    /// `plan` accepts; `-` is stdin
     #[arg(value_name = "TRACE|WORKLOAD.yaml")]
     source: PathBuf,
     #[command(flatten)]
     trace: TraceArgs,
     #[command(flatten)]
     today: TodayArgs,
-    /// Eviction policies, separated by commas: those of servers such as allkeys-lru, allkeys-lfu or allkeys-s3fifo, published ones such
-    /// as clock or arc, or belady, the optimal choice [default: the policies of the workload, or allkeys-lru-exact; for a
+    /// Eviction policies, separated by commas: server policies such as allkeys-lru, allkeys-lfu or allkeys-s3fifo, published ones
+    /// such as clock or arc, or belady, the optimal choice [default: the policies of the workload, or allkeys-lru-exact; for a
     /// capture, today's policy, LRU and LFU]
     #[arg(long, value_name = "POLICY,...", value_delimiter = ',')]
     policy: Vec<String>,
     /// Sizes of the caches, separated by commas: a number of keys such as 14000 or 10k, or bytes such as 512mb [default: the
-    /// sizes in the workload, or 1% to 100% of the keys; unlimited if a workload has expectations but no size; for a capture, half, once
-    /// and twice today's memory]
+    /// sizes in the workload, or 1% to 100% of the keys; unlimited if a workload has expectations but no size; for a capture,
+    /// 0.5, 1 and 2 times today's memory]
     #[arg(long, value_name = "SIZE,...", value_delimiter = ',')]
     capacity: Vec<String>,
-    /// Server whose memory per key counts if sizes are in bytes: embedded, redis-7.0 (of Debian), redis-7.4, redis-8.2, redis-8.8 or
-    /// valkey-9.1 [default: `memory-like` of a workload, or the most similar one to its target; for a trace, only names and values count]
+    /// For sizes in bytes, count memory per key as this server does: embedded, redis-7.0 (Debian's build), redis-7.4, redis-8.2,
+    /// redis-8.8 or valkey-9.1 [default: `memory-like` of a workload, or the most similar one to its target; for a trace, only
+    /// names and values count]
     #[arg(long = "memory-like", alias = "server", value_name = "SERVER")]
     server: Option<String>,
-    /// Find the smallest cache that meets a condition, such as "hit_ratio >= 90%", among the sizes of --capacity or among all. It replaces
-    /// the workload's `expect`, and may be repeated
+    /// Find the smallest cache that meets a condition, such as "hit_ratio >= 90%". With --capacity, only those sizes are tried.
+    /// Replaces the workload's `expect`, and may be repeated
     #[arg(long, value_name = "CONDITION")]
     objective: Vec<String>,
     /// Share of the keys to simulate, such as 1%, for traces whose keys do not fit into memory
     #[arg(long, value_name = "SHARE", default_value = "100%", value_parser = workload::share)]
     sample: f64,
-    /// Seed of all random choices, instead of the workload's `seed`
+    /// Random seed; overrides the workload's `seed`
     #[arg(long, value_name = "N", value_parser = workload::count)]
     seed: Option<u64>,
     /// Change a setting of the workload file, for example keys.count=1M; may be repeated
@@ -97,6 +100,8 @@ pub(super) struct Arguments {
     /// Folder for the results [default: reports/NAME-TIME]
     #[arg(long, value_name = "DIR")]
     out: Option<PathBuf>,
+    #[command(flatten)]
+    png: PngArgs,
     #[command(flatten)]
     format: ScreenFormat,
     #[command(flatten)]
@@ -188,7 +193,8 @@ fn of_capture(arguments: &Arguments, sources: &SourceArgs) -> anyhow::Result<Exi
     let report = prediction.describe(&plots);
     let name = arguments.source.file_stem().unwrap_or_default();
     let folder = run::folder(arguments.out.as_deref(), &name.to_string_lossy());
-    let files = report::plan::write_page(&report, &plots, &folder, report::PAGE_FILE);
+    let pngs = arguments.png.wanted();
+    let files = report::plan::write_page(&report, &plots, &folder, report::PAGE_FILE, pngs);
     let output = SimulationOutput {
         schema: SCHEMA,
         answer: prediction.answer(),
@@ -230,6 +236,7 @@ fn save_and_print(recording: &Recording, arguments: &Arguments) -> anyhow::Resul
             recording,
             &key_patterns,
             folder,
+            arguments.png.wanted(),
             false,
         )?)
     });
@@ -292,6 +299,7 @@ impl Arguments {
     }
 
     fn sizes(&self) -> Result<Vec<Capacity>, BadInput> {
+        super::trace_workload::warn_of_millions(&self.capacity);
         let size = |text: &String| {
             workload::capacity(text).map_err(|error| BadInput(format!("--capacity: {error}")))
         };
@@ -372,7 +380,7 @@ impl Arguments {
     ) -> anyhow::Result<Vec<CacheSetting>> {
         let server = self.server.as_deref().map(server_named).transpose()?;
         if let (Some(name), Some(server)) = (&self.server, server) {
-            replace_memory_like(plan, name, server)?;
+            replace_memory_like(plan, modelled(name), server)?;
         }
         // A size in a workload is the `maxmemory` of its target, so the memory per key of the target's server counts.
         let server = server.or_else(|| {

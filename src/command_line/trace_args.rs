@@ -14,7 +14,7 @@ use crate::support::input::{self, is_stdin};
 
 #[derive(Debug, Default, clap::Args)]
 pub(super) struct TraceArgs {
-    /// Logs of MONITOR from more servers, which are merged with the first one by time; beside a capture, any further sources
+    /// MONITOR logs from other servers, merged with the first by time. After a capture, any other source that `plan` accepts
     #[arg(value_name = "LOG")]
     more: Vec<PathBuf>,
     #[command(flatten)]
@@ -23,24 +23,24 @@ pub(super) struct TraceArgs {
 
 #[derive(Debug, Clone, Default, clap::Args)]
 pub(super) struct ReadingArgs {
-    /// Format of the trace [default: recognized by its content]
+    /// Format of the trace [default: detected from its content]
     #[arg(long, value_enum, value_name = "FORMAT")]
     trace_format: Option<Known>,
-    /// Unit of the times in a table: s, ms, us, ns, 100ns or days, or for dates such as 01/02/2026 day_first or month_first [default:
-    /// told by the heading or the first times]
+    /// Unit of the times in a table: s, ms, us, ns, 100ns or days, or for dates such as 01/02/2026 day_first or month_first
+    /// [default: detected from the heading or the first rows]
     #[arg(long, value_name = "UNIT")]
     time_unit: Option<TimeNotation>,
-    /// What follows a read of a trace that misses [default: learn for a log of commands and for a table with writes after its
-    /// misses, else set]
+    /// What to do when a read in the trace misses [default: learn for a log of commands and for a table with writes after its
+    /// misses, otherwise set]
     #[arg(long, value_enum, value_name = "ACTION")]
     on_miss: Option<OnMiss>,
 }
 
 #[derive(Debug, Clone, Copy, clap::ValueEnum)]
 pub(super) enum OnMiss {
-    /// What the recorded application sends for such a key
+    /// Send what the recorded application sends after such a miss
     Learn,
-    /// The key is written, as by an application that has asked its database
+    /// Write the key, as an application does after querying its database
     Set,
     /// Only the writes in the trace create keys
     Nothing,

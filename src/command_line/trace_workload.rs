@@ -1,6 +1,7 @@
 //! The workload that stands for a trace which is given to `run`, `check` or `gate` without a workload file.
 
 use std::path::Path;
+use std::sync::Once;
 
 use super::trace_args::ReadingArgs;
 use crate::load::targets;
@@ -17,23 +18,40 @@ pub(super) struct ReplayArgs {
     /// Size of the cache: a number of keys such as 10k, or bytes such as 64mb; several sizes, separated by commas, are
     /// compared [default: as in the workload, or no limit]
     #[arg(long, value_name = "SIZE,...", value_delimiter = ',')]
-    capacity: Vec<String>,
+    pub(super) capacity: Vec<String>,
     /// Eviction policy, such as allkeys-lfu; several, separated by commas, are compared [default: as in the workload; with
     /// --capacity, allkeys-lru]
     #[arg(long, value_name = "POLICY,...", value_delimiter = ',')]
     policy: Vec<String>,
-    /// Server like which the embedded server counts memory, such as redis-8.8 or valkey-9.1
+    /// Make the embedded server count memory like this server, such as redis-8.8 or valkey-9.1
     #[arg(long, value_name = "SERVER")]
     memory_like: Option<String>,
-    /// For a trace, the size of values that it does not show, such as 2kb [default: 100 bytes]
+    /// Value size to use where a trace has none, such as 2kb [default: 100 bytes]
     #[arg(long, value_name = "SIZE")]
     values: Option<String>,
-    /// For a trace, the speed, such as 10x or as_fast_as_possible [default: as fast as possible on the embedded server, whose clock follows the trace;
-    /// else as recorded]
+    /// Replay speed of a trace, such as 10x or as_fast_as_possible [default: as fast as possible on the embedded server, whose
+    /// clock follows the trace; otherwise as recorded]
     #[arg(long, value_name = "SPEED")]
     speed: Option<String>,
     #[command(flatten)]
     pub(super) reading: ReadingArgs,
+}
+
+/// Warns of a `--capacity` such as `64M`, which is a size in Docker and Java, but a number of keys here.
+pub(super) fn warn_of_millions(capacities: &[String]) {
+    // Some commands read the option for each of several files or targets.
+    static WARNED: Once = Once::new();
+    let is_millions = |text: &&String| {
+        text.ends_with(['M', 'G']) && matches!(workload::capacity(text), Ok(Capacity::Keys(_)))
+    };
+    if let Some(text) = capacities.iter().find(is_millions) {
+        let keys = text.replace('M', " million").replace('G', " billion");
+        let warning = format!(
+            "--capacity {text} means {keys} keys; for bytes, write {}b",
+            text.to_lowercase()
+        );
+        WARNED.call_once(|| super::terminal::warning(&warning));
+    }
 }
 
 impl ReplayArgs {

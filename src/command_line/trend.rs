@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 
 use super::output_format::ReportFormat;
+use super::png_args::PngArgs;
 use super::{Exit, terminal};
 use crate::model::recording::provenance::Provenance;
 use crate::model::recording::records::Recording;
@@ -12,6 +13,7 @@ use crate::requests::workload::objectives;
 use crate::stored::read;
 use crate::stored::write::RECORDING_FILE;
 use crate::support::input::BadInput;
+use crate::support::shell;
 use crate::support::words;
 
 /// Maximum number of recordings in a trend.
@@ -19,7 +21,7 @@ const RECORDINGS_MAX: usize = 1000;
 
 #[derive(Debug, clap::Args)]
 pub(super) struct Arguments {
-    /// A folder with recordings, or with subfolders that contain one recording each
+    /// A folder with results files, or with one subfolder per run
     #[arg(value_name = "DIR")]
     folder: PathBuf,
     /// The metric, named as under `expect` in a workload, for example hit_ratio, mix.p99, survival.read or server.evicted_keys
@@ -28,12 +30,14 @@ pub(super) struct Arguments {
     /// The variant of the workload's `compare` matrix, for example allkeys-lru [default: the first]
     #[arg(long, alias = "cell", value_name = "LABEL")]
     variant: Option<String>,
-    /// Use only the recordings of this branch
+    /// Use only the results from this branch
     #[arg(long, value_name = "NAME")]
     branch: Option<String>,
     /// File for the plot; trend.html is written next to it [default: DIR/trend.svg]
     #[arg(long, value_name = "FILE.svg")]
     out: Option<PathBuf>,
+    #[command(flatten)]
+    png: PngArgs,
     #[command(flatten)]
     format: ReportFormat,
 }
@@ -52,8 +56,9 @@ pub(super) fn run(arguments: &Arguments) -> anyhow::Result<Exit> {
     }
     let Some((_, newest)) = recordings.last() else {
         let message = format!(
-            "there is no recording in {}; create one with `cachebench run WORKLOAD.yaml --out {0}/NAME`",
-            arguments.folder.display()
+            "there are no results in {}; create some with `cachebench run WORKLOAD.yaml --out {}`",
+            arguments.folder.display(),
+            shell::path(arguments.folder.join("NAME"))
         );
         return Err(BadInput(message).into());
     };
@@ -70,7 +75,12 @@ pub(super) fn run(arguments: &Arguments) -> anyhow::Result<Exit> {
         .clone()
         .unwrap_or_else(|| arguments.folder.join("trend.svg"));
     let mut history = History::of(figures, |path| provenances.get(path).cloned());
-    let written = write_history(&history, &file)?;
+    let written = write_history(&history, &file, arguments.png.wanted())?;
+    if written.is_empty() {
+        arguments
+            .png
+            .ignore("a plot needs at least two measurements");
+    }
     let figures = &mut history.figures;
     figures.files = written
         .iter()
@@ -109,7 +119,7 @@ fn recordings(
 ) -> anyhow::Result<Vec<(String, Recording)>> {
     let entries = std::fs::read_dir(folder).map_err(|error| {
         BadInput(format!(
-            "cannot read {}: {error}; name a folder with recordings",
+            "cannot read {}: {error}; name a folder with results",
             folder.display()
         ))
     })?;
@@ -142,7 +152,7 @@ fn recordings(
     }
     if older > 0 {
         terminal::warning(&format!(
-            "the trend shows the newest {RECORDINGS_MAX} of the {} recordings in {}; to see older ones, move them to another folder",
+            "the trend shows the newest {RECORDINGS_MAX} of the {} runs in {}; to see older ones, move them to another folder",
             RECORDINGS_MAX + older,
             folder.display()
         ));

@@ -27,12 +27,12 @@ pub(super) struct WorkloadArgs {
     target: Option<String>,
     #[command(flatten)]
     password: PasswordArgs,
-    /// What cachebench may do with the external server given as --target: `config` allows CONFIG SET, `flush` allows
-    /// FLUSHALL and FLUSHDB, `cluster` allows failovers and moving hash slots, `evict` allows writes that could evict
-    /// keys of others, `overwrite` allows changing `existing` keys; several as in --allow config,flush
+    /// What cachebench may do with the external server given as --target: `config` allows CONFIG SET, `flush` allows FLUSHALL and
+    /// FLUSHDB, `cluster` allows failovers and moving hash slots, `evict` allows writes that could evict other applications'
+    /// keys, `overwrite` allows changing `existing` keys; combine them as in --allow config,flush
     #[arg(long, value_name = "PERMISSION", value_delimiter = ',')]
     allow: Vec<String>,
-    /// Text before the names of all keys on an external server, such as team: for a user whose ACL allows only ~team:*
+    /// Prefix for all keys on an external server, such as team: for a user whose ACL allows only ~team:*
     #[arg(long, value_name = "TEXT")]
     key_prefix: Option<String>,
     /// Number of clients in every phase that sends requests, at most 10000
@@ -41,7 +41,7 @@ pub(super) struct WorkloadArgs {
     /// Requests in flight per connection in every phase that sends requests, at most 10000
     #[arg(long, value_name = "N", value_parser = pipeline)]
     pipeline: Option<u32>,
-    /// Seed of all random choices, instead of the workload's `seed`
+    /// Random seed; overrides the workload's `seed`
     #[arg(long, value_name = "N", value_parser = workload::count)]
     seed: Option<u64>,
     /// Change a setting of the workload file, for example keys.count=1M or phases.mix.rate=10k/s; may be repeated
@@ -94,6 +94,7 @@ impl WorkloadArgs {
     }
 
     fn read(&self, file: &Path, overrides: &Overrides) -> anyhow::Result<(Plan, bool)> {
+        super::trace_workload::warn_of_millions(&self.replay.capacity);
         let options = [
             (self.pipeline.is_some(), "--pipeline", "pipeline"),
             (self.key_prefix.is_some(), "--key-prefix", "key_prefix"),

@@ -2,6 +2,7 @@
 
 pub(crate) mod input;
 pub(crate) mod mask;
+pub(crate) mod shell;
 pub(crate) mod system;
 #[cfg(test)]
 pub(crate) mod test_runtime;

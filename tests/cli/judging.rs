@@ -106,7 +106,7 @@ fn json_output_matches_the_schema() {
     assert_eq!(gated["verdict"], "passed");
     let trend = folder.json(&["trend", ".", "--metric", "read.p99"], "trend");
     assert_eq!(trend["points"].as_array().unwrap().len(), 2);
-    assert_eq!(trend["files"].as_array().unwrap().len(), 2);
+    assert_eq!(trend["files"].as_array().unwrap().len(), 3);
     assert!(folder.path("trend.html").is_file());
     fs::write(folder.path("trace"), "a\nb\na\nc\na\n").unwrap();
     let simulate = [
@@ -299,7 +299,7 @@ const SENSELESS: [(&[&str], &str); 11] = [
     ),
     (
         &["gate", "w.yaml", "--baseline", "nowhere"],
-        "the recording nowhere does not exist",
+        "the baseline nowhere does not exist",
     ),
     (
         &["gate", "w.yaml", "--baseline", "base", "--seed", "7"],
@@ -452,7 +452,7 @@ fn invalid_recordings_are_reported_with_the_position() {
             let output = folder.run(arguments);
             assert_eq!(code(&output), 2, "{arguments:?}: {output:?}");
             let expected = if file == "absent" && arguments[0] == "gate" {
-                "the recording absent does not exist"
+                "the baseline absent does not exist"
             } else {
                 text
             };
@@ -524,7 +524,12 @@ fn two_targets_are_measured_in_alternation() {
     // The gate checks hit ratio, throughput, mean, median and p99 latency, the longest stall, CPU time and memory.
     let checks = gated["checks"].as_array().unwrap().iter();
     assert_eq!(checks.filter(|one| one["kind"] == "comparison").count(), 8);
-    for file in ["g/gate.html", "g/gate.json", "g/plots/pairs.svg"] {
+    for file in [
+        "g/gate.html",
+        "g/gate.json",
+        "g/plots/pairs.svg",
+        "g/answer.png",
+    ] {
         assert!(folder.path(file).is_file(), "no {file}");
     }
 }

@@ -137,10 +137,22 @@ fn a_plan_has_its_order_and_what_to_do_on_one_screen() {
     has(
         &text,
         &[
-            "order this",
+            "recommended",
             "Today: 20k requests/s",
             "Set `maxmemory",
-            "sale.yaml",
+            "run p/sale.yaml",
         ],
+    );
+}
+
+#[test]
+fn the_flood_shows_strips_and_latencies() {
+    let place = Place::with("");
+    let example = Path::new(env!("CARGO_MANIFEST_DIR")).join("reports/example/recording.json");
+    fs::copy(example, place.folder().join("recording.json")).unwrap();
+    // Without eviction, the first 6,001 of 10,000 keys stay.
+    has(
+        &one_screen(place.folder(), "report ."),
+        &["3,999 ▇▇▇▇▇▇▁···", "p50", "p99"],
     );
 }

@@ -106,7 +106,7 @@ fn a_full_cache_loses_no_more_than_the_stated_bound() {
     let Some((server, _, ending)) = capture_slowly("allkeys-lru", 0) else {
         return;
     };
-    ending.must_be(0, &["before those exceed 4 MiB"]);
+    ending.must_be(0, &["before the evicted keys exceed 4 MiB"]);
     let evicted = server.info("evicted_keys");
     assert!(evicted * 1000 < 4 << 20, "{evicted}");
 }

@@ -25,7 +25,7 @@ pub(super) fn beside(
 ) -> anyhow::Result<(Capture, Vec<Saved>)> {
     if log_path(path, 0, topology.masters()) == path {
         return Err(BadInput(
-            "--out is the file of the sample; give it the extension .json".to_owned(),
+            "--out names the sample file; give it the extension .json".to_owned(),
         )
         .into());
     }
@@ -141,10 +141,10 @@ fn warn_of_older_logs(sample: &Path, new: &[Saved]) {
 /// Says what the logs have cost the servers.
 pub(super) fn cost(cost: &LogCost) -> String {
     let evictions = match cost.evicted_keys {
-        None => "INFO does not tell whether keys were evicted".to_owned(),
+        None => "INFO does not show whether keys were evicted".to_owned(),
         Some(0) => "No key was evicted".to_owned(),
         Some(keys) => format!(
-            "{} keys were evicted, where the rate before the log would give {}",
+            "{} keys were evicted, compared with {} expected without the log",
             format::count(keys),
             format::count(cost.usually_evicted_keys)
         ),
@@ -157,7 +157,7 @@ pub(super) fn cost(cost: &LogCost) -> String {
         )
     });
     format!(
-        "The log ran for {}, with up to about {} waiting to arrive. {evictions}{}.",
+        "The log ran for {}, with up to about {} buffered. {evictions}{}.",
         format::seconds(cost.seconds),
         format::bytes(cost.backlog_bytes as f64),
         refused.unwrap_or_default()

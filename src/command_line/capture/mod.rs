@@ -26,31 +26,33 @@ use crate::requests::workload;
 use crate::requests::workload::objectives;
 use crate::stored::write::Saved;
 use crate::support::input::BadInput;
+use crate::support::shell;
 
 /// Time between two updates of the progress line in the terminal.
 const PROGRESS_INTERVAL: Duration = Duration::from_millis(500);
 
 #[derive(Debug, clap::Args)]
 pub(super) struct Arguments {
-    /// The server: redis://[user:password@]host[:port], rediss://…[?ca=FILE] (TLS), unix:///path or host:port. For a cluster, give any node; all
-    /// masters and replicas are then captured. Or the path of an RDB file, such as dump.rdb
+    /// The server to sample, or an RDB file such as dump.rdb. A server is redis://[user:password@]host[:port],
+    /// rediss://…[?ca=FILE] (TLS), unix:///path or host:port. For a cluster, give any node to capture all masters and replicas
     #[arg(value_name = "URL|FILE")]
     source: String,
-    /// How long the capture takes [default: 60s]
+    /// How long to capture [default: 60s]
     #[arg(long = "for", value_name = "TIME", value_parser = objectives::length)]
     length: Option<Duration>,
-    /// File for the result [default: capture-HOST-TIME.json]
+    /// Output file [default: capture-HOST-TIME.json]
     #[arg(long, value_name = "FILE")]
     out: Option<PathBuf>,
-    /// Number of keys that are sampled per second. Each of them takes 5 commands [default: 100]
+    /// Keys to sample per second; each key costs 5 commands [default: 100]
     #[arg(long, value_name = "KEYS", value_parser = keys_per_second)]
     rate: Option<u32>,
     /// Instead of sampling keys, record the commands of all clients with MONITOR, as a trace for `cachebench simulate` and
     /// `plan`. The log ends early if it slows the clients down or takes too much memory. It contains names and values of keys
     #[arg(long, conflicts_with = "rate")]
     monitor: bool,
-    /// Besides sampling keys, record the commands of all servers with MONITOR, into files next to that of --out. This gives the best
-    /// plan. The logs end early if they slow the clients down or take too much memory. They contain names and values of keys
+    /// Sample keys and also log the commands of every server with MONITOR, which gives the most accurate plan. MONITOR adds load:
+    /// logging stops early if it slows clients down or uses too much memory. The logs are saved next to --out, and contain key
+    /// names and values
     #[arg(long, conflicts_with = "monitor")]
     with_log: bool,
     #[command(flatten)]
@@ -138,7 +140,7 @@ fn convert(arguments: &Arguments, dump: &Path) -> anyhow::Result<Exit> {
 fn sample(arguments: &Arguments, endpoint: &Endpoint, interrupt: &StopFlag) -> anyhow::Result<()> {
     let pace = Pace::new(arguments.length(), arguments.rate.unwrap_or(100));
     terminal::note(&format!(
-        "Sampling {} keys per second of {endpoint} for {}, with {} commands per second that only read. Ctrl-C ends this early.",
+        "Sampling {} keys per second of {endpoint} for {}, with {} read-only commands per second. Ctrl-C ends this early.",
         pace.keys_per_s(),
         format::seconds(arguments.length().as_secs_f64()),
         pace.commands_per_s(),
@@ -248,11 +250,13 @@ fn contents(sample: &KeySample, path: &Path) -> String {
 fn summary(sample: &KeySample, path: &Path, logs: &[Saved]) -> String {
     let mut text = contents(sample, path);
     if sample.sampled.is_empty() {
-        text.push_str("\nThe sample has no keys from which the size of a cache could be planned; capture a server with its usual data");
+        text.push_str(
+            "\nThe sample has no keys to base a plan on; capture a server with its usual data",
+        );
         return text;
     }
-    let logs: Vec<_> = logs.iter().map(|log| log.path.to_string_lossy()).collect();
-    let files = format!("{} {}", path.display(), logs.join(" "));
+    let logs: Vec<_> = logs.iter().map(|log| shell::path(&log.path)).collect();
+    let files = format!("{} {}", shell::path(path), logs.join(" "));
     text.push_str(&format!(
         "\nTo see what fills the cache: cachebench report {}",
         files.trim_end()
@@ -266,24 +270,24 @@ fn summary(sample: &KeySample, path: &Path, logs: &[Saved]) -> String {
     let has_idle_times = sample.sampled.iter().any(|key| key.idle_s.is_some());
     if !has_idle_times || sample.maxmemory_policy.ends_with("-lrm") {
         text.push_str(&format!(
-            "\nThe server does not tell when keys were last read. For a reliable plan, record the commands of all \
-             clients too: cachebench capture redis://HOST --with-log --out {}\n\
-             Where MONITOR is blocked, give `cachebench plan` the dump.rdb of a backup or a trace of `cachebench record` too",
-            path.display()
+            "\nThe server does not report when keys were last read. For a reliable plan, record the commands of all clients too: \
+             cachebench capture redis://HOST --with-log --out {}\nWhere MONITOR is blocked, give `cachebench plan` the dump.rdb \
+             of a backup or a trace of `cachebench record` too",
+            shell::path(path)
         ));
         return text;
     }
     text.push_str(&format!(
         "\nTo see how much cache more traffic needs: cachebench plan {} --traffic 2x",
-        path.display()
+        shell::path(path)
     ));
     if sample.maxmemory_bytes.is_none() && sample.hit_ratio.is_some() {
-        text.push_str(" --maxmemory 8gb (write the memory limit of your service)");
+        text.push_str(" --maxmemory 8gb\nReplace 8gb with the memory limit of your service.");
     } else if sample.maxmemory_bytes.is_none() {
-        text.push_str(" --rate 10k/s --hit-ratio 93% --maxmemory 8gb (write the values that INFO shows today)");
+        text.push_str(" --rate 10k/s --hit-ratio 93% --maxmemory 8gb\nReplace these figures with the values that INFO shows today.");
     } else if sample.hit_ratio.is_none() {
         // The hit ratio is missing if no client has read from the server, which says nothing about the usual traffic.
-        text.push_str(" --rate 10k/s --hit-ratio 93% (write the values of your usual traffic)");
+        text.push_str(" --rate 10k/s --hit-ratio 93%\nReplace these figures with the values of your usual traffic.");
     }
     text
 }
@@ -312,7 +316,7 @@ fn record(arguments: &Arguments, endpoint: &Endpoint, interrupt: &StopFlag) -> a
         path.display(),
         format::count(recorded.commands),
         format::bytes(recorded.bytes as f64),
-        path.display(),
+        shell::path(path),
     ))?;
     check_places([saved])
 }

@@ -22,7 +22,7 @@ use crate::verdicts::gate::{comparable, figures};
 /// The options of the A/B test.
 #[derive(Debug, clap::Args)]
 pub(super) struct AbArguments {
-    /// The phase whose speed is compared, with those in parallel with it [default: the last phase that sends
+    /// Compare the speed of this phase, including phases that run in parallel with it [default: the last phase that sends
     /// requests]
     #[arg(long, value_name = "PHASE", requires = "candidate")]
     phase: Option<String>,
@@ -40,15 +40,16 @@ pub(super) struct AbArguments {
     /// repeated [default: all]
     #[arg(long, value_name = "METRIC", value_parser = metric, requires = "candidate")]
     metric: Vec<AbMetric>,
-    /// End the A/B test after this time, and decide on what was measured; it ends earlier once the verdict is clear. The
-    /// whole runs get half of it at most
+    /// Maximum duration of the A/B test, which stops earlier once the verdict is clear. At most half of this time is spent on
+    /// full runs of the workload
     #[arg(long, value_name = "TIME", value_parser = length, requires = "candidate")]
     time_limit: Option<Duration>,
-    /// Length of a time slice, in which only one of the targets gets the load; it is extended to about ten times the latency if that
-    /// is longer [default: 5ms]
+    /// How long each target gets the load before the other takes its turn; raised to about ten times the latency if that is
+    /// longer [default: 5ms]
     #[arg(long, value_name = "TIME", value_parser = length, requires = "candidate")]
     slice: Option<Duration>,
-    /// Measuring time for a pair of measurements, of which there are 30 to 120 [default: 250ms, or 1/240 of --time-limit]
+    /// Duration of one pair of measurements (baseline and candidate); a test takes 30 to 120 pairs [default: 250ms, or 1/240 of
+    /// --time-limit]
     #[arg(long, value_name = "TIME", value_parser = length, requires = "candidate")]
     pair: Option<Duration>,
     /// Warm-up time after every start of the servers; it is not measured [default: 500ms, or 1/120 of --time-limit]
@@ -177,12 +178,12 @@ impl AbArguments {
                 .iter()
                 .any(|one| !candidate.expect.contains(one))
         {
-            let message = "`expect` is checked only on the candidate, so the gate would pass without checking that of --baseline-set; \
-                change it with --set";
+            let message = "`expect` is checked only on the candidate, so the gate would pass without checking the one in --baseline-set; \
+             change it with --set";
             return Err(BadInput(message.to_owned()));
         }
         if baseline.repeat != candidate.repeat {
-            let why = "both sides of an A/B test get that of the candidate; change it with --set";
+            let why = "both sides of an A/B test use the candidate's value; change it with --set";
             terminal::ignored("the baseline's `repeat`", why);
         }
         baseline.change_all(|own| {

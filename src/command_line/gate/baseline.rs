@@ -58,7 +58,7 @@ pub(super) fn compare(
         .any(|one| !one.held);
     let mut plan = rerun.plan.clone();
     plan.change_all(|own| own.repeat = SEEDS);
-    let what = "measuring the scatter between seeds";
+    let what = "measuring the variation between seeds";
     let seeds = (has_failed && baseline.plan.repeat < 2)
         .then(|| rerun.run(&plan, what, &mut notes))
         .flatten();
@@ -69,7 +69,7 @@ pub(super) fn compare(
     {
         gates = renewed;
         notes.push(
-            "The baseline's figures are those that its settings give with this release.".to_owned(),
+            "The baseline's figures were measured again with this release, using its original settings.".to_owned(),
         );
     }
     (gates, notes)

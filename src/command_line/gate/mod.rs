@@ -38,13 +38,13 @@ use crate::verdicts::gate::{AbResult, exact, figures};
 
 #[derive(Debug, clap::Args)]
 pub(super) struct Arguments {
-    /// A workload or example to run, an existing recording, or a trace of your application
-    #[arg(value_name = "WORKLOAD.yaml|RECORDING|TRACE")]
+    /// A workload or example to run, the results of an earlier run, or a trace of your application
+    #[arg(value_name = "WORKLOAD.yaml|RESULTS|TRACE")]
     subject: PathBuf,
     #[command(flatten)]
     changes: WorkloadArgs,
-    /// The recording or trace to compare with; with --candidate, the target to compare with
-    #[arg(long, value_name = "RECORDING|TRACE|TARGET")]
+    /// The results or trace to compare with; with --candidate, the target to compare with
+    #[arg(long, value_name = "RESULTS|TRACE|TARGET")]
     baseline: Option<String>,
     /// A target to compare with the baseline in an interleaved A/B test, written as for --target
     ///
@@ -75,7 +75,7 @@ pub(super) struct Arguments {
     /// Exit with 4 instead of 0 if a check is inconclusive
     #[arg(long)]
     strict: bool,
-    /// Folder for the results [default: reports/NAME-TIME; for an existing recording or two traces, no files are written]
+    /// Folder for the results [default: reports/NAME-TIME; for existing results or two traces, no files are written]
     #[arg(long, value_name = "DIR")]
     out: Option<PathBuf>,
     #[command(flatten)]
@@ -256,7 +256,7 @@ fn tolerances(arguments: &Arguments, plan: &Plan) -> anyhow::Result<Vec<Allowanc
     let texts = &arguments.tolerance;
     let read = |text: &String| figures::allowance("--tolerance", text, plan);
     if arguments.baseline.is_none() && !texts.is_empty() {
-        let why = "it needs a recording to compare with; add --baseline RECORDING, or leave it out";
+        let why = "it needs results to compare with; add --baseline RESULTS, or leave it out";
         terminal::ignored("--tolerance", why);
         return Ok(Vec::new());
     }
@@ -278,8 +278,8 @@ fn subject(arguments: &Arguments) -> anyhow::Result<Subject> {
     if is_recording {
         if arguments.candidate.is_some() || arguments.changes.is_any() {
             let message = format!(
-                "--target, --candidate, --password-env, --clients, --seed, --set and --allow need a workload to run, but {} is a recording; name \
-                 a workload file instead, or leave these options out",
+                "--target, --candidate, --password-env, --clients, --seed, --set and --allow need a workload to run, but {} contains \
+                 the results of a run; name a workload file instead, or leave these options out",
                 file.display()
             );
             return Err(BadInput(message).into());
@@ -314,8 +314,8 @@ fn stored_baseline(arguments: &Arguments) -> anyhow::Result<Option<(Recording, P
     match (&arguments.baseline, &arguments.candidate) {
         (Some(file), None) if !Path::new(file).exists() => {
             let message = format!(
-                "the recording {file} does not exist; give the path of a recording.json as --baseline, or, to compare two \
-                 servers, add --candidate TARGET"
+                "the baseline {file} does not exist; give the path of a recording.json as --baseline, or, to compare two servers, \
+                 add --candidate TARGET"
             );
             Err(BadInput(message).into())
         }
@@ -324,7 +324,7 @@ fn stored_baseline(arguments: &Arguments) -> anyhow::Result<Option<(Recording, P
             if baseline.0.outcome != Outcome::Complete {
                 // An incomplete recording lacks metrics, and a metric that the baseline lacks would not be checked.
                 let message = format!(
-                    "{file} is the recording of an incomplete run; give the recording of a complete run as --baseline"
+                    "{file} contains the results of an incomplete run; give the results of a complete run as --baseline"
                 );
                 return Err(BadInput(message).into());
             }
@@ -405,7 +405,7 @@ fn require_a_check(
     };
     let why = match baseline {
         _ if !demands.is_empty() => return Ok(()),
-        None => "add an objective, as in --objective \"p99 < 2ms\", or a recording to compare with, as in --baseline RECORDING"
+        None => "add an objective, as in --objective \"p99 < 2ms\", or results to compare with, as in --baseline RESULTS"
             .to_owned(),
         Some(_) if !tolerances.is_empty() => return Ok(()),
         Some(stored) => {

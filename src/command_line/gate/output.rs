@@ -7,11 +7,13 @@ use std::path::{Path, PathBuf};
 use super::inputs::Inputs;
 use super::link;
 use crate::command_line::output_format::ReportFormat;
+use crate::command_line::png_args::PngArgs;
 use crate::command_line::{exit_code, run, terminal};
 use crate::model::recording::provenance::Provenance;
 use crate::model::recording::records::Recording;
 use crate::output::report;
 use crate::output::report::gate::{Explained, GateFigures, junit, markdown};
+use crate::output::report::plot_files::Pngs;
 use crate::output::report::{document, gate};
 use crate::stored::write::{GATE_FILE, write_file};
 use crate::support::input::BadInput;
@@ -19,6 +21,8 @@ use crate::support::input::BadInput;
 /// The options for the files that a gate writes.
 #[derive(Debug, clap::Args)]
 pub(super) struct Output {
+    #[command(flatten)]
+    png: PngArgs,
     #[command(flatten)]
     format: ReportFormat,
     /// Write the results of the checks to FILE as JUnit XML
@@ -28,7 +32,7 @@ pub(super) struct Output {
     /// this option
     #[arg(long, value_name = "FILE")]
     markdown: Option<PathBuf>,
-    /// The address of the report for the link in the Markdown [default: the artifacts of the job in GitHub Actions and GitLab, and
+    /// URL of the report, for the link in the Markdown [default: the artifacts of the job in GitHub Actions and GitLab, and
     /// elsewhere the path of report.html]
     #[arg(long, value_name = "URL")]
     report_url: Option<String>,
@@ -99,10 +103,16 @@ impl Output {
     ) -> Kept {
         let mut kept = Kept::default();
         if let Some(folder) = folder {
+            let pngs = self.png.wanted();
             let folder = run::folder_for(&verdict.figures.outcome, folder);
-            let folder = keep_recording(&mut kept, &mut verdict.figures, recording, folder);
+            let folder = keep_recording(&mut kept, &mut verdict.figures, recording, folder, pngs);
             verdict.context.report = recording.map(|_| report::PAGE_FILE.to_owned());
-            kept.folder = Some(keep_gate(&mut kept, verdict, folder));
+            kept.folder = Some(keep_gate(&mut kept, verdict, folder, pngs));
+        }
+        if verdict.context.traces.is_some() {
+            self.png.ignore("a comparison of traces has no plots");
+        } else if folder.is_none() {
+            self.png.ignore("this gate writes no report; add --out DIR");
         }
         let name = if verdict.figures.contest.is_some() || verdict.context.traces.is_some() {
             gate::PAGE_FILE
@@ -179,6 +189,7 @@ fn keep_recording(
     figures: &mut GateFigures,
     recording: Option<(&Recording, &Provenance)>,
     folder: PathBuf,
+    pngs: Pngs,
 ) -> PathBuf {
     let Some((recording, provenance)) = recording else {
         return folder;
@@ -193,14 +204,13 @@ fn keep_recording(
         .and_then(|file| Path::new(file).parent())
         .map_or(folder, Path::to_owned);
     figures.files.extend(files);
-    figures
-        .files
-        .extend(kept.note(report::write(recording, &folder)));
+    let written = report::write_with_progress(recording, &[], &folder, pngs, &mut |_| {});
+    figures.files.extend(kept.note(written));
     folder
 }
 
 /// Writes `gate.html` and `gate.json`. Returns their folder, which is a temporary one if `folder` cannot be written.
-fn keep_gate(kept: &mut Kept, verdict: &mut Explained, folder: PathBuf) -> PathBuf {
+fn keep_gate(kept: &mut Kept, verdict: &mut Explained, folder: PathBuf, pngs: Pngs) -> PathBuf {
     let json = match serde_json::to_string_pretty(verdict) {
         Ok(json) => json,
         Err(error) => {
@@ -229,7 +239,9 @@ fn keep_gate(kept: &mut Kept, verdict: &mut Explained, folder: PathBuf) -> PathB
         written => (folder, written),
     };
     figures.files.extend(kept.note(written));
-    let drawn = kept.note(gate::write_page(figures, context, &folder));
+    let drawn = kept.note(gate::write_page(figures, context, &folder, pngs));
+    // The picture of an A/B test replaces that of the run.
+    figures.files.retain(|file| !drawn.contains(file));
     figures.files.extend(drawn);
     folder
 }

@@ -6,6 +6,7 @@ use crate::command_line::{file_kind, key_patterns, terminal, workload_source};
 use crate::output::report::gate::Explained;
 use crate::requests::workload::Problems;
 use crate::support::input::BadInput;
+use crate::support::shell;
 use crate::verdicts::gate::traces::compare;
 use crate::verdicts::gate::traces::leeway::Leeway;
 use crate::verdicts::gate::traces::limits::Objective;
@@ -74,15 +75,16 @@ fn require_log(file: &Path) -> Result<(), BadInput> {
     file_kind::check(file)?;
     Err(match file.metadata() {
         Err(error) if !workload_source::is_workload(file) => BadInput(format!(
-            "cannot read the trace {name}: {error}; record it with `cachebench record --out {name} -- COMMAND`"
+            "cannot read the trace {name}: {error}; record it with `cachebench record --out {} -- COMMAND`",
+            shell::path(file)
         )),
         // MONITOR answers `OK` before the first command.
         Ok(file) if file.is_file() && file.len() <= "OK\r\n".len() as u64 => {
             key_patterns::without_keys(&name)
         }
         _ => BadInput(format!(
-            "{name} is neither a trace of `cachebench record` nor a log of MONITOR, so it cannot be compared with one; give two traces, \
-             or a workload with a recording of `cachebench run` as --baseline"
+            "{name} is neither a trace of `cachebench record` nor a log of MONITOR, so it cannot be compared with one; give two \
+             traces, or a workload with the results of `cachebench run` as --baseline"
         )),
     })
 }

@@ -45,10 +45,10 @@ struct OwnArgs {
     /// Server to use instead of host and port: embedded (cachebench's own server), embedded-cluster, spawn:PROGRAM, or a URL
     #[arg(long, value_name = "TARGET")]
     target: Option<String>,
-    /// Search the highest rate at which a condition such as "p99 < 2ms" holds; may be repeated
+    /// Find the highest rate at which a condition such as "p99 < 2ms" holds; may be repeated
     #[arg(long, value_name = "CONDITION")]
     highest_rate: Vec<String>,
-    /// Print the workload that the options stand for, and run nothing; `cachebench run` accepts it
+    /// Print the equivalent workload for `cachebench run`, and exit
     #[arg(long)]
     print_workload: bool,
     /// Leave the written keys on the server. The next run finds them, and deletes them at its end unless it has this option too
@@ -57,8 +57,9 @@ struct OwnArgs {
     /// Use the keys that the commands name, without cachebench's prefix, and delete none. Writing needs --allow overwrite
     #[arg(long)]
     no_prefix: bool,
-    /// What cachebench may do on the server: `overwrite` allows writes with --no-prefix, `evict` allows writes that could evict keys of
-    /// others, `flush` allows emptying the database, which scripts and commands such as SCAN need without --no-prefix
+    /// What cachebench may do on the server: `overwrite` allows writes with --no-prefix, `evict` allows writes that could evict
+    /// other applications' keys, `flush` allows emptying the database, which scripts and commands such as SCAN need without
+    /// --no-prefix
     #[arg(long, value_name = "PERMISSION", value_delimiter = ',')]
     allow: Vec<String>,
     #[command(flatten)]
@@ -66,7 +67,7 @@ struct OwnArgs {
     /// The name of the workload, which is part of the prefix of its keys. Runs at the same time need different names
     #[arg(long, value_name = "NAME")]
     name: Option<String>,
-    /// Folder for the recording and the report [default: reports/NAME-TIME; none in the quiet forms]
+    /// Folder for the results and the report [default: reports/NAME-TIME; none with quiet output]
     #[arg(long, value_name = "DIR")]
     out: Option<PathBuf>,
     #[command(flatten)]
@@ -279,6 +280,9 @@ impl OwnArgs {
             Err(error) => (None, Err(error)),
         };
         let exit = if is_quiet && self.out.is_none() {
+            self.output
+                .png
+                .ignore("a quiet run writes no files; add --out DIR");
             exit_code::unless_reader_left(print(&text.unwrap_or_default()))?;
             if let Outcome::Failed(why) = &recording.outcome {
                 anyhow::bail!("{why}");
@@ -294,6 +298,7 @@ impl OwnArgs {
                 &provenance,
                 &folder,
                 NameArgs::default(),
+                self.output.png.wanted(),
                 is_quiet,
                 &|stored, tables, folder, files| {
                     let Some(text) = &text else {

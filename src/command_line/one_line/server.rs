@@ -31,10 +31,10 @@ pub(super) struct TlsArgs {
     /// The name that the server's certificate must contain [default: the host]
     #[arg(long, value_name = "NAME")]
     pub(super) sni: Option<String>,
-    /// Certificates of the trusted authorities [default: those of the system]
+    /// CA certificates to trust [default: the system's]
     #[arg(long, value_name = "FILE")]
     pub(super) cacert: Option<PathBuf>,
-    /// The certificate of the client
+    /// Client certificate
     #[arg(long, value_name = "FILE")]
     pub(super) cert: Option<PathBuf>,
     /// The private key of the client [default: in the file of --cert]

@@ -4,6 +4,7 @@ use super::document::{Block, Section, Text, Tone, literal, time};
 use super::parts;
 use crate::model::recording::records::{Machine, Recording, Server};
 use crate::model::stats::format;
+use crate::support::shell;
 use crate::support::words::counted;
 
 /// The whole plan is too long for a ticket, so only the page has it.
@@ -35,7 +36,7 @@ pub(super) fn section(recording: &Recording, is_page: bool) -> Section {
     let command: Vec<String> = recording
         .command
         .iter()
-        .map(|word| shell_word(word))
+        .map(|word| shell::word(word))
         .collect();
     let mut facts = servers(recording);
     facts.push((
@@ -146,15 +147,4 @@ fn policy(recording: &Recording) -> Option<String> {
 /// Returns the plan of the run as JSON, because the recording does not contain the original YAML.
 fn plan(recording: &Recording) -> String {
     serde_json::to_string_pretty(&recording.plan).unwrap_or_else(|error| error.to_string())
-}
-
-/// Quotes an argument of the recorded command line for the shell, if necessary.
-fn shell_word(word: &str) -> String {
-    let is_plain =
-        |character: char| character.is_ascii_alphanumeric() || "-_./:=@%+,".contains(character);
-    if !word.is_empty() && word.chars().all(is_plain) {
-        word.to_owned()
-    } else {
-        format!("'{}'", word.replace('\'', "'\\''"))
-    }
 }

@@ -10,6 +10,7 @@ use super::{PAGE_FILE, ReportError, reactions};
 use crate::model::stats::format;
 use crate::prediction::usage::table::{KeyTable, NamedKey, PatternRow};
 use crate::stored::write::write_file;
+use crate::support::shell;
 use crate::support::words::counted;
 
 /// The terminal shows so many patterns, and pages fold the others.
@@ -193,7 +194,7 @@ fn patterns(table: &KeyTable, section: Section) -> Section {
         let commands = counted(table.commands, "command");
         let sentence = format!(
             "These are the first {commands}. `cachebench report {}` reads all.",
-            table.file
+            shell::path(&table.file)
         );
         Block::Sentence(Tone::Quiet, prose(&sentence))
     });
@@ -208,7 +209,7 @@ fn patterns(table: &KeyTable, section: Section) -> Section {
         _ => section
             .brief(Block::Sentence(
                 Tone::Quiet,
-                Text::from(format!("The page has {more}.")),
+                Text::from(format!("The HTML report has {more}.")),
             ))
             .folded(
                 more,

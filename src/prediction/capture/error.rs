@@ -19,7 +19,7 @@ pub enum CaptureError {
     )]
     Empty(String),
     /// The server does not tell how many keys it has.
-    #[error("{server} tells its number of keys neither with INFO nor with DBSIZE ({reply}); {}", cure("DBSIZE", .reply))]
+    #[error("{server} reports its number of keys neither with INFO nor with DBSIZE ({reply}); {}", cure("DBSIZE", .reply))]
     NoKeyCount {
         /// The address of the server.
         server: String,

@@ -266,7 +266,7 @@ impl Node {
             let effect = match question {
                 Question::IdleTime | Question::Frequency => "OBJECT was rejected, so the sample contains no idle times",
                 Question::Memory => {
-                    "MEMORY USAGE was rejected, so keys whose size no log shows count with the mean memory of all keys"
+                    "MEMORY USAGE was rejected, so keys whose size no log shows are assumed to be of average size"
                 }
                 Question::Ttl => "PTTL was rejected, so the sample contains no TTLs",
                 Question::References | Question::ThoroughMemory => return None,

@@ -574,7 +574,7 @@ fn check_uptime(nodes: &[Info]) -> Option<String> {
     let uptime_s = known.map(|info| info.count("uptime_in_seconds")).min()?;
     (uptime_s < ENOUGH_S).then(|| {
         format!(
-            "The server was started only {} min ago, and no idle time can be longer; capture it again after a day.",
+            "The server was started only {} min ago, so its keys show little history; capture it again after a day.",
             uptime_s / 60
         )
     })

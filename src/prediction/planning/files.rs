@@ -134,10 +134,10 @@ impl Files {
         }
         let mut info = self.info()?;
         notes.extend(info.iter().filter(|info| info.missing_replicas > 0).map(|_| {
-            "INFO shows replicas whose reads are missing here. If clients read from them, give their outputs of INFO too.".to_owned()
+            "INFO shows replicas whose reads are missing here. If clients read from them, add their INFO output too.".to_owned()
         }));
         notes.extend(info.iter().filter(|info| info.activity.is_none()).map(|_| {
-            "One output of INFO gives only the means since the start of the server. Save a second one of each master a minute \
+            "A single INFO output gives only averages since the server started. Save a second one from each master a minute \
              later, at a busy time, and give both."
                 .to_owned()
         }));
@@ -238,7 +238,7 @@ fn choose_kind(
         |(_, one): &(PathBuf, Capture)| one.sample.sampled.iter().any(|key| key.idle_s.is_some());
     if dumps.iter().all(has_idle_times) && !live.iter().any(has_idle_times) {
         notes.push(
-            "The running server did not tell idle times, so the keys are those of the RDB files."
+            "The running server did not report idle times, so the keys come from the RDB files."
                 .to_owned(),
         );
         *samples = dumps;

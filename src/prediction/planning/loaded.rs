@@ -21,8 +21,8 @@ const COLLECTIONS: &str = "The workload writes to hashes, lists or other collect
                            times as much memory. Run the workload on a real server, sample its keys with `cachebench capture \
                            redis://HOST --out keys.json`, and add `--sizes keys.json`.";
 /// The note for a source without times.
-const ASSUMED_RATE: &str = "The source does not say how many requests there are per second, so today's rate is assumed, and the load \
-                            of the nodes and of the database follows from it. Give the real rate, as in `--rate 35k/s`.";
+const ASSUMED_RATE: &str = "The source does not say how many requests there are per second, so today's rate is assumed. The load on the nodes \
+ and the database depends on it. Give the real rate, as in `--rate 35k/s`.";
 
 /// What the user says about the sources.
 pub(crate) struct Stated {

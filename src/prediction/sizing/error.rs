@@ -44,8 +44,8 @@ pub enum SizingError {
     },
     /// Too few requests of the trace tell how large their values are.
     #[error(
-        "for {} of its keys, the trace does not tell how large the values are, as for keys that are only read; sample their sizes \
-         with `cachebench capture redis://HOST --out keys.json`, and add `--sizes keys.json`",
+        "for {} of its keys, the trace does not show how large the values are, which happens with keys that are only read; \
+         sample their sizes with `cachebench capture redis://HOST --out keys.json`, and add `--sizes keys.json`",
         format::percent(*unsized_share)
     )]
     NoSizes {
@@ -81,9 +81,9 @@ pub enum SizingError {
     },
     /// The sample does not say whether the server evicts keys.
     #[error(
-        "the source does not say how many reads miss today and whether the server evicts keys, as a dump.rdb never does; add the \
-         hit ratio and the `maxmemory` of the server, as in `--hit-ratio 93% --maxmemory 8gb` (0 without a limit). The command \
-         `INFO` shows `maxmemory`; the hit ratio is `keyspace_hits` / (`keyspace_hits` + `keyspace_misses`)"
+        "the source does not say how many reads miss today and whether the server evicts keys (a dump.rdb never does); add \
+         the hit ratio and the `maxmemory` of the server, as in `--hit-ratio 93% --maxmemory 8gb` (0 without a limit). The \
+         command `INFO` shows `maxmemory`; the hit ratio is `keyspace_hits` / (`keyspace_hits` + `keyspace_misses`)"
     )]
     UnknownServer,
     /// The sample does not say how many reads miss.

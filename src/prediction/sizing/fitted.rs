@@ -31,7 +31,7 @@ use super::reading::{Attempt, FIGURE_ERROR_MAX, Reader, Reading};
 use super::sampled_keys::check_sample;
 use super::scaled_traffic::Replay;
 use super::sizes_by_use::SizesByUse;
-use super::source_notes::{caveat, order_notes, source_notes};
+use super::source_notes::{caveat, peak_notes, source_notes};
 use super::today::{Disagreement, Today};
 use super::uncertainty::Uncertainty;
 use crate::model::server_memory::ServerVersion;
@@ -128,6 +128,8 @@ pub(crate) struct Fitted {
     pub(super) check: TodayCheck,
     /// What the user should know about the sources, as complete sentences.
     pub(crate) notes: Vec<String>,
+    /// Notes on times with more traffic than the model has.
+    pub(crate) peak_notes: Vec<String>,
     /// Further notes, which only concern an order for more traffic.
     pub(super) order_notes: Vec<String>,
     /// What must be said before any answer, because it can make that wrong.
@@ -242,7 +244,8 @@ impl Fitted {
         }
         let notes = source_notes(&reader, &attempt, &fitted);
         fitted.notes.extend(notes);
-        fitted.order_notes = order_notes(&reader, &fitted);
+        fitted.peak_notes = peak_notes(&fitted);
+        fitted.order_notes = Vec::from_iter(fitted.network.note(reader.log.is_some()));
         fitted.admit_misfit(&attempt);
         Ok(fitted)
     }
@@ -298,6 +301,7 @@ impl Fitted {
             caveat: caveat(sources),
             disagreement: None,
             tables: RefCell::default(),
+            peak_notes: Vec::new(),
             order_notes: Vec::new(),
             masters: sources.nodes(),
             anchor: None,
@@ -403,7 +407,7 @@ impl Fitted {
             let bytes = lacking * (all - self.unsampled_bytes);
             self.unsampled_bytes += bytes;
             self.order_notes.push(format!(
-                "The order includes {} for those of today's keys that the model lacks.",
+                "The recommended size includes {} for existing keys that the model does not explain.",
                 format::redis_memory(bytes)
             ));
         }

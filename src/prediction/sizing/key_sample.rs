@@ -33,8 +33,8 @@ pub(crate) enum SampleError {
     )]
     Version(String),
     #[error(
-        "the file is JSON, but no file of `cachebench capture`; capture a server, or give a trace as a table with headings such as \
-         time,key,size,op"
+        "the file is JSON, but was not written by `cachebench capture`; capture a server, or give a trace as a table with \
+         headings such as time,key,size,op"
     )]
     Other,
     #[error(

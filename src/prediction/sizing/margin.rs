@@ -75,12 +75,12 @@ impl Outcome {
             .iter()
             .find(|candidate| candidate.order.satisfies_goal)?;
         if cautious(self.order.database_per_s) > limit {
-            Some("The predicted load is so close to the database's limit that the usual error of a plan can exceed it, and more memory \
-                  would hardly lower it.".to_owned())
+            Some("The predicted load is so close to the database's limit that a normal prediction error could exceed it. More memory \
+             would hardly help.".to_owned())
         } else {
             (cheapest.cost < self.cost).then(|| {
-                "Cheaper nodes would only just keep the database's limit. The recommended ones leave a margin for the usual error of a \
-                 plan.".to_owned()
+                "Cheaper nodes would barely keep the database within its limit. The recommended ones leave a margin for prediction \
+                 error.".to_owned()
             })
         }
     }

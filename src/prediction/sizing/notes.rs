@@ -56,11 +56,12 @@ pub(super) fn notes(
             .fitted
             .notes
             .iter()
+            .chain(&situation.fitted.peak_notes)
             .chain(&situation.fitted.order_notes)
             .cloned(),
     );
     notes.extend(outcome.margin_note(situation.goal));
-    notes.extend(other_policy(outcome));
+    notes.extend(other_policy(situation, outcome));
     notes.extend(too_short(situation, outcome));
     notes.extend(unknown_network(situation.offers, order));
     notes.extend(too_slow(
@@ -77,8 +78,8 @@ fn never_evicted(situation: &Situation<'_>, outcome: &Outcome) -> Option<String>
     let (forecast, policy) = (&outcome.forecast, &outcome.scenario().policy);
     if policy.evicts_nothing() {
         return Some(format!(
-            "With `noeviction`, a full server rejects writes, so the order has room for all keys until the end of the sale: {}, \
-             of which {} are for their peak.{}",
+            "With `noeviction`, a full server rejects writes, so the recommended size holds all keys until the end of the sale: \
+             {}, of which {} are for their peak.{}",
             format::redis_memory(forecast.least_bytes),
             format::redis_memory(forecast.peak_bytes),
             match situation.fitted.basis.source {
@@ -102,7 +103,7 @@ fn fuller(situation: &Situation<'_>, outcome: &Outcome) -> Option<String> {
         one.passing_share(outcome.scenario()) > 0.0
     })?;
     Some(format!(
-        "The collections {names} are taken to keep their members for as long as today, so they grow with the traffic."
+        "The collections {names} are assumed to keep their members for as long as today, so they grow with the traffic."
     ))
 }
 
@@ -111,8 +112,8 @@ fn appended(situation: &Situation<'_>, outcome: &Outcome) -> Option<String> {
     let (fitted, forecast) = (situation.fitted, &outcome.forecast);
     if let Some(names) = names(fitted, |place, _| forecast.appended_bytes[place] > 0.0) {
         return Some(format!(
-            "The log appends to the keys {names} and never trims them, so the order has {} for what a sale of {} adds. Add what is \
-             appended before the sale. If they are trimmed at other times, less is enough.",
+            "The log appends to the keys {names} and never trims them, so the plan includes {} for their growth during a sale of \
+             {}. Add memory for any growth before the sale. If they are trimmed at other times, less is enough.",
             format::redis_memory(forecast.appended_bytes.iter().sum()),
             format::long_seconds(outcome.scenario().lasts_s)
         ));
@@ -123,7 +124,7 @@ fn appended(situation: &Situation<'_>, outcome: &Outcome) -> Option<String> {
             && !matches!(one.shape.value_type.as_str(), "" | "string")
     })?;
     Some(format!(
-        "The collections {names} are taken to keep their size. If elements pile up in them, add that memory to the order."
+        "The collections {names} are assumed to keep their size. If elements pile up in them, add memory for them."
     ))
 }
 
@@ -140,8 +141,8 @@ fn kept(situation: &Situation<'_>, outcome: &Outcome) -> Option<String> {
             .median()
     };
     Some(format!(
-        "`{}` does not spare the keys {names}, so none of them is evicted only if the cache has {} for all keys. They need {} \
-         themselves; on a server of their own with `noeviction`, the cache could be smaller.",
+        "`{}` can evict the keys {names}, so they are safe only if the cache has {} for all keys. They need {} themselves; \
+         if you move them to a separate server with `noeviction`, the cache can be smaller.",
         outcome.scenario().policy.0,
         format::redis_memory(forecast.least_bytes),
         format::redis_memory(
@@ -158,9 +159,9 @@ fn unseen_growth(situation: &Situation<'_>, outcome: &Outcome) -> Option<String>
     let forecast = &outcome.forecast;
     (forecast.least_bytes > LEAST_RANGE * forecast.least_at_best_bytes).then(|| {
         format!(
-            "The sources show the keys of only {}, so the memory that loses none in a sale of {} is known only roughly: {} to {}, \
-             or less if the catalogue ends sooner. The order is for the upper end. Capture a server that has been running for longer \
-             than the sale, or give these keys a TTL (`--ttl`).",
+            "The sources cover only {}, so the memory needed to keep every key through a sale of {} is known only roughly: {} to \
+             {}, or less if the catalogue is smaller. The plan uses the higher figure. Capture a server that has been running \
+             for longer than the sale, or give these keys a TTL (`--ttl`).",
             format::seconds(situation.fitted.age_s.round()),
             format::seconds(outcome.scenario().lasts_s),
             format::redis_memory(forecast.least_at_best_bytes),
@@ -173,8 +174,8 @@ fn unasked(situation: &Situation<'_>, outcome: &Outcome) -> Option<String> {
     let names = names(situation.fitted, |_, one| {
         one.options.reaches_database.is_none() && one.costs.unasked_per_s > one.costs.missing_per_s
     })?;
-    outcome.scenario().absent_is_query.is_none().then(|| format!("Most misses of {names} are not refilled, so the plan takes the absence for the answer. If they cost a query, add \
-             `--absent query`."))
+    outcome.scenario().absent_is_query.is_none().then(|| format!("Most misses of {names} are not refilled, so the plan assumes that they cause no database query. If they do, add \
+     `--absent query`."))
 }
 
 fn lost(details: &Details) -> Option<String> {
@@ -198,8 +199,8 @@ fn lost(details: &Details) -> Option<String> {
         .any(|open| open.option == "--growth");
     (!lost.is_empty() && !is_assumed).then(|| {
         format!(
-            "In each second of the sale, {} are evicted that their visitors still need. If such keys must stay, name their pattern \
-             with `--keep`.",
+            "In each second of the sale, {} are evicted while their visitors still need them. If such keys must stay, name their \
+             pattern with `--keep`.",
             format::list(&lost, 4)
         )
     })
@@ -220,15 +221,15 @@ fn first_evictions(situation: &Situation<'_>, details: &Details) -> Option<Strin
         fitted.reading.uses_sample && !fitted.reading.evicts && fitted.maxmemory_bytes.is_some();
     has_room.then(|| {
         format!(
-            "Today's server evicts nothing, but the ordered one evicts keys {names}, which have no TTL. If they must stay, name \
-             their pattern with `--keep`."
+            "Today's server evicts nothing, but the recommended one evicts keys {names}, which have no TTL. If they must stay, \
+             name their pattern with `--keep`."
         )
     })
 }
 
-fn other_policy(outcome: &Outcome) -> Option<String> {
+fn other_policy(situation: &Situation<'_>, outcome: &Outcome) -> Option<String> {
     let policy = &outcome.scenario().policy;
-    policy.differs_from_lru().then(|| {
+    (policy.differs_from_lru() && situation.fitted.can_simulate(policy)).then(|| {
         format!(
             "The hit ratios include how `{}` differs from LRU in a simulation with its default settings. The start of the sale and \
              the memory of each pattern are computed for LRU.",
@@ -246,8 +247,8 @@ fn too_short(situation: &Situation<'_>, outcome: &Outcome) -> Option<String> {
     let width = (hit_ratio.high - hit_ratio.low).max(needed.misses.high - needed.misses.low);
     (is_unseen && width >= UNSEEN_WIDTH_MIN).then(|| {
         format!(
-            "The ordered cache keeps keys for longer than the trace lasts, so its hit ratio is less certain. Use a trace of at \
-             least {} min for a better answer.",
+            "The recommended cache keeps keys for longer than the trace lasts, so its hit ratio is less certain. Use a trace of \
+             at least {} min for a better answer.",
             format::count((needed.seconds.min(3600.0) / 60.0).ceil() as u64)
         )
     })
@@ -286,7 +287,7 @@ fn unsatisfied(situation: &Situation<'_>, outcome: &Outcome) -> String {
             count(largest.high * sale.reads_per_s)
         ),
         _ => format!(
-            "None of the possible orders has the {} for keys that the goal needs. Add larger nodes to the price list (`--nodes \
+            "None of the available sizes has the {} for keys that the goal needs. Add larger nodes to the price list (`--nodes \
              nodes.csv`).",
             format::redis_memory(outcome.needed_bytes.unwrap_or(sale.least_bytes))
         ),

@@ -5,6 +5,8 @@ use super::forecast::{Forecast, Row};
 use super::model::formulas::sampled_eviction_age;
 use super::model::members::Members;
 use super::other_policy::{Evictable, ExtraMisses};
+use super::policy::Policy;
+use super::scaled_traffic::ScaledTraffic;
 
 /// Every third row is simulated, which is one for each doubling of the eviction age.
 const ROWS_PER_TRIAL: usize = 3;
@@ -14,6 +16,16 @@ const EVICTED_SHARE_MIN: f64 = 0.001;
 const AGE_MIN_S: f64 = 1.0;
 
 impl Fitted {
+    /// Whether the simulator knows `policy`. If not, its forecast keeps the rows of LRU.
+    pub(super) fn can_simulate(&self, policy: &Policy) -> bool {
+        let no_traffic = ScaledTraffic {
+            touches: Vec::new(),
+            patterns: 0,
+            cache_bytes: 1,
+        };
+        (self.replay)(&no_traffic, &policy.0).is_some()
+    }
+
     pub(super) fn apply_policy(&self, forecast: &mut Forecast) {
         let places =
             Vec::from_iter((0..self.patterns.len()).filter(|place| !forecast.protected[*place]));

@@ -290,7 +290,7 @@ impl Column {
             Ok(value) if value > 0.0 => Ok(value * scale),
             Err(NumberError::Unclear) => Err(self.invalid(
                 row,
-                "it without a separator of thousands, or with one more decimal, because its point or comma can separate either",
+                "it without a thousands separator, or with one more decimal, because its point or comma is ambiguous",
             )),
             _ => Err(invalid()),
         }

@@ -305,7 +305,7 @@ fn absent(fitted: &Fitted) -> Option<Question> {
     (per_s > 0.0).then(|| Question {
         option: "--absent",
         text: format!(
-            "After {} misses per second, no key is stored today. Do they cost a query?",
+            "Today, {} misses per second are not refilled. Do they cost a query?",
             format::short(per_s)
         ),
         answers: [

@@ -38,6 +38,7 @@ pub(super) fn source_notes(reader: &Reader<'_>, attempt: &Attempt, fitted: &Fitt
         .iter()
         .flat_map(|one| one.sample.remarks.iter().cloned());
     let own = [
+        unknown_policy(fitted),
         part_of_cluster("RDB files contain", sources.coverage()),
         part_of_cluster("logs contain", reader.log.map_or(1.0, |log| log.coverage)),
         quiet_log(reader),
@@ -66,15 +67,20 @@ pub(super) fn source_notes(reader: &Reader<'_>, attempt: &Attempt, fitted: &Fitt
         .collect()
 }
 
-pub(super) fn order_notes(reader: &Reader<'_>, fitted: &Fitted) -> Vec<String> {
-    [
-        busier_hour(fitted),
-        bursts(fitted),
-        fitted.network.note(reader.log.is_some()),
-    ]
-    .into_iter()
-    .flatten()
-    .collect()
+pub(super) fn peak_notes(fitted: &Fitted) -> Vec<String> {
+    let notes = [busier_hour(fitted), bursts(fitted)];
+    notes.into_iter().flatten().collect()
+}
+
+fn unknown_policy(fitted: &Fitted) -> Option<String> {
+    let policy = fitted.policy.as_ref()?;
+    (policy.differs_from_lru() && !fitted.can_simulate(policy)).then(|| {
+        format!(
+            "cachebench cannot simulate the server's policy `{}` and treats it as LRU. The real hit ratio may differ if the \
+             cache evicts keys.",
+            policy.0
+        )
+    })
 }
 
 fn other_sizes(reader: &Reader<'_>) -> Vec<String> {
@@ -111,9 +117,9 @@ fn other_sizes(reader: &Reader<'_>) -> Vec<String> {
 fn part_of_cluster(files_contain: &str, share: f64) -> Option<String> {
     (share < 1.0).then(|| {
         format!(
-            "The {files_contain} only {} of the hash slots, so they come from some nodes of a cluster. The model is for the whole \
-             cluster and takes the other nodes to be alike; `--rate` and `--maxmemory` mean all masters together. Give the files \
-             of all masters for a better answer.",
+            "The {files_contain} only {} of the hash slots, so they come from some nodes of a cluster. The model is for the \
+             whole cluster and assumes that the other nodes are similar; `--rate` and `--maxmemory` mean all masters together. \
+             Give the files of all masters for a better answer.",
             format::percent((share * 100.0).round() / 100.0)
         )
     })
@@ -124,16 +130,17 @@ fn busier_hour(fitted: &Fitted) -> Option<String> {
     // The traffic of both hours is uncertain.
     (traffic > fitted.today.busier.max(1.0) * (1.0 + FIGURE_ERROR_MAX).powi(2)).then(|| {
         format!(
-            "The ages of the keys show about {traffic:.1} times the traffic {hours} h before the capture, and the plan is not for that \
-             time. If `--traffic` is meant for the busiest hour, capture then, or give its rate with `--rate`."
+            "The ages of the keys show about {traffic:.1} times the traffic {hours} h before the capture, but the model \
+             describes the time of the capture. To cover the busiest hour, capture then, or give its rate with `--rate`."
         )
     })
 }
 
 fn quiet_log(reader: &Reader<'_>) -> Option<String> {
     Some(format!(
-        "The log has only {} of the reads per second that the server counted. The model takes it to be from a quieter time, and is for \
-         the server's rate. If the log lacks some nodes instead, the sizes are too small: give the logs of all masters.",
+        "The log has only {} of the reads per second that the server counted. The model assumes that it is from a quieter \
+         time, and uses the server's rate. If the log lacks some nodes instead, the sizes are too small: give the logs of \
+         all masters.",
         format::percent(reader.today.logged_share(reader.sources)?)
     ))
 }
@@ -168,9 +175,9 @@ fn unexplained(fitted: &Fitted) -> Option<String> {
     let share = fitted.other_misses.median() / fitted.today.misses_per_s()?;
     (share > FIGURE_ERROR_MAX).then(|| {
         format!(
-            "The stored keys do not explain {} of today's misses. The model takes them for reads of keys that were deleted or are \
-             never stored, which miss with any memory and grow with the traffic. Check the hit ratio; a trace of `cachebench \
-             record` shows which keys miss.",
+            "The stored keys do not explain {} of today's misses. The model treats them as reads of keys that were deleted or \
+             are never stored, which miss at any cache size and grow with the traffic. Check the hit ratio; a trace of \
+             `cachebench record` shows which keys miss.",
             format::percent((share.min(1.0) * 100.0).round() / 100.0)
         )
     })
@@ -203,15 +210,15 @@ fn stale_hits(fitted: &Fitted) -> Option<String> {
 
 fn bursts(fitted: &Fitted) -> Option<String> {
     let burst = fitted.today.burst;
-    (burst > 1.0).then(|| format!("The traffic has bursts with {burst:.2} times its usual rate. The limit must hold in them, so the loads of the database \
-             and of the nodes are those of a burst."))
+    (burst > 1.0).then(|| format!("The traffic has bursts with {burst:.2} times its usual rate. `plan` gives the load on the database and the nodes \
+     during a burst; generated workloads have no bursts."))
 }
 
 fn unsampled(fitted: &Fitted) -> Option<String> {
     (fitted.unsampled_bytes > 0.0).then(|| {
         format!(
-            "The sampled keys do not explain {} of the server's memory. The model takes that for a few large keys, which stay as they \
-             are; `redis-cli --memkeys` finds them.",
+            "The sampled keys do not explain {} of the server's memory. The model attributes it to a few large keys that do not \
+             grow; `redis-cli --memkeys` finds them.",
             format::redis_memory(fitted.unsampled_bytes)
         )
     })
@@ -339,9 +346,9 @@ fn only_sample(reader: &Reader<'_>, attempt: &Attempt) -> Option<String> {
     };
     reader.log.is_none().then(|| {
         format!(
-            "A sample of keys shows neither whether a visitor repeats his own requests, which would lower the hit ratio, nor the \
-             most popular key, which is assumed to get {} of the requests.{larger} A log shows this: add one with `cachebench \
-             capture redis://HOST --with-log`.",
+            "A sample of keys does not show whether visitors repeat their own requests, which would lower the hit ratio. The \
+             most popular key is assumed to get {} of the requests.{larger} To measure both, add a log with `cachebench capture \
+             redis://HOST --with-log`.",
             format::percent(ASSUMED_HOTTEST)
         )
     })

@@ -52,7 +52,8 @@ pub(super) fn of(
         .filter_map(|space| OfSpace::new(traffic, prediction, space, counted_s));
     let of_spaces: Vec<OfSpace<'_>> = of_spaces.collect();
     lines.push(Yaml::comment(&format!(
-        "The plan predicts {} requests/s for the database, and at most {}. As misses in this phase, with room for chance:",
+        "The plan predicts {} requests/s for the database, and at most {}. Converted to misses in this phase, with a margin \
+         for random variation:",
         format::estimated_count(database.value),
         format::estimated_count(database.high),
     )));

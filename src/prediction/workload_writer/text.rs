@@ -45,7 +45,7 @@ pub(super) fn workload(
     let misses_per_s = traffic.model.other_misses_per_s * share;
     let never_stored = (misses_per_s * timing.total_s() >= 1.0).then(|| {
         let space = Map::of("new", rate(misses_per_s)).with("first", "lookup");
-        Yaml::remarked(space, "reads that miss with any memory")
+        Yaml::remarked(space, "reads that miss at any cache size")
     });
     let preloaded = spaces.iter().filter(|one| one.pattern.is_preloaded);
     let phases = (preloaded.map(preload)).chain(phases(traffic, purpose, timing, spaces));
@@ -59,11 +59,11 @@ pub(super) fn workload(
     workload.text() + "\n"
 }
 
-const NO_DATA: &str = "It has no name or value of a key.\n\n";
+const NO_DATA: &str = "It contains no real key names or values.\n\n";
 
 fn today(traffic: &Traffic<'_>) -> Map {
     Map::block()
-        .comment("The traffic of a cache, as `cachebench fit` has found it.")
+        .comment("The traffic of a cache, as modelled by `cachebench fit`.")
         .comment(NO_DATA)
         .comment("  cachebench run FILE                          on the embedded server")
         .comment("  cachebench run FILE --target spawn:redis-server")
@@ -84,9 +84,9 @@ fn sale(traffic: &Traffic<'_>, prediction: Prediction<'_>) -> Map {
             "The sale that `cachebench plan` has planned for: {factor}x today's traffic."
         ))
         .comment(NO_DATA)
-        .comment("Run it on the ordered nodes before they hold data. The prediction is for")
+        .comment("Run it on the new nodes before they hold data. The prediction is for")
         .comment(&format!(
-            "{masters} with maxmemory {maxmemory} and maxmemory-policy {policy}.\n\n"
+            "{masters} with maxmemory {maxmemory} and maxmemory-policy {policy}.\nIn this file's folder:\n\n"
         ))
         .comment(&format!(
             "  cachebench run {SALE_FILE} --target redis://HOST:6379"
@@ -97,7 +97,7 @@ fn sale(traffic: &Traffic<'_>, prediction: Prediction<'_>) -> Map {
         .with("name", SALE)
         .with(
             "question",
-            "Do the ordered nodes have the predicted hit ratio in the sale?",
+            "Do the new nodes reach the predicted hit ratio in the sale?",
         )
         .with(
             "answer",
@@ -112,7 +112,7 @@ fn small_sale(traffic: &Traffic<'_>, share: f64) -> Map {
             "{SALE_FILE} with {part} of its keys, requests and memory, for the embedded server."
         ))
         .comment("The virtual clock advances with the requests, so the run takes about a minute.")
-        .comment("It checks the hit ratio, but says nothing about the latency of your nodes.\n\n")
+        .comment("It checks the hit ratio, but says nothing about the latency of your nodes.\nIn this file's folder:\n\n")
         .comment(&format!("  cachebench run {SMALL_SALE_FILE}"))
         .with("name", format!("{SALE}-small"))
         .with(

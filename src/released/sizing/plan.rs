@@ -54,14 +54,14 @@ pub fn plan(source: &Source, request: &PlanRequest) -> Result<Answer, SizingErro
         .notes
         .extend(details.open_questions.iter().map(|open| {
             format!(
-                "{} The order is for this answer: {}.",
+                "{} The plan assumes this answer: {}.",
                 open.question, open.answers[0].answer
             )
         }));
     if let Some(disagreement) = fitted.disagreement {
         answer
             .notes
-            .insert(0, format!("Order nothing by this answer: {disagreement}."));
+            .insert(0, format!("Do not rely on this answer: {disagreement}."));
         (answer.needed_cache_bytes, answer.cautious_order) = (None, None);
         let orders = answer.candidates.iter_mut().chain([&mut answer.order]);
         orders.for_each(|order| order.satisfies_goal = false);

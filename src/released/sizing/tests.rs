@@ -618,7 +618,7 @@ fn a_sample_that_contradicts_its_hit_ratio_gets_no_order() {
     let answer = plan(&Source::Keys(keys), &request(4.0)).unwrap();
     assert!(!answer.order.satisfies_goal);
     assert!(
-        answer.notes[0].starts_with("Order nothing by this answer: a hit ratio of 99.9%"),
+        answer.notes[0].starts_with("Do not rely on this answer: a hit ratio of 99.9%"),
         "{:?}",
         answer.notes
     );

@@ -180,7 +180,7 @@ pub const SIMULATED: &str = "simulated";
 pub const SAMPLE: &str = "sample";
 
 const BESIDE_SIMULATION: &str =
-    "one of the two recordings is a simulation, which evicts other random keys than a server";
+    "one of the two runs is a simulation, which evicts other random keys than a server";
 
 const ON_REAL_CLOCK: &str = "with the real clock, results depend on the speed of the machine (for a virtual clock, write \
     `target: { embedded: { clock: virtual } }`)";

@@ -297,7 +297,7 @@ fn each_pattern_has_its_figures_and_lost_sessions_are_counted() {
     assert_eq!(sessions["database_per_s"], 0.0);
     assert!(has_note(
         &answer,
-        "keys `session:*` are evicted that their visitors still need"
+        "keys `session:*` are evicted while their visitors still need"
     ));
 }
 
@@ -384,10 +384,15 @@ fn figures_that_contradict_a_dump_get_no_order() {
         ],
     );
     let page = place.text("out/plan.html");
-    for part in ["There is no order", "Check against today", "99.9%", "<svg"] {
+    for part in [
+        "No size can be recommended",
+        "Check against today",
+        "99.9%",
+        "<svg",
+    ] {
         assert!(page.contains(part), "{part}");
     }
-    assert!(!page.contains("Possible orders") && !place.folder().join("out/sale.yaml").exists());
+    assert!(!page.contains("Available sizes") && !place.folder().join("out/sale.yaml").exists());
     assert!(place.folder().join("out/sale.old-1.yaml").exists());
     refused(
         &place,
@@ -496,4 +501,19 @@ fn a_low_limit_is_not_called_impossible_for_a_cache_that_still_fills() {
     );
     assert!(!has_note(&answer, "No cache keeps"), "{}", answer["notes"]);
     assert!(shop.traffic(3.0, 80.0).served(room(&answer), 10.0).misses() < 50.0);
+}
+
+#[test]
+fn only_a_known_policy_is_said_to_be_simulated() {
+    let shop = Shop::new(400.0, 10_000, 0.9);
+    let today = shop.traffic(1.0, 50.0).recorded(1200.0, 30.0);
+    let place = place_with(&today, 500);
+    for (policy, is_known) in [("allkeys-random", true), ("allkeys-vendor", false)] {
+        let mut capture = today.capture(500);
+        capture["maxmemory_policy"] = json!(policy);
+        save(&place, "keys.json", capture.to_string());
+        let answer = plan(&place, "keys.json --traffic 2x --growth *=same");
+        assert_eq!(has_note(&answer, "from LRU in a simulation"), is_known);
+        assert_eq!(has_note(&answer, "treats it as LRU"), !is_known);
+    }
 }

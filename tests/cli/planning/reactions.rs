@@ -129,9 +129,8 @@ fn a_member_of_a_large_set_costs_only_its_own_bytes_on_the_network() {
     );
 }
 
-#[test]
-fn the_load_is_that_of_the_bursts() {
-    // Half of the requests of each 10 s come in the first two.
+/// Half of the requests of each 10 s come in the first two.
+fn in_bursts() -> Vec<(f64, String)> {
     let squeezed = plain().into_iter().map(|(at_s, words)| {
         let within_s = at_s % 10.0;
         (
@@ -139,7 +138,20 @@ fn the_load_is_that_of_the_bursts() {
             words,
         )
     });
-    let [even, bursts] = [plain(), squeezed.collect()].map(|commands| plan_of(commands, SALE));
+    squeezed.collect()
+}
+
+#[test]
+fn fit_says_that_its_workload_lacks_the_bursts() {
+    let place = crate::tool::Place::with("");
+    save(&place, "today.monitor", log(in_bursts()));
+    let fitted = place.must_end(0, "fit today.monitor");
+    fitted.must_be(0, &["The traffic has bursts"]);
+}
+
+#[test]
+fn the_load_is_that_of_the_bursts() {
+    let [even, bursts] = [plain(), in_bursts()].map(|commands| plan_of(commands, SALE));
     assert_eq!(even["burst_factor"], 1.0);
     must_be_near(&bursts["burst_factor"], 2.5, 0.05);
     must_be_near(

@@ -135,7 +135,7 @@ fn a_killed_proxy_leaves_its_commands_and_no_file_is_lost() {
     assert_eq!(lines(place, "t.trace.1"), ["GET first -> nil"]);
     place
         .must_end(2, "record --out log -- true")
-        .must_be(2, &["is no trace"]);
+        .must_be(2, &["is not a trace"]);
     assert!(place.text("log").contains("Recording the traffic"));
 }
 

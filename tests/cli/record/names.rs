@@ -42,7 +42,7 @@ fn only_listed_words_stay_readable() {
             "readable: cart,inbox.",
             "cart inbox",
         ),
-        ("--keep-words=", "All words of names are hashed", ""),
+        ("--keep-words=", "All words in key names are hashed", ""),
     ] {
         record(&place, "t.trace", options, commands).must_be(0, &[listed]);
         let shown = place.must_end(0, "record --show t.trace").stdout;

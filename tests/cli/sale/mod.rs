@@ -131,7 +131,7 @@ fn the_small_sale_meets_the_prediction_and_an_edited_sale_is_kept() {
         0,
         "plan today.monitor --traffic 3x --growth page:*=same --pattern-names --out plan",
     );
-    planned.must_be(0, &["is now plan/sale.old-1.yaml"]);
+    planned.must_be(0, &["was renamed to plan/sale.old-1.yaml"]);
     assert_eq!(place.text("plan/sale.old-1.yaml"), "# mine");
     assert!(place.text("plan/sale.yaml").contains("  page:\n"));
     place.must_end(
@@ -141,4 +141,28 @@ fn the_small_sale_meets_the_prediction_and_an_edited_sale_is_kept() {
     // With three times the reads, each miss is followed by three hits.
     let found = hit_ratio(&place, "out");
     assert!((found - 0.75).abs() < 0.02, "{found}");
+}
+
+#[test]
+fn printed_commands_find_their_files_from_the_current_folder() {
+    let place = Place::with("");
+    fs::write(place.folder().join("today.monitor"), log()).unwrap();
+    let folder = "Jo's $plans for the sale, in a folder whose name is longer than a line";
+    for (line, out, count) in [
+        ("plan today.monitor --traffic 3x --out", folder, 2),
+        ("fit today.monitor --out", "today's traffic.yaml", 1),
+    ] {
+        let output = place.command(line).arg(out).output().unwrap();
+        let text = String::from_utf8(output.stdout).unwrap();
+        let commands: Vec<&str> = text.split("cachebench run ").skip(1).collect();
+        assert_eq!(commands.len(), count, "{text}");
+        for command in commands {
+            let arguments = command.split(['`', '\n']).next().unwrap();
+            let status = std::process::Command::new("sh")
+                .args(["-c", &format!("set -- {arguments}; test -f \"$1\"")])
+                .current_dir(place.folder())
+                .status();
+            assert!(status.unwrap().success(), "{arguments}");
+        }
+    }
 }

@@ -30,9 +30,9 @@ Keys get the prefix cachebench:bench: and are deleted at the end; see --keep-key
 #[command(version, disable_help_flag = true, disable_version_flag = true, args_override_self = true, after_help = EXAMPLES)]
 #[command(override_usage = "cachebench bench [TARGET] [OPTIONS] [COMMAND]...")]
 pub(in crate::command_line) struct Arguments {
-    /// A command instead of the tests, with the placeholders __rand_int__, __rand_1st__ to __rand_9th__, __data__ and {tag}; ';' separates
-    /// commands that are sent together. Before it, a URL or `embedded` can name the target: without -t or a command, it gets a short
-    /// mix of reads and writes
+    /// A command to run instead of the built-in tests. It may contain __rand_int__, __rand_1st__ to __rand_9th__, __data__ and
+    /// {tag}; ';' separates commands that are sent together. To choose the target, put a URL or `embedded` first. A target
+    /// without -t or a command gets a short mix of reads and writes
     #[arg(trailing_var_arg = true)]
     command: Vec<OsString>,
     /// Host of the server
@@ -47,22 +47,22 @@ pub(in crate::command_line) struct Arguments {
     /// URL of the server, as in redis://user:password@host:port/0
     #[arg(short = 'u', value_name = "URL", conflicts_with = "target")]
     uri: Option<String>,
-    /// Password; other users of this machine can see it, unlike that of --password-env
+    /// Password. Other users of this machine can see it, so prefer --password-env
     #[arg(short = 'a', value_name = "PASSWORD", allow_hyphen_values = true)]
     auth: Option<String>,
-    /// Name of the user
+    /// ACL user name
     #[arg(long)]
     user: Option<String>,
-    /// Number of the database [default: 0]
+    /// Database number [default: 0]
     #[arg(long, value_name = "N")]
     dbnum: Option<u32>,
-    /// Speak RESP3
+    /// Use the RESP3 protocol
     #[arg(short = '3')]
     resp3: bool,
     /// The server is a cluster: keys get hash tags, which spread them over its nodes
     #[arg(long)]
     cluster: bool,
-    /// Whether the replicas of a cluster get the reads
+    /// Whether to read from the replicas of a cluster
     #[arg(long, value_name = "MODE", value_parser = ["no", "yes", "all"], ignore_case = true)]
     rfr: Option<String>,
     /// Tests to run, such as get,set [default: those of redis-benchmark]
@@ -71,13 +71,13 @@ pub(in crate::command_line) struct Arguments {
     /// Number of connections
     #[arg(short = 'c', default_value_t = 50, value_parser = positive)]
     clients: u64,
-    /// Number of requests of each test [default: 100000]
+    /// Number of requests per test [default: 100000]
     #[arg(short = 'n', value_parser = positive, conflicts_with_all = ["duration", "highest_rate"])]
     requests: Option<u64>,
     /// Duration of each test, instead of -n
     #[arg(long, value_name = "SECONDS", value_parser = positive)]
     duration: Option<u64>,
-    /// Send the requests of each test for this time before it is measured
+    /// Warm-up time before each test is measured
     #[arg(
         long,
         value_name = "SECONDS",
@@ -88,7 +88,7 @@ pub(in crate::command_line) struct Arguments {
     /// Requests in flight on each connection [default: 1; with --highest-rate, 16]
     #[arg(short = 'P', value_parser = workload::count)]
     pipeline: Option<u64>,
-    /// Requests per second of all connections together [default: as many as possible]
+    /// Total requests per second over all connections [default: as many as possible]
     #[arg(long, value_name = "N", value_parser = workload::count, conflicts_with = "highest_rate")]
     rps: Option<u64>,
     /// Size of values in bytes [default: 3]
@@ -97,10 +97,10 @@ pub(in crate::command_line) struct Arguments {
     /// Replace __rand_int__ by a random number below this one [default: all requests use the same key]
     #[arg(short = 'r', value_parser = workload::count)]
     keys: Option<u64>,
-    /// Take the numbers of -r in order
+    /// With -r, use sequential numbers instead of random ones
     #[arg(long)]
     sequential: bool,
-    /// Seed of the random numbers
+    /// Random seed
     #[arg(long, value_name = "N")]
     seed: Option<u64>,
     /// 0 opens a new connection for each request
@@ -127,10 +127,10 @@ pub(in crate::command_line) struct Arguments {
     /// Print the results as CSV
     #[arg(long, conflicts_with = "output_format")]
     csv: bool,
-    /// Without effect, as in the results of the other tools
+    /// Ignored; accepted for compatibility with redis-benchmark
     #[arg(long, hide = true)]
     precision: Option<u8>,
-    /// Without effect, as in the other tools
+    /// Ignored; accepted for compatibility with redis-benchmark
     #[arg(short = 'e', hide = true)]
     shows_errors: bool,
     /// Print help

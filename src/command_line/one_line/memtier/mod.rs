@@ -67,10 +67,10 @@ pub(in crate::command_line) struct Arguments {
     #[arg(short = 'P', long, default_value = "redis")]
     #[arg(value_parser = ["redis", "resp2", "resp3", "memcache_text", "memcache_binary", "memcache_meta"])]
     protocol: String,
-    /// PASSWORD or USER:PASSWORD; other users of this machine can see it, unlike that of --password-env
+    /// PASSWORD or USER:PASSWORD. Other users of this machine can see it, so prefer --password-env
     #[arg(short = 'a', long, value_name = "LOGIN", allow_hyphen_values = true)]
     authenticate: Option<String>,
-    /// Number of the database [default: 0]
+    /// Database number [default: 0]
     #[arg(long, value_name = "N")]
     select_db: Option<u32>,
     /// The server is a cluster
@@ -79,7 +79,7 @@ pub(in crate::command_line) struct Arguments {
     /// Time limit for connecting [default: 5]
     #[arg(long, value_name = "SECONDS")]
     connection_timeout: Option<u64>,
-    /// Without effect, because lost connections are always opened again
+    /// Ignored, because cachebench always reconnects
     #[arg(long, hide = true)]
     reconnect_on_error: bool,
     /// Print help
@@ -117,10 +117,10 @@ struct LoadArgs {
     /// Number of threads
     #[arg(short = 't', long, value_name = "N", default_value_t = 4, value_parser = positive)]
     threads: u64,
-    /// Number of connections of each thread
+    /// Number of connections per thread
     #[arg(short = 'c', long, value_name = "N", default_value_t = 50, value_parser = positive)]
     clients: u64,
-    /// Number of requests of each connection, or `allkeys` [default: 10000]
+    /// Number of requests per connection, or `allkeys` [default: 10000]
     #[arg(short = 'n', long, value_name = "N", value_parser = numbers::requests, conflicts_with_all = ["test_time", "highest_rate"])]
     requests: Option<Requests>,
     /// Duration of the test, instead of -n
@@ -129,7 +129,7 @@ struct LoadArgs {
     /// Requests in flight on each connection [default: 1; with --highest-rate, 16]
     #[arg(long, value_name = "N", value_parser = positive)]
     pipeline: Option<u64>,
-    /// Requests per second of each connection [default: as many as possible]
+    /// Requests per second on each connection [default: as many as possible]
     #[arg(long, value_name = "N", value_parser = positive, conflicts_with = "highest_rate")]
     rate_limiting: Option<u64>,
     /// Open a new connection after this number of requests
@@ -144,7 +144,7 @@ struct LoadArgs {
     /// Duration of a step
     #[arg(long, value_name = "SECONDS", value_parser = positive, requires = "clients_start")]
     step_duration: Option<u64>,
-    /// Number of runs of the test
+    /// How many times to run the test
     #[arg(short = 'x', long, value_name = "N", default_value_t = 1, value_parser = positive)]
     run_count: u64,
 }
@@ -152,7 +152,7 @@ struct LoadArgs {
 #[derive(Debug, clap::Args)]
 #[command(next_help_heading = "Requests")]
 struct RequestArgs {
-    /// Each connection sends this many SETs and then this many GETs, again and again
+    /// Ratio of SETs to GETs; each connection alternates between that many of each
     #[arg(long, value_name = "SETS:GETS", default_value = "1:10", value_parser = numbers::ratio)]
     ratio: (u64, u64),
     /// Send the GETs of --ratio as MGET with up to this number of keys
@@ -173,10 +173,10 @@ struct RequestArgs {
     /// Let the command SCAN follow its cursor
     #[arg(long)]
     scan_incremental_iteration: bool,
-    /// Begin again after the cursor was followed this often [default: at the end]
+    /// Restart SCAN after this many iterations [default: at the end]
     #[arg(long, value_name = "N", default_value_t = 0, hide_default_value = true)]
     scan_incremental_max_iterations: u64,
-    /// Without effect, because the commands from MULTI to EXEC always stay on one connection
+    /// Ignored, because the commands from MULTI to EXEC always stay on one connection
     #[arg(long, hide = true)]
     transaction: bool,
 }
@@ -184,7 +184,7 @@ struct RequestArgs {
 #[derive(Debug, clap::Args)]
 #[command(next_help_heading = "Keys")]
 struct KeyArgs {
-    /// The text before the number of a key
+    /// Prefix of key names
     #[arg(
         long,
         value_name = "TEXT",
@@ -201,19 +201,19 @@ struct KeyArgs {
     /// The order of the keys: R random, G Gaussian, Z Zipf, S sequential, or P sequential with a part of the keys for each connection
     #[arg(long, value_name = "SETS:GETS", default_value = "R:R", value_parser = Pattern::parse_both)]
     key_pattern: (Pattern, Pattern),
-    /// The standard deviation of G in keys [default: a sixth of the keys]
+    /// Standard deviation of the Gaussian key pattern, in keys [default: a sixth of the keys]
     #[arg(long, value_name = "N", value_parser = numbers::above_zero)]
     key_stddev: Option<f64>,
-    /// The most frequent key of G [default: the middle]
+    /// The most frequent key of the Gaussian key pattern [default: the middle]
     #[arg(long, value_name = "N", value_parser = numbers::above_zero)]
     key_median: Option<f64>,
-    /// The exponent of Z
+    /// Exponent of the Zipf key pattern
     #[arg(long, value_name = "X", default_value_t = 1.0, value_parser = numbers::above_zero)]
     key_zipf_exp: f64,
     /// Give each connection random keys of its own [default: all request the same keys]
     #[arg(long)]
     distinct_client_seed: bool,
-    /// Use other random numbers in each run
+    /// Use a different random seed in each run
     #[arg(long)]
     randomize: bool,
 }
@@ -224,10 +224,10 @@ struct ValueArgs {
     /// Size of values in bytes
     #[arg(short = 'd', long, value_name = "BYTES", default_value_t = 32, value_parser = positive)]
     data_size: u64,
-    /// Random sizes in this range
+    /// Use random value sizes in this range
     #[arg(long, value_name = "MIN-MAX", value_parser = numbers::range, conflicts_with_all = ["data_size", "data_size_list"])]
     data_size_range: Option<(u64, u64)>,
-    /// Sizes with their weights
+    /// Value sizes with their weights
     #[arg(long, value_name = "SIZE:WEIGHT,...", value_parser = numbers::sizes, conflicts_with = "data_size")]
     data_size_list: Option<Sizes>,
     /// With --data-size-range, R draws a size for each write, and S lets the sizes grow with the number of the key
@@ -255,7 +255,7 @@ struct ResultArgs {
     /// Write the results to this file as JSON
     #[arg(long, value_name = "FILE")]
     json_out_file: Option<PathBuf>,
-    /// The percentiles of the latency in the table
+    /// Latency percentiles to show in the table
     #[arg(long, value_name = "LIST", default_value = "50,99,99.9", value_parser = numbers::percentiles)]
     print_percentiles: Percentiles,
     /// With -x, print the table of every run
@@ -270,7 +270,7 @@ struct ResultArgs {
     /// Print the workload before the run
     #[arg(long)]
     show_config: bool,
-    /// Leave out the distribution of the latencies
+    /// Do not print the latency histogram
     #[arg(long)]
     hide_histogram: bool,
 }

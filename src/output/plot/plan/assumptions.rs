@@ -32,7 +32,7 @@ pub(super) fn draw(answer: &Answer) -> Result<Option<Svg>, PlotError> {
         return Ok(None);
     }
     Ok(Some(canvas::draw(
-        "What moves the answer",
+        "What if an assumption is wrong?",
         &how_to_read(answer),
         |canvas| lay_out(canvas, answer),
     )))
@@ -41,7 +41,7 @@ pub(super) fn draw(answer: &Answer) -> Result<Option<Svg>, PlotError> {
 fn lay_out(canvas: &mut Canvas, answer: &Answer) -> f64 {
     let assumptions = &answer.assumptions;
     let entries = [
-        (Ink::Series(0), "covered by the order"),
+        (Ink::Series(0), "covered by the recommended size"),
         (LIMIT, "not covered"),
     ];
     let top = labels::legend(
@@ -101,8 +101,8 @@ fn how_to_read(answer: &Answer) -> String {
         true => " Where a bar reaches the right edge, perhaps no amount of memory is enough.",
     };
     format!(
-        "Each bar shows the memory that a node needs if one assumption is wrong and all others are right. The order covers the \
-         blue part of the bars, but not the red part.{impossible}"
+        "Each bar shows the memory that a node needs if one assumption is wrong and all others are right. The recommended \
+         size covers the blue part of the bars, but not the red part.{impossible}"
     )
 }
 
@@ -218,7 +218,7 @@ fn draw_ordered(canvas: &mut Canvas, panel: &Panel, ordered: f64) {
         vec![(x, area.top - 4.0), (x, area.bottom)],
         Stroke::new(Ink::Text, 1.5),
     );
-    let name = format!("ordered: {}", format::redis_memory(ordered));
+    let name = format!("recommended: {}", format::redis_memory(ordered));
     let text = Text::new(x, area.top - 13.0, name, theme::SMALL, Ink::Text);
     canvas.text(text.align(Align::Middle).bold());
 }

@@ -48,9 +48,8 @@ pub(super) fn draw(answer: &Answer, details: &Details) -> Result<Option<Svg>, Pl
     else {
         return Ok(None);
     };
-    let how_to_read = "A better hit ratio leaves fewer requests for the database. The blue band contains the true value nine \
-                       times in ten. Vertical lines are possible orders (masters × memory of a node). An order misses the goal \
-                       where the blue line is in the shaded area.";
+    let how_to_read = "A higher hit ratio means fewer requests to the database. The blue band is the 90% interval. Each vertical line is \
+     an available size (masters × memory per node). A size misses the goal if the blue line is in the shaded area there.";
     let lay_out = |canvas: &mut Canvas| lay_out(canvas, answer, details, (from, to));
     Ok(Some(canvas::draw(
         "How much memory the cache needs",
@@ -131,7 +130,7 @@ pub(super) fn draw_mismatch(mismatch: &Mismatch) -> Option<Svg> {
         draw_x_axis_name(canvas, &area, "memory for keys and values (log)");
         area.below_axis()
     };
-    let how_to_read = "A model that reproduces today's hit ratio passes through the ring. This curve is no basis for an order.";
+    let how_to_read = "A model that reproduces today's hit ratio passes through the ring. Do not use this curve to size a cache.";
     Some(canvas::draw(
         "The model and today's server",
         how_to_read,
@@ -329,7 +328,7 @@ fn draw_database_axis(canvas: &mut Canvas, panel: &Panel, reads_per_s: f64) {
     let name = Text::new(
         canvas.right() - 2.0,
         middle,
-        "database requests/s at the sale",
+        "database requests/s in the sale",
         theme::BODY,
         Ink::Text,
     );

@@ -36,8 +36,8 @@ pub(super) fn draw(answer: &Answer) -> Result<Option<Svg>, PlotError> {
     if orders.len() < 2 {
         return Ok(None);
     }
-    let how_to_read = "Each dot is a possible order (masters × memory of a node). The vertical lines contain the true hit ratio \
-                       nine times in ten. An order in the shaded area misses the goal.";
+    let how_to_read = "Each dot is an available size (masters × memory per node), and its vertical line is the 90% interval of the hit \
+     ratio. Sizes in the shaded area miss the goal.";
     let lay_out = |canvas: &mut Canvas| lay_out(canvas, answer, &orders, (cheapest, dearest));
     Ok(Some(canvas::draw(
         "What a better hit ratio costs",
@@ -53,7 +53,7 @@ fn lay_out(
     (cheapest, dearest): (&f64, &f64),
 ) -> f64 {
     let entries = [
-        Entry::line(Ink::Series(0), "possible orders"),
+        Entry::line(Ink::Series(0), "available sizes"),
         goal::entry(answer),
     ];
     let top = labels::legend(canvas, 0.0, &entries) + 8.0;

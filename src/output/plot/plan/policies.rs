@@ -72,7 +72,7 @@ pub(crate) fn draw(outlook: &Outlook, sizes: &[f64]) -> Option<Svg> {
         area.below_axis()
     };
     let how_to_read = "Each line is the steady state under one policy, and its band is the range of the prediction. Where bands overlap, \
-                       the capture does not tell which policy is better. Where a line is flat, more memory hardly helps.";
+     the capture does not show which policy is better. Where a line is flat, more memory hardly helps.";
     Some(canvas::draw(
         "Hit ratio by memory and policy",
         how_to_read,

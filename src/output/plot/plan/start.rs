@@ -22,12 +22,12 @@ const STEADY: (Ink, &str) = (Ink::Series(2), "steady state");
 
 pub(super) fn draw(answer: &Answer, start: &Start) -> Svg {
     let how_to_read = format!(
-        "Up to {} requests/s reach the database. The steady state, after a long time at the sale's full traffic, has {}.",
+        "Up to {} requests/s reach the database. Once the cache has adapted to the sale's traffic, the load settles at {}.",
         format::estimated_count(start.peak_per_s),
         format::estimated_count(answer.order.database_per_s.value)
     );
     canvas::draw(
-        "The database from the start of the sale on",
+        "Database load from the start of the sale",
         &how_to_read,
         |canvas: &mut Canvas| lay_out(canvas, answer, start),
     )

@@ -82,6 +82,6 @@ fn the_recommended_order_and_the_limit_are_named() {
     };
     assert!(text("hit_ratio_by_memory").contains(&"3 × 26 GB".to_owned()));
     assert!(text("hit_ratio_by_price").contains(&"3 × 26 GB: 2,940".to_owned()));
-    assert!(text("assumptions").contains(&"ordered: 26 GB".to_owned()));
+    assert!(text("assumptions").contains(&"recommended: 26 GB".to_owned()));
     assert!(text("node_loss").contains(&"limit of the database: 3,000/s".to_owned()));
 }

@@ -80,7 +80,7 @@ impl AssumptionKind {
         match self {
             Self::VisitorShare => "how many keys belong to one visitor each",
             Self::Prediction => "how the hit ratio changes with more traffic",
-            Self::TrafficFactor => "how much traffic comes",
+            Self::TrafficFactor => "the amount of traffic",
             Self::KeyBytes => "how much memory a key needs",
             Self::Fragmentation => "how much memory is lost to fragmentation",
         }
@@ -90,7 +90,7 @@ impl AssumptionKind {
     #[must_use]
     pub fn name(self) -> &'static str {
         match self {
-            Self::VisitorShare => "Keys of one visitor each",
+            Self::VisitorShare => "Per-visitor keys",
             Self::Prediction => "Hit ratio at the sale",
             Self::TrafficFactor => "Traffic",
             Self::KeyBytes => "Memory per key",

@@ -8,7 +8,7 @@ use crate::support::words::counted;
 /// The lines for failed expectations and warnings if the rest leaves no room for the first of them.
 const LINES_BEYOND: usize = 8;
 
-const UNMET: &str = "unmet expectation";
+pub(super) const UNMET: &str = "unmet expectation";
 
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct Screen {
@@ -41,7 +41,7 @@ pub(crate) fn render(document: &Document, page: &str, screen: Screen) -> String 
     let table = table.unwrap_or_default();
     let gists = document.sections.iter().flat_map(|section| &section.gists);
     let gists = join(
-        gists.map(|gist| wrap_around_code(&plain(gist), columns)),
+        gists.map(|gist| terminal::wrap_around_code(&plain(gist), "  ", columns)),
         "\n",
     );
     let problems = problems(&blocks, columns);
@@ -89,18 +89,6 @@ pub(crate) fn render(document: &Document, page: &str, screen: Screen) -> String 
         parts[..4].rotate_left(1);
     }
     join(parts, "\n\n")
-}
-
-/// Keeps what stands in backticks on one line if it fits there, so that it can be copied.
-fn wrap_around_code(text: &str, columns: usize) -> String {
-    const GLUE: &str = "\u{e000}";
-    let parts = text.split('`').enumerate().map(|(at, part)| {
-        match at % 2 == 1 && part.len() + "  ``.".len() <= columns {
-            true => part.replace(' ', GLUE),
-            false => part.to_owned(),
-        }
-    });
-    wrap(&parts.collect::<Vec<_>>().join("`"), "  ", columns).replace(GLUE, " ")
 }
 
 /// Returns the problems in the order in which they get room.

@@ -190,7 +190,12 @@ fn block(one: &Block, columns: usize) -> String {
             .collect(),
         Block::Steps(steps) => (1..)
             .zip(steps)
-            .map(|(number, step)| format!("{number}. {}", wrap(&plain(step), "   ", columns)))
+            .map(|(number, step)| {
+                format!(
+                    "{number}. {}",
+                    wrap_around_code(&plain(step), "   ", columns)
+                )
+            })
             .collect(),
         Block::Checks(checks) => checks.iter().map(|one| check(one, columns)).collect(),
         Block::Table(one) => match &one.sentences {
@@ -216,6 +221,20 @@ fn block(one: &Block, columns: usize) -> String {
     lines.join("\n")
 }
 
+/// Keeps code in backticks on one line if it fits there, so that it can be copied. A command stays whole even if it is too long,
+/// because the shell would run only its first line.
+pub(crate) fn wrap_around_code(text: &str, indent: &str, columns: usize) -> String {
+    const GLUE: &str = "\u{e000}";
+    let parts = text.split('`').enumerate().map(|(at, part)| {
+        let fits = indent.len() + part.len() + "``.".len() <= columns;
+        match at % 2 == 1 && (fits || part.starts_with("cachebench ")) {
+            true => part.replace(' ', GLUE),
+            false => part.to_owned(),
+        }
+    });
+    wrap(&parts.collect::<Vec<_>>().join("`"), indent, columns).replace(GLUE, " ")
+}
+
 pub(super) fn notice(notice: &Notice, text: &Text, columns: usize) -> String {
     let label = format!("{}:", notice.label);
     let text = wrap(&plain(text), &" ".repeat(label.len() + 1), columns);
@@ -232,6 +251,18 @@ pub(super) fn check(check: &Check, columns: usize) -> String {
 
 /// If the table `is_alone`, its titles take two lines before it loses a column.
 pub(super) fn table(table: &Table, columns: usize, is_alone: bool) -> String {
+    if table
+        .columns
+        .iter()
+        .any(|column| column.importance == Importance::Extra)
+    {
+        let mut rows = cells(table, Importance::Extra);
+        break_titles(&mut rows, columns);
+        if width(&rows) <= columns {
+            let legend = styled(DIM, &wrap(&plain(&table.legend), "", columns));
+            return join([lay_out(rows, columns), legend], "\n");
+        }
+    }
     let mut rows = cells(table, Importance::IfRoom);
     if width(&rows) > columns {
         rows = cells(table, Importance::Essential);

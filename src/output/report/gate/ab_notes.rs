@@ -61,8 +61,8 @@ fn replays(contest: &Contested) -> Vec<String> {
     };
     vec![
         format!(
-            "Both servers got the same {} requests of the trace{}, {}. Each replay started with an empty cache. Speed is measured \
-             without its start; these figures include it.",
+            "Both servers got the same {} requests of the trace{}, {}. Each replay started with an empty cache. These figures \
+             include the warm-up; the speed measurements do not.",
             format::count(first.requests),
             if first.is_whole {
                 ""

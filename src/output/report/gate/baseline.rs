@@ -58,7 +58,7 @@ impl Excuses<'_> {
                 let most = variant.map_or(0.0, |[before, now]| {
                     behaviour::explained(*before, *now, figure, gate.baseline)
                 });
-                let why = "the baseline is from a release of cachebench with other results, so record it again";
+                let why = "the baseline is from a release of cachebench whose results differ, so record it again";
                 (
                     beside(figure.tolerance(allowances)),
                     (most > 0.0 && gate.worse_by <= gate.tolerance + most).then_some(why),
@@ -66,7 +66,8 @@ impl Excuses<'_> {
             }
             Self::WholeRuns(runs) => {
                 let one = runs.figures.iter().find(|one| one.gate == *gate);
-                let why = "the runs are too few to rule out chance; raise `repeat` or --time-limit";
+                let why =
+                    "there are too few runs to rule out chance; raise `repeat` or --time-limit";
                 (
                     beside(one.map(|one| one.allowed)),
                     one.is_some_and(|one| !one.is_sure).then_some(why),
@@ -161,7 +162,7 @@ impl Row {
             }
         };
         if self.outcome == Passage::CannotTell && self.is_spoilt {
-            detail += "; this machine was the limit of the search, and not the server";
+            detail += "; the search was limited by this machine, not by the server";
         } else if let (Passage::CannotTell, Some(why)) = (self.outcome, self.doubt) {
             detail += &format!("; {why}");
         }
@@ -188,7 +189,7 @@ impl Row {
 
     fn accepted(&self) -> String {
         let name = if self.is_scatter {
-            "scatter between seeds"
+            "variation between seeds"
         } else {
             "tolerance"
         };

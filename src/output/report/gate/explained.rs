@@ -267,8 +267,8 @@ fn other_release(variants: &[[Measured<'_>; 2]], is_changed: bool) -> Option<Str
     reasons.dedup();
     let [before, now] = variants.first()?.map(Measured::behaviour);
     let excused = match is_changed {
-        true => "That excuses no effect of a changed setting",
-        false => "Worse figures that this can explain are inconclusive",
+        true => "A regression caused by a changed setting still fails",
+        false => "Regressions that may be due to this are inconclusive",
     };
     let (older, cure) = match before < now {
         true => ("baseline", "Record a new baseline with `cachebench run`"),

@@ -25,6 +25,7 @@ use serde::Serialize;
 
 use super::ReportError;
 use super::figures::ExpectationFigures;
+use super::plot_files::{self, Pngs};
 use crate::model::recording::records::{Outcome, Recording};
 use crate::output::plot;
 use crate::stored::write::write_file;
@@ -39,9 +40,9 @@ pub const SCHEMA: &str = "cachebench.gate/1";
 pub(crate) const PAGE_FILE: &str = "gate.html";
 
 /// Explains why latency and throughput are not compared with a stored baseline.
-pub const SPEED_NOTE: &str = "Latency and throughput are not compared with a stored baseline: identical servers, measured one after the \
-    other on the same machine, differ by 15% (standard deviation), so a third of such gates would fail although nothing changed. \
-    To compare speed, let the gate measure both servers in alternation: --baseline TARGET --candidate TARGET.";
+pub const SPEED_NOTE: &str = "Latency and throughput are not compared with a stored baseline, because they vary too much from run to run, even on \
+ the same machine. To compare speed, let the gate alternate between both servers: --baseline TARGET --candidate \
+ TARGET.";
 
 /// The result of a gate.
 #[derive(Debug, Clone, PartialEq, Serialize, JsonSchema)]
@@ -205,7 +206,7 @@ impl GateFigures {
 /// # Errors
 /// When a file cannot be written or the plot cannot be drawn.
 pub fn write(figures: &GateFigures, folder: &Path) -> Result<Vec<PathBuf>, ReportError> {
-    write_page(figures, &Context::default(), folder)
+    write_page(figures, &Context::default(), folder, Pngs::Answer)
 }
 
 /// Like [`write`], with what explains the verdict.
@@ -213,21 +214,25 @@ pub(crate) fn write_page(
     figures: &GateFigures,
     context: &Context,
     folder: &Path,
+    pngs: Pngs,
 ) -> Result<Vec<PathBuf>, ReportError> {
     let svg = context.ab_test_of(figures);
     let svg = svg.as_deref().map(plot::ab_pairs::draw_all);
     let svg = svg.transpose()?.flatten();
     let mut files = Vec::new();
     if let Some(svg) = &svg {
-        let path = folder.join("plots").join("pairs.svg");
-        files.push(write_file(&path, |out| {
-            out.write_all(svg.for_file().as_bytes())
-        })?);
+        files.extend(plot_files::write(svg, "pairs", folder, pngs)?);
     }
-    let page = super::document::html::render(&figures.explain(context, svg));
-    files.push(write_file(&folder.join(PAGE_FILE), |out| {
+    let report = figures.explain(context, svg);
+    let page = super::document::html::render(&report);
+    let page = write_file(&folder.join(PAGE_FILE), |out| {
         out.write_all(page.as_bytes())
-    })?);
+    })?;
+    // Without an A/B test, the picture of the checked run stays.
+    if report.first_plot().is_some() {
+        files.extend(plot_files::write_answer(&report, folder)?);
+    }
+    files.push(page);
     Ok(files)
 }
 

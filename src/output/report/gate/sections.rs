@@ -77,7 +77,7 @@ impl GateFigures {
             verdict: Some((mark(self.verdict), self.workload.clone())),
             subject: subject + &self.candidate + against + count,
             answer: match context.has_evicted_others {
-                true => format!("{EVICTED_OTHERS} {answer}").into(),
+                true => document::prose(&format!("{EVICTED_OTHERS} {answer}")),
                 false => document::prose(&answer),
             },
             sections,
@@ -116,7 +116,9 @@ fn settings(context: &Context) -> Section {
     let section = Section::headed("What changed");
     match context.settings.as_deref() {
         None => section,
-        Some([]) => Section::default().with(Text::from("The settings are those of the baseline.")),
+        Some([]) => {
+            Section::default().with(Text::from("The settings are the same as in the baseline."))
+        }
         Some(settings) => {
             let name = |one: &Difference| match one.aspect {
                 Aspect::Tool => "cachebench".to_owned(),

@@ -20,9 +20,9 @@ use crate::verdicts::gate::traces::{Comparison, Finding, Pair, Unjudged, Verdict
 /// Of the patterns without a finding, the terminal shows so many, and pages fold the others.
 const PATTERNS_SHOWN: usize = 15;
 
-const MONITOR_NOTE: &str = "A log of MONITOR shows neither pipelines nor replies. So each command counts as a round trip, a pipeline \
-    that became single calls is not noticed, errors are not checked, and hits are those of a server that starts empty, \
-    unless the baseline shows a warm one. `cachebench record` writes a trace that has all of this.";
+const MONITOR_NOTE: &str = "A log of MONITOR shows neither pipelines nor replies. So each command counts as a round trip, a pipeline that \
+ became single calls is not noticed, errors are not checked, and hits are computed for a server that starts empty, \
+ unless the baseline shows a warm one. `cachebench record` writes a trace that has all of this.";
 
 /// The comparison of two traces.
 #[derive(Debug, Clone, Serialize, JsonSchema)]
@@ -230,7 +230,7 @@ fn notes(comparison: &Comparison<'_>, has_round_trips: bool) -> Vec<String> {
     notes.extend(comparison.candidate.left_out.clone());
     if let Some(code) = comparison.baseline.exit_code.filter(|code| *code != 0) {
         notes.push(format!(
-            "The command of the baseline has ended with exit code {code}, so it may lack tests."
+            "The baseline's command ended with exit code {code}, so some tests may be missing from its trace."
         ));
     }
     let unused = comparison.unused.iter();

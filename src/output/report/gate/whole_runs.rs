@@ -26,7 +26,7 @@ pub(super) fn checks(runs: &WholeRuns, is_checked: bool) -> Vec<Check> {
         name: "whole runs".to_owned(),
         outcome: Passage::CannotTell,
         detail: "the workload did not run to its end on both servers; both runs must fit into half of --time-limit, and without them \
-                 the hit ratio is that of the time slices".to_owned(),
+         the hit ratio comes from the time slices".to_owned(),
     }];
     if let Some(cut_short) = runs.candidate.as_ref().filter(|_| !is_checked) {
         let many = cut_short.variants.len() > 1;
@@ -51,15 +51,15 @@ pub(super) fn note(runs: &WholeRuns, contest: &Contested, plan: &Plan) -> Option
         .iter()
         .filter(|one| one.name != contest.phase);
     let beside: String = beside
-        .map(|one| format!(", with `{}` beside it", one.name))
+        .map(|one| format!(", with `{}` in parallel", one.name))
         .collect();
     let events = match plan.events.iter().any(|one| together.contains(&one.phase)) {
         true => ", and without its events",
         false => "",
     };
     Some(format!(
-        "Hit ratios, survivors and failures are those of {} of the whole workload on each server. Speed and memory are those of `{}` \
-         as a closed loop{beside}{events}.",
+        "Hit ratios, survivors and failures come from {} of the whole workload on each server. Speed and memory come from \
+         `{}` as a closed loop{beside}{events}.",
         counted(runs.seeds() as u64, "run"),
         contest.phase
     ))

@@ -24,7 +24,7 @@ fn with_orders<T>(
     of: impl Fn(&T) -> (&Order, Option<f64>),
 ) -> TableOf<T> {
     table
-        .column("order", |row| match of(row).0 {
+        .column("size", |row| match of(row).0 {
             order if order.satisfies_goal => Cell::from(either(words::order(order), layout(order))),
             order => Cell::from(format!("at best {}", layout(order))),
         })
@@ -62,15 +62,13 @@ pub(super) fn questions(answer: &Answer, details: &Details) -> Section {
             .column(Column::words("answer").detail(), |(_, one)| {
                 one.answer.clone()
             })
-            .column(Column::words("say it with"), |(_, one)| {
-                literal(&one.options)
-            });
+            .column(Column::words("option"), |(_, one)| literal(&one.options));
         let table = with_orders(table, answer, |(_, one)| {
             (&one.order, one.needed_cache_bytes)
         });
         let options = open.answers.iter().map(|one| format!("`{}`", one.options));
         let gist = format!(
-            "Open: {} Say {}.",
+            "Open: {} Add {}.",
             open.question,
             options.collect::<Vec<_>>().join(" or ")
         );
@@ -79,7 +77,8 @@ pub(super) fn questions(answer: &Answer, details: &Details) -> Section {
             .with(table)
             .gists((!told.contains(&open.question)).then_some(gist));
     }
-    section.caption("No source shows this. The order is for the first answer to each question, which is the worse one among those for which an order is enough.")
+    section.caption("Your data does not answer these questions. The plan assumes the first answer to each: the worst case that an \
+     available size can handle.")
 }
 
 /// `more` is a further row: its name, and the figures of the server and of the model.
@@ -171,8 +170,8 @@ pub(super) fn patterns(details: &Details) -> Section {
         " The hit ratio of each pattern needs a log."
     };
     Section::new("By pattern, today → at the sale").with(table).caption(format!(
-        "Lost keys are evicted although they are used again before their TTL ends. For a page that is one more miss; for a session or \
-         a cart it is a visitor who has to start again.{without_log}"
+        "Lost keys are evicted although they are used again before their TTL ends. Losing a cached page costs one miss; \
+         losing a session or a cart makes a visitor start again.{without_log}"
     ))
 }
 
@@ -231,7 +230,7 @@ pub(super) fn changes(answer: &Answer, details: &Details) -> Section {
     let table = with_orders(table, answer, |one| (&one.order, one.needed_cache_bytes));
     let verdict =
         cheapest_change(answer, details).unwrap_or_else(|| match details.cheapest_change {
-            Some(_) => "None of these changes makes the order cheaper.".to_owned(),
+            Some(_) => "None of these changes lowers the cost.".to_owned(),
             None => "None of these changes meets the goal.".to_owned(),
         });
     let others = details.changes.iter().enumerate();

@@ -7,18 +7,24 @@ use crate::model::stats::format;
 use crate::output::plot::{self, Plot};
 use crate::output::report::ReportError;
 use crate::output::report::document::{Document, Section, detail, prose};
+use crate::output::report::plot_files::Pngs;
 use crate::prediction::sizing::details::{Mismatch, Quantity};
 
-const TITLE: &str = "No order: the sources disagree";
+const TITLE: &str = "No recommendation: the sources disagree";
 
 /// Writes the page and its plot into `folder`. Returns the names of the files, that of the page first.
-pub(crate) fn write(mismatch: &Mismatch, folder: &Path) -> Result<Vec<PathBuf>, ReportError> {
+pub(crate) fn write(
+    mismatch: &Mismatch,
+    folder: &Path,
+    pngs: Pngs,
+) -> Result<Vec<PathBuf>, ReportError> {
     let plots = plot::plan::of_mismatch(mismatch);
     super::write_page(
         &describe(mismatch, &plots),
         &plots,
         folder,
         super::PAGE_FILE,
+        pngs,
     )
 }
 
@@ -33,7 +39,10 @@ fn describe(mismatch: &Mismatch, plots: &[Plot]) -> Document {
     Document {
         title: detail(TITLE),
         name: TITLE.to_owned(),
-        answer: prose(&format!("There is no order, because {}.", mismatch.reason)),
+        answer: prose(&format!(
+            "No size can be recommended, because {}.",
+            mismatch.reason
+        )),
         sections: vec![
             explanations::today(&mismatch.check, cause),
             Section::plots(plots),

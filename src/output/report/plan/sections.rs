@@ -134,8 +134,8 @@ fn basis(answer: &Answer, details: &Details) -> String {
         SourceKind::KeySample => format!("a sample of {observed} keys"),
     };
     format!(
-        "Goal: {}. Computed from {source}. Today: {} requests/s at the busiest time, and {} keys{} that need {} each. Server \
-         to order: {}.",
+        "Goal: {}. Computed from {source}. Today: {} requests/s at the busiest time, and {} keys{} that need {} each. \
+         Planned server: {}.",
         goal(answer),
         format::estimated_count(basis.requests_per_s),
         format::short(basis.keys as f64),
@@ -169,7 +169,7 @@ fn goal(answer: &Answer) -> String {
 fn verdict(answer: &Answer, order: &Order) -> &'static str {
     if *order == answer.order {
         if order.satisfies_goal {
-            "order this"
+            "recommended"
         } else {
             "the best"
         }
@@ -195,7 +195,7 @@ fn orders(answer: &Answer, details: &Details) -> Section {
     } else {
         "masters"
     };
-    let name = Column::figures(either("order", layout_title));
+    let name = Column::figures(either("size", layout_title));
     let name = if has_prices {
         name.notes("node type")
     } else {
@@ -222,7 +222,7 @@ fn orders(answer: &Answer, details: &Details) -> Section {
         });
     let second = second_answer(answer).filter(|_| details.open_questions.is_empty());
     let today = format::estimated_count(answer.basis.requests_per_s);
-    Section::new("Possible orders")
+    Section::new("Available sizes")
         .with(table)
         .with_all(second.as_ref().map(Text::from))
         .gists([format!(
@@ -248,7 +248,7 @@ fn assumptions(answer: &Answer) -> Section {
         return Section::default();
     }
     let table = TableOf::new(&answer.assumptions)
-        .column("what moves the answer", |one| one.kind.name())
+        .column("assumption", |one| one.kind.name())
         .column("assumed", |one| one.kind.value(one.assumed))
         .column("a node needs at best", |one| needed(one, &one.low))
         .column("at worst", |one| needed(one, &one.high));

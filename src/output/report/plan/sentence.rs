@@ -30,10 +30,10 @@ pub(super) fn detailed_sentence(answer: &Answer, details: &Details) -> String {
     let (order, policy) = (words::order(&answer.order), &answer.question.policy);
     let achieved = achieved(answer);
     let main = if answer.order.satisfies_goal {
-        format!("For {traffic} order {order} with {policy}: {achieved}.")
+        format!("For {traffic}, use {order} with {policy}: {achieved}.")
     } else {
         let unsatisfied = unsatisfied(answer, details);
-        format!("For {traffic} {unsatisfied} is {order} with {policy}: {achieved}.")
+        format!("For {traffic}, {unsatisfied} is {order} with {policy}: {achieved}.")
     };
     let open = details.open_questions.iter().find(|open| {
         open.answers[1].order.node_bytes != answer.order.node_bytes
@@ -45,7 +45,8 @@ pub(super) fn detailed_sentence(answer: &Answer, details: &Details) -> String {
         .find(|open| answer.order.satisfies_goal && !open.answers[1].order.satisfies_goal);
     let uncertain = match decisive.or(open) {
         Some(open) if decisive.is_some() => Some(format!(
-            "One question decides whether that is enough: {} The order is for `{}`. With `{}`, even {} sends {} requests/s to the database.",
+            "One question decides whether that is enough: {} The plan assumes `{}`. With `{}`, even {} sends {} requests/s to \
+             the database.",
             open.question,
             open.answers[0].options,
             open.answers[1].options,
@@ -54,7 +55,7 @@ pub(super) fn detailed_sentence(answer: &Answer, details: &Details) -> String {
         )),
         Some(open) if answer.order.satisfies_goal || open.answers[1].order.satisfies_goal => {
             Some(format!(
-                "This is for the worse answer to an open question; with `{}`, order {}.",
+                "This assumes the worst case for an open question; with `{}`, use {}.",
                 open.answers[1].options,
                 words::order(&open.answers[1].order)
             ))
@@ -96,13 +97,13 @@ fn unsatisfied(answer: &Answer, details: &Details) -> String {
             && details.verdict != Some(Verdict::Undecided)
             && !is_undecided(answer, &answer.order) =>
         {
-            format!("no possible order {goal}. The best")
+            format!("no available size {goal}. The best")
         }
         SourceKind::KeySample => format!(
-            "the sample of keys cannot tell whether any order {goal}; a trace of MONITOR can. The best guess"
+            "the sample of keys cannot tell whether any size {goal}; a MONITOR log can. The best guess"
         ),
         SourceKind::Requests => format!(
-            "the data cannot tell whether any order {goal}; a longer trace can. The best guess"
+            "the data cannot tell whether any size {goal}; a longer trace can. The best guess"
         ),
     }
 }
@@ -177,11 +178,11 @@ pub(super) fn second_answer(answer: &Answer) -> Option<String> {
     let price = case.order.price_per_month;
     let price = price.map(|_| format!(" for {} per month", words::price(answer, &case.order)));
     let best = if case.order.satisfies_goal {
-        "order "
+        "use "
     } else if may_be_enough(answer, &case.order) {
-        "the data cannot tell whether any order is enough; the best guess is "
+        "the data cannot tell whether any size is enough; the best guess is "
     } else {
-        "no possible order is enough; the best is "
+        "no available size is enough; the best is "
     };
     Some(format!(
         "If {} of the keys belong to one visitor each, as sessions and carts do, {best}{}{}: hit ratio {}, {} requests/s for the \
@@ -201,18 +202,18 @@ fn if_visitors(case: &VisitorCase, answer: &Answer) -> String {
     let is_same_layout =
         order.masters == recommended.masters && order.replicas == recommended.replicas;
     if !order.satisfies_goal && may_be_enough(answer, order) {
-        format!("If {share} do, perhaps no order is enough.")
+        format!("If {share} do, perhaps no size is enough.")
     } else if !order.satisfies_goal {
-        format!("If {share} do, no possible order is enough.")
+        format!("If {share} do, no available size is enough.")
     } else if is_same_layout && order.node_bytes == recommended.node_bytes {
-        format!("Even if {share} do, this order is enough.")
+        format!("Even if {share} do, this size is enough.")
     } else if is_same_layout {
         format!(
-            "If {share} do, order nodes of {}.",
+            "If {share} do, use nodes of {}.",
             format::redis_memory(order.node_bytes as f64)
         )
     } else {
-        format!("If {share} do, order {}.", words::order(order))
+        format!("If {share} do, use {}.", words::order(order))
     }
 }
 
@@ -237,7 +238,7 @@ fn if_wrong(assumption: &Assumption, order: &Order) -> String {
         }
         None => format!("Perhaps no amount of memory is enough {condition}."),
         Some(bytes) if bytes <= order.node_bytes => {
-            format!("This order is enough even {condition}.")
+            format!("This size is enough even {condition}.")
         }
         Some(bytes) => format!(
             "Each node needs {} {condition}.",

@@ -99,8 +99,8 @@ impl<'a> Overloaded<'a> {
             .iter()
             .map(|one| format!("{} of `{}`", format::estimated_count(one.keys), one.pattern));
         format!(
-            "Write the most popular keys just before the sale: {}. Give each a random part of its TTL, or they all expire together. {} \
-             With one query for each key, the database needs {} for them at its limit.",
+            "Write the most popular keys just before the sale: {}. Randomize their TTLs so that they do not all expire together. \
+             {} With one query for each key, the database needs {} for them at its limit.",
             format::list(&Vec::from_iter(patterns), preload.patterns.len()),
             self.achieves(preload.relief),
             duration((preload.keys / self.limit).max(1.0))
@@ -154,7 +154,7 @@ pub(super) fn sentence(answer: &Answer, details: &Details) -> Option<String> {
         }),
     ];
     let advice = match Vec::from_iter(measures.into_iter().flatten()).join(", or ") {
-        none if none.is_empty() => "loaded keys and a slow rise hardly help".to_owned(),
+        none if none.is_empty() => "preloading keys or a slower rise hardly helps".to_owned(),
         some => some,
     };
     let when = match over.first.from_s < 1.0 {
@@ -200,12 +200,12 @@ pub(super) fn section(answer: &Answer, details: &Details) -> Section {
     let unknown = match start.knows_todays_memory {
         true => "",
         false => {
-            " No source shows the size of today's cache; if it is smaller than the order, the start is worse."
+            " No source shows the size of today's cache; if it is smaller than the recommended size, the start is worse."
         }
     };
     let mut texts = vec![format!(
-        "The sale is taken to begin {begins}, at the time of day of the capture and with today's keys in the ordered nodes, and then to \
-         follow the usual day, as far as the ages of the keys show it.{unknown}"
+        "The plan assumes that the sale begins {begins}, at the same time of day as the capture, with today's keys already \
+         on the new nodes. Traffic then follows the daily cycle estimated from the ages of the keys.{unknown}"
     )];
     if let Some(over) = Overloaded::of(answer, start) {
         texts[0].extend(

@@ -1,19 +1,20 @@
 //! Lists what to do after the answer of `cachebench plan`. Backticks enclose what is typed.
 
+use std::path::Path;
+
 use crate::model::stats::format;
 use crate::prediction::sizing::answer::{Answer, Goal, Order};
 use crate::prediction::sizing::details::{Details, KeySpaceName};
+use crate::support::shell;
 
 const MEGABYTE: u64 = 1 << 20;
 const GIGABYTE: u64 = 1 << 30;
-const PROOF: &str = "Check the order on the new nodes before the sale: `cachebench run sale.yaml --target redis://HOST`, in the folder \
-                     of this plan. `cachebench run sale-small.yaml` checks the hit ratio without nodes.";
 
 /// Returns the next steps, the most important first.
 pub(super) fn steps(answer: &Answer, details: &Details) -> Vec<String> {
     let steps = [
         Some(settings(answer, details)),
-        Some(proof(details)),
+        proof(answer, details),
         node_loss(answer),
         growth(answer),
         database_limit(answer),
@@ -23,16 +24,41 @@ pub(super) fn steps(answer: &Answer, details: &Details) -> Vec<String> {
 }
 
 /// Returns the steps without which nobody should order.
-pub(super) fn first_steps(answer: &Answer, details: &Details) -> [String; 2] {
-    let proof = "Check the nodes with `cachebench run sale.yaml --target redis://HOST`.";
-    [settings(answer, details), proof.to_owned()]
+pub(super) fn first_steps(answer: &Answer, details: &Details) -> Vec<String> {
+    let steps = [Some(settings(answer, details)), node_test(answer)];
+    steps.into_iter().flatten().collect()
 }
 
-fn proof(details: &Details) -> String {
-    match details.key_spaces.as_slice() {
-        [] | [_] => PROOF.to_owned(),
-        several => format!("{PROOF} In these files, {}.", KeySpaceName::list(several)),
+fn node_test(answer: &Answer) -> Option<String> {
+    let command = run_command(answer, "sale.yaml", " --target redis://HOST")?;
+    Some(format!("Test the nodes with {command}."))
+}
+
+fn proof(answer: &Answer, details: &Details) -> Option<String> {
+    let small = run_command(answer, "sale-small.yaml", "")
+        .map(|command| format!("To check the hit ratio without nodes, use {command}."));
+    let mut sentences: Vec<String> = node_test(answer).into_iter().chain(small).collect();
+    if sentences.is_empty() {
+        return None;
     }
+    if details.key_spaces.len() > 1 {
+        let names = KeySpaceName::list(&details.key_spaces);
+        sentences.push(format!("In these files, {names}."));
+    }
+    Some(sentences.join(" "))
+}
+
+/// Returns the command that runs a workload of the plan, or `None` if that workload was not written.
+fn run_command(answer: &Answer, workload: &str, options: &str) -> Option<String> {
+    // The HTML report is written before the paths are known, and may be read on another machine.
+    if answer.files.is_empty() {
+        return Some(format!(
+            "`cachebench run {workload}{options}` in the plan's folder"
+        ));
+    }
+    let mut paths = answer.files.iter().map(Path::new);
+    let path = paths.find(|path| path.ends_with(workload))?;
+    Some(format!("`cachebench run {}{options}`", shell::path(path)))
 }
 
 /// Returns the settings of the ordered nodes.
@@ -50,7 +76,7 @@ fn settings(answer: &Answer, details: &Details) -> String {
         ),
         None if has_lasting_keys && !is_asked_for && policy.starts_with("allkeys-") => format!(
             "Set `maxmemory {maxmemory}` on each node. The plan assumes `{policy}`, which also deletes keys without a TTL. If \
-             today's policy is another one, keep it, and plan again with it, as in `--maxmemory-policy volatile-lru`."
+             you use a different policy today, keep it and plan again, for example with `--maxmemory-policy volatile-lru`."
         ),
         _ => format!("Set `maxmemory {maxmemory}` and `maxmemory-policy {policy}` on each node."),
     }
@@ -76,7 +102,7 @@ fn node_loss(answer: &Answer) -> Option<String> {
     (peak > limit).then(|| {
         format!(
             "Prepare for the loss of a master: {} requests/s would reach the database, {} times its limit. Let the application \
-             limit its requests to the database, or order more but smaller masters.",
+             limit its requests to the database, or use more, smaller masters.",
             format::estimated_count(peak),
             times(peak / limit)
         )
@@ -101,8 +127,8 @@ fn growth(answer: &Answer) -> Option<String> {
 
 fn database_limit(answer: &Answer) -> Option<String> {
     let is_unknown = matches!(answer.question.goal, Goal::NearBestHitRatio(_));
-    let text = "Say how many requests per second the database can take, such as `--database-limit 3k/s`: a smaller order may be \
-                enough.";
+    let text = "Say how many requests per second the database can take, such as `--database-limit 3k/s`: a smaller cache may be \
+     enough.";
     is_unknown.then(|| text.to_owned())
 }
 

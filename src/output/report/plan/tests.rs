@@ -22,9 +22,9 @@ fn whole_page(answer: &Answer) -> String {
 fn the_sentence_says_what_to_order_and_why() {
     assert_eq!(
         sentence(&fixture::answer()),
-        "For 6x traffic (42k requests/s) order 3 masters + 3 replicas of 26 GB with allkeys-lfu: hit ratio 93.1% (91.2 to 94.4), \
+        "For 6x traffic (42k requests/s), use 3 masters + 3 replicas of 26 GB with allkeys-lfu: hit ratio 93.1% (91.2 to 94.4), \
          2,900 requests/s for the database, 16k/s for a moment if a node is lost. Least certain: how many keys belong to one \
-         visitor each. If 30% do, order nodes of 40 GB."
+         visitor each. If 30% do, use nodes of 40 GB."
     );
 }
 
@@ -41,22 +41,22 @@ fn the_sentence_names_the_order_for_keys_of_visitors() {
     }
     assert_eq!(
         end(|answer| case(answer).masters = 4),
-        "If 30% do, order 4 masters + 3 replicas of 40 GB."
+        "If 30% do, use 4 masters + 3 replicas of 40 GB."
     );
     assert_eq!(
         end(|answer| case(answer).node_bytes = 26 << 30),
-        "Even if 30% do, this order is enough."
+        "Even if 30% do, this size is enough."
     );
     assert_eq!(
         end(|answer| case(answer).satisfies_goal = false),
-        "If 30% do, perhaps no order is enough."
+        "If 30% do, perhaps no size is enough."
     );
     assert_eq!(
         end(|answer| {
             case(answer).satisfies_goal = false;
             case(answer).database_per_s.low = 3100.0;
         }),
-        "If 30% do, no possible order is enough."
+        "If 30% do, no available size is enough."
     );
 }
 
@@ -71,7 +71,7 @@ fn the_sentence_names_any_other_assumption() {
     };
     assert_eq!(
         end(AssumptionKind::TrafficFactor, Some(35)),
-        "how much traffic comes. Each node needs 35 GB if it is 8x."
+        "the amount of traffic. Each node needs 35 GB if it is 8x."
     );
     assert_eq!(
         end(AssumptionKind::Prediction, None),
@@ -79,7 +79,7 @@ fn the_sentence_names_any_other_assumption() {
     );
     assert_eq!(
         end(AssumptionKind::KeyBytes, Some(26)),
-        "how much memory a key needs. This order is enough even if it is 1.27 KB."
+        "how much memory a key needs. This size is enough even if it is 1.27 KB."
     );
 }
 
@@ -91,25 +91,25 @@ fn the_sentence_admits_that_no_order_is_enough() {
     answer.assumptions.clear();
     assert_eq!(
         sentence(&answer),
-        "For 6x traffic (42k requests/s) no possible order keeps the database below 3,000/s. The best is 3 masters of 26 GB with \
+        "For 6x traffic (42k requests/s), no available size keeps the database below 3,000/s. The best is 3 masters of 26 GB with \
          allkeys-lfu: hit ratio 93.1% (91.2 to 94.4), 2,900 requests/s for the database, up to 16k/s for 3 min if a node is \
          lost."
     );
     answer.needed_cache_bytes = None;
     let begins = |answer: &Answer, words: &str| {
-        sentence(answer).starts_with(&format!("For 6x traffic (42k requests/s) {words}"))
+        sentence(answer).starts_with(&format!("For 6x traffic (42k requests/s), {words}"))
     };
     assert!(begins(
         &answer,
-        "the data cannot tell whether any order keeps the database below 3,000/s; a longer trace can."
+        "the data cannot tell whether any size keeps the database below 3,000/s; a longer trace can."
     ));
     answer.basis.source = SourceKind::KeySample;
     assert!(begins(
         &answer,
-        "the sample of keys cannot tell whether any order keeps"
+        "the sample of keys cannot tell whether any size keeps"
     ));
     answer.order.database_per_s.low = 3100.0;
-    assert!(begins(&answer, "no possible order keeps"));
+    assert!(begins(&answer, "no available size keeps"));
     let undecided = Details {
         verdict: Some(Verdict::Undecided),
         ..Details::default()
@@ -130,7 +130,7 @@ fn the_text_fits_its_columns_and_names_the_settings() {
     }
     let text = text(&fixture::answer(), 100);
     assert!(text.contains("Set `maxmemory 18gb` and `maxmemory-policy allkeys-lfu`"));
-    assert!(text.contains("order this") && text.contains("--growth") && !text.contains("--nodes"));
+    assert!(text.contains("recommended") && text.contains("--growth") && !text.contains("--nodes"));
 }
 
 #[test]

@@ -129,7 +129,8 @@ impl<'a> Prepared<'a> {
         });
         let memory = match displacing.max() {
             Some(bytes) => format!(
-                "A server is full or hides its limit, so the log can make it evict keys. The log ends early before those exceed {}",
+                "A server is full or hides its limit, so the log can make it evict keys. The log ends early before the evicted keys \
+                 exceed {}",
                 format::bytes(bytes as f64)
             ),
             None => "The log ends early before it uses up a server's free memory".to_owned(),

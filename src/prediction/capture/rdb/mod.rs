@@ -54,8 +54,8 @@ pub enum RdbError {
     Empty,
     /// The file contains neither idle times nor LFU counters.
     #[error(
-        "the RDB file does not tell when its {0} keys were last accessed, because the server had no LRU or LFU policy when it \
-         saved the file; sample the running server instead (cachebench capture redis://HOST)"
+        "the RDB file does not show when its {0} keys were last accessed, because the server had no LRU or LFU policy when \
+         it saved the file; sample the running server instead (cachebench capture redis://HOST)"
     )]
     NoIdleTimes(u64),
 }
@@ -325,8 +325,9 @@ impl Keys {
         let sampled = sampled.map(|(key, pattern)| SampledKey { pattern, ..key });
         let remark = total.unexplained_bytes.map(|bytes| {
             format!(
-                "The server used {} more than its keys explain, for example for clients, the replication backlog, or spare room in \
-                 strings that APPEND has extended. To measure the keys, sample the running server (cachebench capture redis://HOST).",
+                "The server used {} more than its keys explain, for example for clients, the replication backlog, or unused capacity \
+                 in strings that APPEND has extended. To measure the keys, sample the running server (cachebench capture \
+                 redis://HOST).",
                 format::bytes(bytes as f64)
             )
         });
