@@ -23,6 +23,7 @@ phases:
       operations: { get: 80%, set: 20% }
       keys: { zipfian: { exponent: 0.99 } }
       clients: 30
+      pipeline: 256           # requests for the failed master do not hold up the others
       rate: 3k/s
       for: 12s
 

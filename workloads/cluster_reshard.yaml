@@ -20,8 +20,8 @@ values: { fixed: 100b }
 
 phases:
   - save: { keys: all, clients: 10 }
-  - mix: { name: one_by_one, operations: { get: 80%, set: 20% }, keys: uniform, clients: 20, rate: 3k/s, for: 8s }
-  - mix: { name: at_once, operations: { get: 80%, set: 20% }, keys: uniform, clients: 20, rate: 3k/s, for: 8s }
+  - mix: { name: one_by_one, operations: { get: 80%, set: 20% }, keys: uniform, clients: 20, pipeline: 32, rate: 3k/s, for: 8s }
+  - mix: { name: at_once, operations: { get: 80%, set: 20% }, keys: uniform, clients: 20, pipeline: 32, rate: 3k/s, for: 8s }
 
 events:
   - { phase: one_by_one, at: 1s, migrate-slots: { from: master 1, to: master 2, slots: 0..1000 } }

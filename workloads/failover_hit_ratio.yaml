@@ -36,10 +36,10 @@ phases:
   - save:  { name: fill, keys: 500..3000, clients: 5 }
   - pause: 1200ms
   - read:  { name: use, keys: 0..500, count: 5k, clients: 5 }
-  - flood: { keys: 3000..4500, clients: 5, rate: 750/s }
+  - flood: { keys: 3000..4500, clients: 5, pipeline: 16, rate: 750/s }
   - read:  { name: before, keys: 0..500, clients: 5 }
   - read:  { name: warm_up, keys: warmed, read_from: replicas }
-  - flood: { name: failover, keys: 4500..6500, clients: 5, rate: 1k/s }
+  - flood: { name: failover, keys: 4500..6500, clients: 5, pipeline: 16, rate: 1k/s }
   - read:  { name: after, keys: 0..500, clients: 5 }
 
 events:

@@ -23,6 +23,7 @@ phases:
       values: { fixed: 200b }
       rate: { poisson: 2k/s }
       clients: 4
+      pipeline: 32
       for: 5s
   - fan_out:
       name: patterns
@@ -32,6 +33,7 @@ phases:
       values: { fixed: 200b }
       rate: { poisson: 2k/s }
       clients: 4
+      pipeline: 32
       for: 5s
 
 expect:

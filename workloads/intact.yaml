@@ -10,7 +10,7 @@
 name: intact
 question: Does a cache return exactly what was written to a key?
 seed: 42
-target: { embedded: { maxmemory-policy: allkeys-lru } }
+target: { embedded: { maxmemory-policy: allkeys-lru, nominal_rate: 1000/s } }
 
 keys: { name: "item:{i:06}", count: 40k }
 values: { lognormal: { median: 300b, sigma: 1.3, max: 64kb }, contents: random, verify: true }

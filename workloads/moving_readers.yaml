@@ -7,7 +7,7 @@
 # what a perfect cache of the same size would reach.
 #
 #   cachebench run moving_readers.yaml
-#   cachebench run moving_readers.yaml --set phases.replay.speed=as_fast_as_possible
+#   cachebench run moving_readers.yaml --target spawn:redis-server --set phases.replay.speed=as_recorded
 name: moving_readers
 question: How does a cache adapt when readers move to other keys?
 answer: [replay.hit_ratio, replay.ideal_hit_ratio]
@@ -22,8 +22,9 @@ phases:
   - replay:
       file: traces/moving_readers.csv    # relative to this file; may be compressed
       format: csv
+      time_unit: s
       columns: { key: key, time: time, size: size, operation: op }
-      clients: 4
+      speed: as_fast_as_possible         # the embedded server's clock still follows the trace
       on_miss: set
 
 compare: { maxmemory-policy: [allkeys-lru, allkeys-lfu] }

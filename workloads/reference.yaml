@@ -46,7 +46,7 @@ seed: 42                        # (default) the same seed gives the same request
 #       allow: [config, flush, cluster]           (default: nothing) permissions. config: CONFIG SET; changes are undone at the end.
 #                                                 flush: empty the database, and send commands that affect all of its keys.
 #                                                 cluster: failovers and slot migrations. Keys always get cachebench's own prefix
-#                                                 evict: write although keys of others could be evicted
+#                                                 evict: write even if other applications' keys could be evicted
 #                                                 overwrite: change `existing` keys, which have no prefix
 #       cluster: false                            (default: the server is asked) true: the address belongs to a cluster
 #       directives: { maxmemory-samples: 10 }     (default: none)
@@ -130,6 +130,9 @@ keys:
                                 # A phase with random keys selects a key space by its weight (default 1), and then a key in it. To use
                                 # a single key space, write keys: sessions or range: sessions. Each key space is also a survival group
                                 # and has its own metrics PHASE.sessions.hits, misses and hit_ratio
+
+# Keys of any type work in all phases: get and set read and write a whole key, here with HGETALL and HSET. Key spaces take the same:
+#   keys: { count: 10000, type: hash, elements: 8 }                    (default: string) or counter, list, set, zset
 
 # Keys that are already in the server are only read. They get no prefix, and nothing is written or deleted:
 #   keys: { existing: true, name: "user:{i}", count: 10000 }           (default: false) by their names
@@ -218,7 +221,7 @@ phases:
       keys: { uniform: { range: all } }               # range: all is the default
       count: 1k
 
-  - flood:
+  - save:                       # flood: is the same, for writes that are meant to overfill the server
       keys: 0..1000
       order: { zipfian: { exponent: 0.99 } }          # default exponent: 0.99; 0 is uniform, the maximum is 3. The first key is the hottest
       ttl: 1h
@@ -232,12 +235,12 @@ phases:
                                 # ids (one key per line), monitor (output of MONITOR, or a trace of cachebench record)
       columns: { key: key, time: time, size: size, operation: op }  # for csv: names or positions (key: 2). Also ttl (in seconds) and
                                 # count (repetitions of a row). Only key is required
-      # time_unit: ms           # for csv: s, ms, us, ns, 100ns, days, day_first or month_first. Default: from the heading or the first times
+      time_unit: s              # for csv: s, ms, us, ns, 100ns, days, day_first or month_first. Default: from the heading or the first times
       # operations: { "0": get, "1": set, "2": skip }     # for csv: the meaning of other operation names
       speed: 10x                # default: as_recorded if the trace has times, else as_fast_as_possible
       limit: 2k                 # maximum number of requests. Also possible: for: 30s. Default: the complete trace
       clients: 1                # (default)
-      pipeline: 1               # (default)
+      pipeline: 64              # default: 1
       ttl: none                 # (default) the TTL of written keys, if the trace has none
       on_miss: nothing          # (default) or set, or learn: what the recorded application sends
 
@@ -250,7 +253,7 @@ phases:
       values: { fixed: 100b }   # (default) the messages, which include 32 bytes for timestamps
       count: 1k                 # number of messages. Or for: 30s
       clients: 1                # (default) number of publishing connections
-      pipeline: 1               # (default)
+      pipeline: 64              # default: 1
       rate: 2k/s                # default: closed
 
   - pause: { name: pause, for: 500ms }                # or pause: 500ms
@@ -263,6 +266,7 @@ phases:
       for: 1s                   # duration. Or count: 100k. With both, the first limit counts
       rate: 5k/s                # open loop with this rate over all clients. Latency is measured from the scheduled time
       clients: 4
+      pipeline: 32
       on_miss: set
 
   # Known operations: get set mget mset incr append strlen, del unlink exists touch expire pexpire persist, hset hget hgetall
@@ -330,7 +334,7 @@ phases:
 
   # Phases that run at the same time. Each has its own metrics.
   - parallel:
-      - mix: { name: readers, operations: get, for: 200ms, rate: 2k/s, clients: 2 }
+      - mix: { name: readers, operations: get, for: 200ms, rate: 2k/s, clients: 2, pipeline: 32 }
       - save: { name: writer, keys: 0..100 }
 
 events: []                      # (default) events in a cluster during a phase. Nodes keep their initial names:

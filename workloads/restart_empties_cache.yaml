@@ -23,7 +23,7 @@ keys:                         # the hash tag in braces puts all keys of a key sp
 
 phases:
   - save: { clients: 10 }
-  - mix: { operations: get, keys: uniform, clients: 20, rate: 500/s, for: 17s }
+  - mix: { operations: get, keys: uniform, clients: 20, pipeline: 64, rate: 500/s, for: 17s }
   - read: { name: after, clients: 10 }
   - read: { name: replica, keys: prices, read_from: replicas }
 

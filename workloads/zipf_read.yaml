@@ -34,6 +34,7 @@ phases:
       for: 10s
       rate: 10k/s
       clients: 20
+      pipeline: 16
 
 expect:
   - mix.errors == 0

@@ -89,6 +89,7 @@ fn with_traces(mut plan: Plan) -> anyhow::Result<Checked> {
     let too_large = resources::warnings(&plan, &Needs::of(&plan), Path::new(run::REPORTS_FOLDER));
     let advice = warnings(&plan)
         .into_iter()
+        .chain(crate::load::targets::missing_policies(&plan))
         .chain(look.remarks)
         .chain(too_large)
         .collect();

@@ -1,10 +1,11 @@
-//! Tells the user the memory and the disk space that a run needs, and warns if this machine has less.
+//! Tells the user the memory and the disk space that a run needs, and warns if this machine has less or the run takes hours.
 
 use std::path::Path;
 
 use crate::load::runner::needs::Needs;
 use crate::model::plan::Plan;
 use crate::model::stats::format;
+use crate::requests::workload::known_length;
 use crate::stored::read::SIZE_MAX_BYTES;
 use crate::support::system::{free_disk_bytes, memory_limit};
 
@@ -48,7 +49,7 @@ fn size(bytes: u64) -> String {
 /// Returns a warning for each limit that the run would exceed if it wrote its results into `folder`. These are no errors, because
 /// the needs are only estimated.
 pub(super) fn warnings(plan: &Plan, needs: &Needs, folder: &Path) -> Vec<String> {
-    let mut warnings = Vec::new();
+    let mut warnings = Vec::from_iter(takes_hours(plan));
     if let Some(limit) = memory_limit().filter(|limit| needs.memory_bytes > *limit) {
         let cure = match needs.survival_bytes > needs.memory_bytes / 5 {
             true => "use fewer keys, or remove `survival` and the expectations that use it",
@@ -79,4 +80,18 @@ pub(super) fn warnings(plan: &Plan, needs: &Needs, folder: &Path) -> Vec<String>
         ));
     }
     warnings
+}
+
+/// Points to `simulate`, unless the run has something that no simulation shows.
+fn takes_hours(plan: &Plan) -> Option<String> {
+    let hours = known_length(plan).as_secs_f64() / 3600.0;
+    let is_only_cache = plan.application.is_none()
+        && plan.events.is_empty()
+        && plan.loads().all(|load| load.fan_out.is_none());
+    (hours >= 1.0 && is_only_cache).then(|| {
+        format!(
+            "this run takes about {hours:.1} hours; if you need only hit ratios and memory, use `cachebench simulate`, which does not \
+             wait for real time"
+        )
+    })
 }

@@ -204,7 +204,7 @@ fn settings_with(defaults: &str, words: &[String]) -> anyhow::Result<Settings> {
     }
     let unknown = settings
         .config
-        .apply_arguments(&split_at_equals(directives))
+        .apply_arguments(&with_stand_in(split_at_equals(directives)))
         .map_err(|error| BadInput(error.to_string()))?;
     settings.unknown.extend(unknown);
     Ok(settings)
@@ -224,6 +224,18 @@ fn split_at_equals(words: &[String]) -> Vec<String> {
         _ => vec![word.as_str()],
     });
     parts.map(str::to_owned).collect()
+}
+
+/// Replaces a version after `--memory-like` by the model that stands in for it.
+fn with_stand_in(mut words: Vec<String>) -> Vec<String> {
+    if let Some(server) = words
+        .iter_mut()
+        .skip_while(|word| *word != "--memory-like")
+        .nth(1)
+    {
+        *server = String::from(super::server_name::modelled(server));
+    }
+    words
 }
 
 /// Returns the path and the text of each file that an `include` directive names. Like in Redis, a pattern such as `conf.d/*.conf` may match

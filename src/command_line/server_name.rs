@@ -1,6 +1,9 @@
 //! `--memory-like`: the server whose memory per key counts.
 
-use crate::model::server_memory::{ServerMemory, ServerVersion};
+use std::sync::Once;
+
+use super::terminal;
+use crate::model::server_memory::{ServerMemory, ServerVersion, stand_in};
 use crate::support::input::BadInput;
 use crate::support::words;
 
@@ -10,10 +13,20 @@ pub(super) fn server_named(name: &str) -> Result<ServerMemory, BadInput> {
 
 pub(super) fn version_named(name: &str) -> Result<ServerVersion, BadInput> {
     let known = ServerMemory::names();
-    ServerVersion::named(name).ok_or_else(|| {
+    ServerVersion::named(modelled(name)).ok_or_else(|| {
         BadInput(format!(
             "--memory-like: {}",
             words::unknown("server", name, &known)
         ))
+    })
+}
+
+/// Returns `name`, or the model that stands in for this version, with a warning.
+pub(super) fn modelled(name: &str) -> &str {
+    // A search for a size reads the option at every step.
+    static WARNED: Once = Once::new();
+    stand_in(name).map_or(name, |(model, note)| {
+        WARNED.call_once(|| terminal::warning(&note));
+        model
     })
 }

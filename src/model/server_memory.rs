@@ -83,6 +83,20 @@ pub(crate) fn unmeasured(server: &str) -> Option<String> {
     })
 }
 
+/// For a version without a model of its own, such as `redis-7.2`: the name of the model that stands in, and a note that says so.
+pub(crate) fn stand_in(server: &str) -> Option<(&'static str, String)> {
+    let server = server.to_ascii_lowercase();
+    let (name, version) = server.split_once('-')?;
+    let is_version = version.contains('.')
+        && version
+            .split('.')
+            .all(|number| number.parse::<u16>().is_ok());
+    (is_version && ["redis", "valkey"].contains(&name) && Model::named(&server).is_none()).then(|| {
+        let model = Model::closest(name, version).name();
+        (model, format!("{model} stands in for {server}, whose memory per key was not measured; real sizes may differ"))
+    })
+}
+
 /// Returns the memory in bytes of the latency histograms that a real server keeps for this number of commands.
 pub(crate) fn histogram_bytes(commands: u64) -> u64 {
     Model::Redis70.empty_bytes(0, commands) - Model::Redis70.empty_bytes(0, 0)

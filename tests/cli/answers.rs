@@ -178,7 +178,7 @@ impl Answered {
             let verdict = if share > 0.05 || p95_s > 0.2 {
                 "was missed"
             } else {
-                "was held"
+                "was met"
             };
             let mut groups = self.answer.split("; it ");
             let group = groups.find(|group| group.contains(&format!("{label} ({figure})")));
@@ -379,7 +379,7 @@ fn values_and_writes() {
         &["capacity.bytes=1mb", "phases.flood.pipeline=1"],
     );
     let (_, refusing) = flood.each().last().unwrap();
-    flood.has(["Every request succeeded with allkeys-lru, allkeys-random and volatile-ttl"]);
+    flood.has(["Every request succeeded with allkeys-lfu, allkeys-random and volatile-ttl"]);
     flood.has([format!(
         "Refused writes (OOM): {} with noeviction",
         count(failed(refusing))

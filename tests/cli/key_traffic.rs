@@ -143,7 +143,8 @@ count: 9 | | none has a `rate`
 count: 9, rate: 1/s | phases: [ save ] | `rate` of a key space applies only to `traffic` phases
 count: 9, rate: 1/s | phases: [ traffic ] | `traffic` has no end
 count: 9, ttl: 1s | | none has a `rate`
-count: 9, type: hash | | `rate` is missing
+count: 9, type: hash | | none has a `rate`
+count: 9, distribution: zipfian | | `rate` is missing
 rate: 1/s | | `count` is missing
 count: 9, new: 1/s, lifetime: 1s | | `count` and `new` cannot be combined
 new: 1/s, rate: 1/s | | get only their first request

@@ -16,6 +16,8 @@ fn the_commands_of_the_tutorial_end_as_it_says() {
     let place = Place::with("");
     for part in PAGE.split("Save this as `").skip(1) {
         let (name, rest) = part.split_once('`').unwrap();
+        let examples = std::path::Path::new(env!("CARGO_MANIFEST_DIR")).join("workloads");
+        assert!(!examples.join(name).exists(), "{name} is also an example");
         let text = rest
             .split("```")
             .nth(1)
@@ -33,12 +35,20 @@ fn the_commands_of_the_tutorial_end_as_it_says() {
         ending.must_be(code.parse().unwrap(), &[]);
         ending.stdout.replace('\n', " ")
     }));
-    assert_eq!(printed.len(), 8);
+    assert_eq!(printed.len(), 14);
     for (step, words) in [
+        (0, "70.3%"),
         (2, "allkeys-lfu"),
         (3, "For 80% hits you need"),
         (5, "PASSED"),
         (6, "FAILED"),
+        (7, "allkeys-lfu had the highest hit ratio"),
+        (8, "Peak memory"),
+        (9, "Peak memory"),
+        (10, "ttl 15m"),
+        (11, "single_flight true"),
+        (12, "kill master 1"),
+        (13, "p99"),
     ] {
         assert!(printed[step].contains(words), "{}", printed[step]);
     }

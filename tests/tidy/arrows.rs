@@ -19,7 +19,7 @@ const ROOT: &[Arrows] = &[
     ("model::stats", &["model::plan", "model::recording::records", "support"]),
     ("model::plan", &["model::command_table", "support"]),
     ("requests", &["model", "support"]),
-    ("requests::workload", &["model::command_table", "model::limits", "model::plan", "model::stats", "support"]),
+    ("requests::workload", &["model::command_table", "model::limits", "model::plan", "model::server_memory", "model::stats", "support"]),
     ("requests::traffic", &["model::plan", "support"]),
     ("requests::trace", &["model::command_table", "model::plan", "requests::workload::bytes", "requests::workload::duration", "support"]),
     ("requests::phase", &["model", "requests::traffic", "support"]),

@@ -46,6 +46,8 @@ struct Wait {
     db: Db,
     keys: Vec<Box<[u8]>>,
     deadline_ms: Option<i64>,
+    /// When the wait began on the server's clock, and the real time since then. Only for a client that moves the virtual clock.
+    began: Option<(i64, Stopwatch)>,
     waiting: Box<dyn Waiting>,
     /// The name and the arguments of the blocking command, for the slow log. They are stored only if the command ran
     /// for long enough before it blocked.
@@ -77,6 +79,8 @@ pub struct Blocked {
     deadlines: BTreeSet<(i64, usize)>,
     /// Keys that have changed, and whose waiting clients have not been served yet.
     ready: VecDeque<Key>,
+    /// The clients that move the virtual clock between their commands, which they cannot do while they are blocked.
+    pub(super) clock_drivers: BTreeSet<usize>,
 }
 
 impl Blocked {
@@ -187,6 +191,18 @@ impl Blocked {
     /// Removes a client from the blocked clients, since it has disconnected.
     pub fn forget(&mut self, slot: usize) {
         self.dequeue(slot);
+        self.clock_drivers.remove(&slot);
+    }
+
+    /// The latest deadline, in Unix microseconds, for which a client that moves the virtual clock has waited in real time.
+    pub(super) fn waited_deadline_us(&self) -> Option<u64> {
+        let waited = self.clock_drivers.iter().filter_map(|slot| {
+            let wait = self.waits.get(slot)?;
+            let ((began_ms, watch), deadline_ms) = wait.began.zip(wait.deadline_ms)?;
+            let now_ms = began_ms.saturating_add_unsigned(watch.elapsed_ns() / 1_000_000);
+            (deadline_ms <= now_ms).then_some(deadline_ms)
+        });
+        u64::try_from(waited.max()?).ok()?.checked_mul(1000)
     }
 }
 
@@ -202,10 +218,16 @@ impl Context<'_> {
         if self.client.deny_blocking {
             return waiting.refuse(self.reply);
         }
+        let drives_clock = self
+            .server
+            .blocked
+            .clock_drivers
+            .contains(&self.client.slot);
         let wait = Wait {
             db: self.db(),
             keys,
             deadline_ms,
+            began: drives_clock.then(|| (self.server.now_ms, Stopwatch::start())),
             waiting,
             words: Vec::new(),
         };

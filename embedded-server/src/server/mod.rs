@@ -467,6 +467,9 @@ impl Server {
         self.measure_full_syncs();
         self.close_idle_clients();
         self.evict_clients();
+        if let Some(deadline_us) = self.blocked.waited_deadline_us() {
+            self.advance_to(deadline_us);
+        }
         self.unblock_due();
         self.end_due_pause();
         self.redirect_blocked();

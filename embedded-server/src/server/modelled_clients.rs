@@ -78,6 +78,9 @@ impl ModelledClients {
 
 impl Server {
     pub(crate) fn declare_pipeline(&mut self, client: &Client, requests: u64) {
+        if self.clock.is_virtual() {
+            self.blocked.clock_drivers.insert(client.slot);
+        }
         if self.clock.is_virtual() && self.keyspace.memory_model().is_some() {
             self.overhead
                 .clients

@@ -223,7 +223,7 @@ impl Engine {
             }
             return;
         }
-        if source.cycle.is_some() {
+        if source.cycle.is_some() || !source.by_key.is_empty() {
             for sent in &mut self.batch {
                 (sent.operation, sent.key) = source.request(&self.rules);
                 if let Some(rule) = self.rules.get(usize::from(sent.operation)) {

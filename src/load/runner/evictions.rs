@@ -19,10 +19,10 @@ pub(super) fn look_at(plan: &Plan, repetition: &Repetition) -> Option<Warning> {
         true => {
             "`capacity: { keys: N, scale: true }`, which scales the workload so that N of its keys fill the server"
         }
-        false => "`capacity: { keys: N }`, which makes room for only N keys",
+        false => "`capacity: { keys: N }`, so that only N keys fit",
     };
     Some(Warning::remark(&format!(
-        "the flood evicted nothing, because the server had room for all keys, so their survival says nothing about its eviction \
+        "the flood evicted nothing, because all keys fit into the server, so their survival says nothing about its eviction \
          policy. Write {cure}"
     )))
 }

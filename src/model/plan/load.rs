@@ -98,6 +98,7 @@ impl Phase {
     pub(crate) fn options(&self) -> &PhaseOptions {
         static NONE: PhaseOptions = PhaseOptions {
             space_ttls: Vec::new(),
+            chosen_by_key: Vec::new(),
             reconnect_every: None,
             commands: Vec::new(),
         };

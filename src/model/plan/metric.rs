@@ -184,7 +184,7 @@ catalogue! {
         "duplicates" => Duplicates, Count, Lower, Mean, Errors, Duplicates;
         /// The number of page queries that the database answered.
         "queries" => Queries, Count, Lower, Mean, Keys, Application;
-        /// The number of page queries whose answer was already known.
+        /// The number of redundant page queries, as in a stampede: another request had already asked the same.
         "duplicate_queries" => DuplicateQueries, Count, Lower, Mean, Keys, Application;
         /// The number of page views that returned an old page.
         "stale_reads" => StaleReads, Count, Lower, Mean, Keys, Application;
@@ -226,15 +226,15 @@ catalogue! {
         "left_out" as "left out of the log" => LeftOut, Share, Lower, Mean, Keys, Requests;
         /// The number of keys that the application of a replayed log writes after a miss or a stale hit.
         "refills" => Refills, Count, Lower, Mean, Keys, Requests;
-        /// The share of those for whose key the log has no refill.
+        /// The share of refills that the replay had to make up, because the log shows none for that key.
         "made_up_refills" as "refills made up" => MadeUpRefills, Share, Lower, Mean, Keys, Requests;
         /// The share of the workload's keys that belong to another server after the events of the phase, such as `add`.
         "moved_keys" as "moved keys" => MovedKeys, Share, Lower, Mean, Keys, Cluster;
-        /// The mean time for which a replica has lacked data of its master, in a workload with `read_from` outside a cluster.
+        /// The mean time by which a replica was behind its master, in a workload with `read_from` outside a cluster.
         "replica_lag.mean" as "mean lag of the replicas" => ReplicaLagMean, Seconds, Lower, Mean, Speed, Cluster;
-        /// The longest time for which a replica has lacked data of its master.
+        /// The longest time by which a replica was behind its master.
         "replica_lag.max" as "longest lag of a replica" => ReplicaLagMax, Seconds, Lower, Max, Speed, Cluster;
-        /// The bytes of all commands that the clients sent, without those that TLS and TCP add.
+        /// The bytes of all commands that the clients sent, without TLS and TCP overhead.
         "bytes_sent" as "bytes sent" => BytesSent, Bytes, Neither, Mean, Speed, Bytes;
         /// The bytes of all replies that the clients received.
         "bytes_received" as "bytes received" => BytesReceived, Bytes, Neither, Mean, Speed, Bytes;
@@ -246,11 +246,11 @@ catalogue! {
         "byte_miss_ratio" as "byte miss ratio" => ByteMissRatio, Share, Lower, Mean, Keys, Reads;
         /// The number of replies to EXEC.
         "transactions" => Transactions, Count, Higher, Mean, Speed, Transactions;
-        /// The number of transactions that were not executed, because a watched key had changed. They are no errors.
+        /// The number of transactions that were not executed, because a watched key had changed. They do not count as errors.
         "aborts" => Aborts, Count, Lower, Mean, Speed, Transactions;
         /// The number of aborts divided by the number of transactions.
         "abort_ratio" as "abort ratio" => AbortRatio, Share, Lower, Mean, Speed, Transactions;
-        /// The number of connections that were opened during the phase, without those that it began with.
+        /// The number of connections that were opened during the phase, not counting the initial ones.
         "connections" => Connections, Count, Higher, Mean, Speed, Connect;
         /// The mean time until a new connection was ready, with the TLS handshake and the login.
         "connect.mean" => ConnectMean, Seconds, Lower, Pooled, Speed, Connect;

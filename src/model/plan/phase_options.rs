@@ -17,6 +17,10 @@ pub(crate) struct PhaseOptions {
     /// The TTL of each key space, if they differ. That of the phase is then the shortest.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub(crate) space_ttls: Vec<Ttl>,
+    /// Groups of operations that do the same in key spaces of different types, such as SET and HSET. When one of a group is drawn,
+    /// the key comes from all keys of the phase, and its key space decides which of the group is sent.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub(crate) chosen_by_key: Vec<Vec<usize>>,
 }
 
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]

@@ -3,7 +3,7 @@
 use schemars::JsonSchema;
 use serde::Deserialize;
 
-/// How the table with a row for each key, variant and repetition is written. The recording contains the same data.
+/// How the table with a row for each key, variant and repetition is written. `recording.json` contains the same data.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Deserialize, JsonSchema)]
 #[serde(rename_all = "snake_case")]
 pub(crate) enum SurvivalCsv {

@@ -44,6 +44,8 @@ pub(crate) struct Source {
     pub(crate) classes: Option<Box<KeyClasses>>,
     /// In a phase with a cycle, this gives the operations and the keys.
     pub(crate) cycle: Option<Box<CycleRequests>>,
+    /// For each operation whose command depends on the key: where the keys of each key space end, and the operation for them.
+    pub(crate) by_key: Vec<Vec<(u64, u16)>>,
     pub(crate) stream: Stream,
     /// Generator for the random numbers in commands. It is separate from `stream`, because follow-up requests use it at
     /// unpredictable times, and the keys must not depend on that.
@@ -58,6 +60,12 @@ impl Source {
             return (cycle.operation(), cycle.key());
         }
         let operation = self.operations.draw(&mut self.stream);
+        if let Some(choices @ [_, ..]) = self.by_key.get(usize::from(operation)).map(Vec::as_slice)
+        {
+            let key = self.keys.draw(&mut self.stream);
+            let chosen = choices.iter().find(|(end, _)| key < *end);
+            return (chosen.map_or(operation, |(_, own)| *own), key);
+        }
         let rule = rules.get(usize::from(operation));
         (operation, rule.map_or(0, |rule| self.key(*rule)))
     }
@@ -168,6 +176,7 @@ impl<'a> PhaseTraffic<'a> {
             ),
             classes: self.classes(worker),
             cycle: self.cycle(worker),
+            by_key: self.by_key(),
             operations: Operations::new(&self.load.operations),
             keys: self.key_numbers(worker),
             of_spaces: self.keys_of_spaces(worker),
@@ -185,6 +194,22 @@ impl<'a> PhaseTraffic<'a> {
             classes.only_write(fill);
         }
         Some(Box::new(classes))
+    }
+
+    fn by_key(&self) -> Vec<Vec<(u64, u16)>> {
+        let (operations, groups) = (&self.load.operations, &self.load.options.chosen_by_key);
+        if groups.is_empty() {
+            return Vec::new();
+        }
+        let choice = |index: &usize| {
+            let space = self.keys.spaces.get(operations.get(*index)?.space?)?;
+            Some((space.keys.end, *index as u16))
+        };
+        let choices = |index: usize| {
+            let group = groups.iter().find(|group| group.contains(&index));
+            group.into_iter().flatten().filter_map(choice).collect()
+        };
+        (0..operations.len()).map(choices).collect()
     }
 
     fn cycle(&self, worker: u64) -> Option<Box<CycleRequests>> {

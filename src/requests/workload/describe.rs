@@ -693,16 +693,23 @@ fn variants(plan: &Plan) -> String {
     format!("{} ({}){repeat}", plan.variants.len(), labels.join(", "))
 }
 
+/// The number of repetitions that each of the own plans gets, in all its variants together.
+fn runs_per_plan(plan: &Plan) -> u32 {
+    (plan.variants.len() / plan.own_plans().len()) as u32 * plan.repeat
+}
+
+/// The part of the duration of the whole run that is known in advance.
+pub(crate) fn known_length(plan: &Plan) -> Duration {
+    let each = plan.own_plans().iter().map(|own| known(own).one);
+    each.fold(Duration::ZERO, Duration::saturating_add)
+        .saturating_mul(runs_per_plan(plan))
+}
+
 /// Describes how long the run takes, as far as this is known in advance.
 fn takes(plan: &Plan) -> String {
-    let each: Vec<Known> = plan.own_plans().iter().map(known).collect();
-    let runs = (plan.variants.len() / each.len()) as u32 * plan.repeat;
-    let one = each
-        .iter()
-        .map(|known| known.one)
-        .fold(Duration::ZERO, Duration::saturating_add);
-    let is_all = each.iter().all(|known| known.is_all);
-    let all = time(one.saturating_mul(runs));
+    let (runs, length) = (runs_per_plan(plan), known_length(plan));
+    let is_all = plan.own_plans().iter().all(|own| known(own).is_all);
+    let all = time(length);
     let is_paced = |phase: &Phase| {
         let Action::Load(load) = &phase.action else {
             return false;
@@ -720,7 +727,7 @@ fn takes(plan: &Plan) -> String {
             "the time of phases without a rate",
         ),
     };
-    match (one.is_zero(), is_all) {
+    match (length.is_zero(), is_all) {
         _ if plan.searches().next().is_some() => {
             format!("at least {all}, plus about 20 trials for each search")
         }

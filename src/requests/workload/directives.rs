@@ -5,10 +5,10 @@ use std::path::Path;
 
 use super::context::Context;
 use super::from_yaml::{FromText, Spanned};
-use super::problem::ProblemList;
 use super::quantity::{DirectiveValue, Size};
 use crate::model::limits;
 use crate::model::plan::{Directive, MEMORY_LIKE, Target};
+use crate::model::server_memory::stand_in;
 use crate::support::words;
 
 /// A function that tries a directive on an embedded server. The error is a message for the user: the directive does not
@@ -128,7 +128,7 @@ pub(super) fn directive(
         cx.report(span, message);
         return None;
     }
-    let value = value_of(&key, value, target.is_embedded(), cx.problems)?;
+    let value = value_of(&key, value, target.is_embedded(), cx)?;
     if key == LOGFILE && !value.is_empty() && Path::new(&value).is_relative() {
         cx.warn(format!(
             "the `logfile` {value} is in the server's temporary folder, which is deleted after the run; to keep the log, write an \
@@ -184,9 +184,12 @@ pub(super) fn value_of(
     name: &str,
     value: &Spanned<DirectiveValue>,
     is_embedded: bool,
-    problems: &ProblemList,
+    cx: &Context<'_>,
 ) -> Option<String> {
     let (DirectiveValue(text), span) = value.get()?;
+    if let Some((_, note)) = stand_in(text).filter(|_| name == MEMORY_LIKE) {
+        cx.warn(note);
+    }
     let text = &as_servers_read(name, text);
     let is_known = name != POLICY || POLICIES.contains(&text.as_str());
     if is_known || !is_embedded && may_be_policy(text) {
@@ -207,7 +210,7 @@ pub(super) fn value_of(
             "no server has the eviction policy `{text}`; to simulate it, write cachebench simulate FILE --policy {text}"
         );
     }
-    problems.report(span, message);
+    cx.report(span, message);
     None
 }
 
@@ -220,7 +223,7 @@ pub(super) fn as_servers_read(name: &str, text: &str) -> String {
     let is_size = OF_SIZES.iter().any(|end| name.ends_with(end));
     match (Size::from_text(text), bool::from_text(text)) {
         _ if name == POLICY => full_policy(&lower).map_or(lower, str::to_owned),
-        _ if name == MEMORY_LIKE => lower,
+        _ if name == MEMORY_LIKE => stand_in(text).map_or(lower, |(model, _)| model.to_owned()),
         (Ok(Size(size)), _) if is_size && !UNITS.contains(&unit) => {
             // Directives that count something accept no unit, and no directive accepts terabytes.
             Some(words::bytes(size))

@@ -42,6 +42,7 @@ mod tests;
 pub(crate) mod tolerance;
 pub(crate) mod traffic_commands;
 mod ttl;
+mod type_conflicts;
 pub(crate) mod unused;
 mod warnings;
 mod yaml;
@@ -49,7 +50,7 @@ mod ycsb;
 
 pub(crate) use check::cluster_conflicts;
 pub use csv_files::ReadFile;
-pub(crate) use describe::{describe, outline};
+pub(crate) use describe::{describe, known_length, outline};
 pub(crate) use directives::TryDirective;
 pub(crate) use overrides::EVERY_PHASE;
 pub use overrides::Overrides;

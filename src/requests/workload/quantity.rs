@@ -260,7 +260,7 @@ const TIMES: [char; 3] = ['x', 'X', '×'];
 pub fn capacity(text: &str) -> Result<Capacity, String> {
     if let Ok(Count(keys)) = Count::from_text(text) {
         return match keys {
-            0 => Err("a cache needs room for at least one key; write for example 14000".to_owned()),
+            0 => Err("a cache must hold at least one key; write for example 14000".to_owned()),
             _ => Ok(Capacity::Keys(keys)),
         };
     }
@@ -877,6 +877,9 @@ mod tests {
             (".5k", 500),
             ("1e6", 1_000_000),
             ("1.5E+06", 1_500_000),
+            ("1.037E+03", 1037),
+            ("1,037E+03", 1037),
+            ("1.000E+03", 1000),
             ("10,000", 10_000),
             ("1.000.000", 1_000_000),
             ("1 000 000", 1_000_000),

@@ -24,7 +24,7 @@ const ALL: [ShortForm; 5] = [
         about: "The number of keys: `50000` is short for `{ count: 50000 }`." },
     ShortForm { definition: "values", path: ".values", key: |_| "fixed", forms: |all| vec![all.of::<Size>()],
         about: "The size of every value: `2kb` is short for `{ fixed: 2kb }`." },
-    ShortForm { definition: "room", path: "capacity", key: unit_of_capacity, forms: |all| vec![all.of::<Size>(), all.of::<Count>()],
+    ShortForm { definition: "memory_limit", path: "capacity", key: unit_of_capacity, forms: |all| vec![all.of::<Size>(), all.of::<Count>()],
         about: "A size or a number of keys: `20mb` is short for `{ bytes: 20mb }`, and `6000` for `{ keys: 6000 }`." },
     ShortForm { definition: "zipfian", path: ".zipfian", key: |_| "exponent", forms: |all| vec![all.of::<Number>()],
         about: "The exponent: `{ zipfian: 0.8 }` is short for `{ zipfian: { exponent: 0.8 } }`." },

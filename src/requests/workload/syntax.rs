@@ -31,8 +31,9 @@ use crate::support::words;
 settings! {
     /// A workload: the server, the keys and values, the phases, and the conditions that the results must meet.
     Workload "workload", "a map with the settings of a workload, such as `keys` and `phases`" {
-        /// The short name of the workload, such as `Black Friday 2026`, which appears in titles. In the names of folders and keys,
-        /// `_` replaces spaces and special characters. The default is the name of the file.
+        /// The short name of the workload, such as `Black Friday 2026`, which appears in titles. In the names of folders and keys, `_`
+        /// replaces spaces and special characters. The default is the file name up to its first dot, or `workload` if that does not begin
+        /// with a letter.
         name: Title;
         /// The question that the workload answers, in one sentence. Reports use it as their title.
         question: String = "";
@@ -73,8 +74,8 @@ settings! {
         /// users: { count: 1000 }, items: { count: 5000 } }`. This setting is required unless every phase replays a
         /// trace.
         keys: Keys;
-        /// A text before the names of all keys on a server that is already running, such as `team:` for a user whose ACL allows only
-        /// `~team:*`. `cachebench:NAME:` follows it. The command line option `--key-prefix` overrides this setting.
+        /// A prefix for all key names on a server that is already running, such as `team:` for a user whose ACL allows only `~team:*`.
+        /// `cachebench:NAME:` follows it. The command line option `--key-prefix` overrides this setting.
         key_prefix: String = "";
         /// The sizes and contents of the values that are stored under the keys: one size such as `2kb`, or a map.
         values: Values = { "fixed": "100b" };
@@ -120,16 +121,16 @@ settings! {
     ClientSettings "client_settings", "a map with the settings of a client library, as in { like: ioredis-6, attempts: 5 }" {
         /// The client library whose settings apply where the map has none, such as `ioredis-6`.
         like: plan::Client;
-        /// How often a request is sent at most, including the first time.
+        /// The maximum number of attempts per request, including the first.
         attempts: Count, in 1..=limits::ATTEMPTS;
-        /// The maximum delay before a request is sent again for the first time, such as `100ms`. It grows with every further attempt. Each
-        /// delay is a random time between `backoff_min` and this maximum.
+        /// The maximum delay before the first retry, such as `100ms`. It grows with every further attempt. Each delay is a random time
+        /// between `backoff_min` and this maximum.
         backoff: Duration;
         /// The minimum delay between two attempts.
         backoff_min: Duration;
         /// The longest delay between two attempts, such as `1s`.
         backoff_max: Duration;
-        /// The time limit until a request is sent. It applies to requests that wait for a node that cannot be reached.
+        /// How long a request may wait in the client's queue while its node is unreachable.
         queue_timeout: PositiveDuration;
         /// The time limit for each reply. After that, the client closes the connection.
         reply_timeout: PositiveDuration;
@@ -140,10 +141,9 @@ settings! {
         resend: Resend;
         /// The time from a failure until the client asks for the new topology, such as `1s`.
         refresh: Duration;
-        /// The minimum time between two of these queries.
+        /// The minimum time between two topology queries.
         refresh_interval: Duration;
-        /// The time by which a delay between two attempts is longer after an error of a cluster that has not recovered, such as
-        /// CLUSTERDOWN. Without it, the application gets the error.
+        /// The extra delay before a retry after an error such as CLUSTERDOWN. Without it, the application gets the error.
         cluster_down: Duration;
     }
 
@@ -176,9 +176,9 @@ settings! {
 
     /// The cache in the memory of an application server. It evicts pages when it is full.
     LocalCache "local_cache", "a map with `pages` or `bytes`, and optionally `ttl`, as in { pages: 1000, ttl: 10s }" {
-        /// The number of pages for which the cache has room. The default is 1000.
+        /// The capacity of the cache in pages. The default is 1000.
         pages: Count, in 1..=limits::KEYS;
-        /// The size of the pages for which the cache has room, such as `64mb`.
+        /// The capacity of the cache in bytes, such as `64mb`.
         bytes: Size, in 1..=limits::CAPACITY_BYTES;
         /// The time to live of a page in the local cache. The default is the `ttl` of the application.
         ttl: PositiveDuration;
@@ -186,8 +186,8 @@ settings! {
 
     /// SQLite in a temporary folder, with the tables of a small shop.
     EmbeddedOrigin "embedded_origin", "a map with `page_time` or `connections`, as in { page_time: 4ms }" {
-        /// How long the query for a page takes if the database has nothing else to do, such as `4ms`. cachebench
-        /// creates as much data as this needs on this machine.
+        /// How long the query for a page takes if the database has nothing else to do, such as `4ms`. cachebench sizes the tables so that
+        /// the query takes this long on your machine.
         page_time: PositiveDuration = "4ms";
         /// The number of database connections of each application server.
         connections: Count = 2, in 1..=limits::DATABASE_CONNECTIONS;
@@ -197,8 +197,8 @@ settings! {
     SpawnedOrigin "spawned_origin", "a map with `program`, `page_time` or `connections`, as in { page_time: 4ms }" {
         /// The name of the server program, or its path. cachebench also looks where Debian installs PostgreSQL.
         program: Program = "postgres";
-        /// How long the query for a page takes if the database has nothing else to do, such as `4ms`. cachebench
-        /// creates as much data as this needs on this machine.
+        /// How long the query for a page takes if the database has nothing else to do, such as `4ms`. cachebench sizes the tables so that
+        /// the query takes this long on your machine.
         page_time: PositiveDuration = "4ms";
         /// The number of database connections of each application server.
         connections: Count = 2, in 1..=limits::DATABASE_CONNECTIONS;
@@ -238,12 +238,12 @@ settings! {
         protocol: Protocol = "resp2";
         /// The name that CLIENT LIST shows for every connection. An empty text sets no name.
         client_name: String = "cachebench";
-        /// What cachebench may do on the server, as in `[config, flush]`: `flush` (FLUSHALL and FLUSHDB before each
-        /// variant and repetition), `config` (CONFIG SET), `cluster` (CLUSTER FAILOVER and moving hash slots) and `evict`
-        /// (write although keys of others could be evicted, as on a server that hides its memory limit).
+        /// What cachebench may do on the server, as in `[config, flush]`: `flush` (FLUSHALL and FLUSHDB before each variant and
+        /// repetition), `config` (CONFIG SET), `cluster` (CLUSTER FAILOVER and moving hash slots) and `evict` (write even if other
+        /// applications' keys could be evicted, as on a server that hides its memory limit).
         allow: Vec<Spanned<Permission>> = [];
-        /// Whether the address in `url` belongs to a node of a cluster. With `true`, the load goes to all nodes of that
-        /// cluster. Without it, cachebench asks the server; `events` need it.
+        /// Whether the address in `url` belongs to a node of a cluster. With `true`, the load goes to all nodes of that cluster. By
+        /// default, cachebench asks the server. A workload with `events` must set it.
         cluster: bool = false;
         /// Server directives that cachebench sets with CONFIG SET, as in `{ maxmemory-samples: 10 }`. They require
         /// `allow: [config]`.
@@ -278,7 +278,7 @@ settings! {
     }
 
     /// A memory limit, in keys or in bytes.
-    MemoryLimit "room", "a map with `keys` or `bytes`" {
+    MemoryLimit "memory_limit", "a map with `keys` or `bytes`" {
         /// The number of keys that fit into the server, such as `6000`. For each variant, cachebench finds the
         /// `maxmemory` at which this number of keys fits.
         keys: Count, in 1..=limits::KEYS;
@@ -287,8 +287,8 @@ settings! {
         tolerance: Fraction = "5%";
         /// The `maxmemory` of the server, such as `2mb`.
         bytes: Size, in 1..=limits::CAPACITY_BYTES;
-        /// With `true`, a server that is already running keeps its own limit and directives, so CONFIG is not needed. cachebench fills
-        /// it once, and multiplies the keys and requests of the workload so that `keys` stands for a full server.
+        /// With `true`, a server that is already running keeps its own limit and directives, so CONFIG is not needed. cachebench fills it
+        /// once to see how many keys fit. If that is ten times `keys`, the workload gets ten times its keys and requests.
         scale: bool = false;
         /// With `scale`, the most data that is written to a server that hides its limit, such as `10gb`.
         up_to: Size = "1gb", in 1..=limits::CAPACITY_BYTES;
@@ -303,6 +303,11 @@ settings! {
         /// Whether the keys are already in the server. They are then only read, get no prefix, and are not deleted. With `true`, they
         /// have the `name` above. With `{ match: "user:*" }`, SCAN finds their names, at most `count` of them.
         existing: Existing = false;
+        /// The data type of the keys: `string`, `counter`, `hash`, `list`, `set` or `zset`. `get` and `set` read and write a whole key of
+        /// this type, for a hash with HGETALL and HSET.
+        type_ as "type": KeyType = "string";
+        /// The number of fields or elements in each key of a collection. `values` gives the size of each.
+        elements: Count = 1, in 1..=limits::KEYS_PER_REQUEST;
         /// The time to live of the keys, in phases without a `ttl` of their own: `none`, or a time such as `30s` or `30s ± 10%`.
         ttl: Ttl = "none";
     }
@@ -329,24 +334,25 @@ settings! {
         /// The values that are stored under the keys of this key space, such as `1kb`. The default is the
         /// `values` of the workload.
         values: Values;
-        /// The data type of the keys in `traffic` phases: `string`, `counter`, `hash`, `list`, `set` or `zset`.
+        /// The data type of the keys: `string`, `counter`, `hash`, `list`, `set` or `zset`. `get` and `set` read and write a whole key of
+        /// this type, for a hash with HGETALL and HSET.
         type_ as "type": KeyType = "string";
         /// The number of fields or elements in each key of a collection. `values` gives the size of each.
         elements: Count = 1, in 1..=limits::KEYS_PER_REQUEST;
-        /// The time to live of the keys, in phases without a `ttl` of their own: `none`, or a time such as `30s` or `30s ± 10%`. If
-        /// the key space describes traffic, only `traffic` phases use it.
+        /// The time to live of the keys, in phases without a `ttl` of their own: `none`, or a time such as `30s` or `30s ± 10%`. If the key
+        /// space has `rate`, `new`, `lifetime` or `classes`, only `traffic` phases use it.
         ttl: Ttl = "none";
-        /// Whether reads restart the time to live: `true`, `false`, or the share of the reads that do, such as `30%`.
+        /// Whether reads in `traffic` phases restart the time to live: `true`, `false`, or the share of the reads that do, such as `30%`.
         sliding: Sliding = false;
-        /// The requests per second that all keys of the key space get together in `traffic` phases, such as `500/s`. The first
-        /// requests of new keys come on top.
+        /// The requests per second that all keys of the key space get together in `traffic` phases, such as `500/s`. The first request of
+        /// each new key is sent in addition.
         rate: PerSecond;
-        /// The distribution of these requests over keys that do not die, such as `zipfian`.
+        /// The distribution of these requests over the keys, such as `zipfian`. It cannot be combined with `lifetime` or `new`.
         distribution: Distribution = "uniform";
-        /// The mean time for which a key is used, such as `5m`. Keys then die at random and get no more requests, and as many are
-        /// born. A dead key stays in the cache until it expires or is evicted.
+        /// The mean time for which a key is used, such as `5m`. Keys then go out of use at random, as sessions do, and new keys replace
+        /// them. An unused key stays in the cache until it expires or is evicted.
         lifetime: PositiveDuration;
-        /// The number of keys that are born per second, instead of `count`, such as `50/s`. Without a `lifetime`, each gets one request.
+        /// The number of new keys per second, instead of `count`, such as `50/s`. Without a `lifetime`, each gets one request.
         new: PerSecond;
         /// What the requests do: one of `read` (and write after a miss), `lookup` (only read), `modify` (read, then write), `write`,
         /// `update` (write, and keep the time to live) and `delete`, or several with shares, as in `{ read: 95%, delete: 5% }`.
@@ -361,13 +367,14 @@ settings! {
     KeyClass "key_class", "a map with `count` and `rate`, or with `new`, as in { count: 100, rate: 900/s }" {
         /// The number of keys in the class. With a `lifetime`, the number that are in use at the same time.
         count: Count, in 1..=limits::KEYS;
-        /// The number of keys that are born per second, instead of `count`, such as `50/s`. Without a `lifetime`, each gets one request.
+        /// The number of new keys per second, instead of `count`, such as `50/s`. Without a `lifetime`, each gets one request.
         new: PerSecond;
-        /// The mean time for which a key is used, such as `5m`. By default, keys do not die.
+        /// The mean time for which a key is used, such as `5m`. By default, keys stay in use for the whole run.
         lifetime: PositiveDuration;
-        /// The requests per second that all keys of the class get together, such as `500/s`. The first requests of new keys come on top.
+        /// The requests per second that all keys of the class get together, such as `500/s`. The first request of each new key is sent in
+        /// addition.
         rate: PerSecond;
-        /// The distribution of these requests over keys that do not die, such as `zipfian`.
+        /// The distribution of these requests over the keys, such as `zipfian`. It cannot be combined with `lifetime` or `new`.
         distribution: Distribution = "uniform";
         /// What the requests do. The default is the `operations` of the key space.
         operations: KeyRequests;
@@ -395,8 +402,8 @@ settings! {
     Traffic "traffic", "a map with the settings of a traffic phase, as in { for: 60s, clients: 10 }" {
         /// The name of the phase. The default is `traffic`, with a number if necessary.
         name: Name;
-        /// Whether the phase only prepares the cache for the next ones. The answer and the verdict of `cachebench compare` then leave it
-        /// out; tables, plots and expectations still have it.
+        /// Whether the phase only prepares the cache for the next ones. A warm-up is left out of the answer and of the verdict of
+        /// `cachebench compare`. It still appears in tables, plots and JSON totals, and gates and expectations still check it.
         warm_up: bool = false;
         /// The time after which the phase ends, such as `30s`. With `rate: closed`, the phase ends after as many requests as the key
         /// spaces get in this time.
@@ -407,11 +414,12 @@ settings! {
         clients: Count = 1, in 1..=limits::CLIENTS;
         /// The maximum number of requests in flight per connection.
         pipeline: Count = 1, in 1..=limits::PIPELINE;
-        /// When requests are sent. By default, at random times with the total rate of the key spaces. Another rate sends the same
-        /// requests faster or slower, and `closed` as fast as possible. Lifetimes then change with the speed, and times to live do not.
+        /// When requests are sent. By default, at random times with the total rate of the key spaces. Another rate sends the same requests
+        /// faster or slower, and `closed` as fast as possible. At twice the rate, each `lifetime` is halved, but TTLs stay the same.
         rate: Rate;
-        /// Replaces a long warm-up: the phase only writes random living keys, as fast as possible and with a part of their time to live.
-        /// For each key space, this lists the number of writes for each class, as in `{ pages: [500, 20k] }`.
+        /// Fills the cache without a long warm-up. The phase only writes, as fast as possible. It picks random keys that are in use, and
+        /// shortens their TTLs as if they had been written earlier. For each key space, this lists the number of writes for each class, as
+        /// in `{ pages: [500, 20k] }`.
         fill: Entries<Vec<Spanned<Count>>>;
         /// The servers that receive read-only commands: `masters`, `replicas` or `any`.
         read_from: ReadFrom = "masters";
@@ -422,8 +430,8 @@ settings! {
         /// The name of the phase in expectations and plots. The default is its kind, with a number if necessary
         /// (`flood`, `flood-2`).
         name: Name;
-        /// Whether the phase only prepares the cache for the next ones. The answer and the verdict of `cachebench compare` then leave it
-        /// out; tables, plots and expectations still have it.
+        /// Whether the phase only prepares the cache for the next ones. A warm-up is left out of the answer and of the verdict of
+        /// `cachebench compare`. It still appears in tables, plots and JSON totals, and gates and expectations still check it.
         warm_up: bool = false;
         /// The keys: a range (`0..5000`), `all`, the name of a key space, or a distribution (`{ zipfian: 0.8 }`).
         keys: PhaseKeys = "all";
@@ -472,8 +480,8 @@ settings! {
     Replay "replay", "a map with the settings of a replay, as in { file: traces/keys.txt, format: ids }" {
         /// The name of the phase. The default is `replay`, with a number if necessary.
         name: Name;
-        /// Whether the phase only prepares the cache for the next ones. The answer and the verdict of `cachebench compare` then leave it
-        /// out; tables, plots and expectations still have it.
+        /// Whether the phase only prepares the cache for the next ones. A warm-up is left out of the answer and of the verdict of
+        /// `cachebench compare`. It still appears in tables, plots and JSON totals, and gates and expectations still check it.
         warm_up: bool = false;
         /// The trace file. A relative path starts at the folder of the workload file. Files in the formats zstd, gzip,
         /// xz and bzip2 are decompressed. The logs of MONITOR from several servers can be given as a list.
@@ -511,8 +519,8 @@ settings! {
     FanOut "fan_out", "a map with the settings of a fan_out, as in { channels: 10, for: 30s }" {
         /// The name of the phase. The default is `fan_out`, with a number if necessary.
         name: Name;
-        /// Whether the phase only prepares the cache for the next ones. The answer and the verdict of `cachebench compare` then leave it
-        /// out; tables, plots and expectations still have it.
+        /// Whether the phase only prepares the cache for the next ones. A warm-up is left out of the answer and of the verdict of
+        /// `cachebench compare`. It still appears in tables, plots and JSON totals, and gates and expectations still check it.
         warm_up: bool = false;
         /// The number of channels. Each message goes to a random channel.
         channels: Count = 1, in 1..=limits::CLIENTS;
@@ -840,8 +848,8 @@ settings! {
         /// real time. `real` uses the clock of the machine. The default is `virtual` if every phase ends after a number
         /// of requests and has no rate.
         clock: ClockKind;
-        /// The number of requests after which the virtual clock advances by one second, if no trace gives the times of
-        /// the requests. The default is 1000/s, and for a cache with room for more than 20,000 keys a sixth of that number.
+        /// The number of requests after which the virtual clock advances by one second, if no trace gives the times of the requests. The
+        /// default is 1000/s. If the cache holds more than 20,000 keys, it is a sixth of their number.
         nominal_rate: PerSecond;
         /// The number of independent servers among which the client divides the keys.
         servers: Count, in limits::MASTERS;
@@ -1060,7 +1068,7 @@ pub(crate) enum Permission {
     Config,
     /// cachebench may send CLUSTER FAILOVER and move hash slots.
     Cluster,
-    /// cachebench may write although the memory could run full, so that the server evicts keys of others or rejects their writes.
+    /// cachebench may write even if the memory could fill up, which would evict other applications' keys or make their writes fail.
     Evict,
     /// cachebench may change `existing` keys, which have no prefix and stay as the run leaves them.
     Overwrite,

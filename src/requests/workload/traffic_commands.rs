@@ -104,11 +104,7 @@ impl TrafficCommands {
                 let words = [on_key("GETEX", &["PX"]), vec![ttl.clone()]].concat();
                 return self.add(space, &sliding, words, Effect::Read, next);
             }
-            (KeyType::String | KeyType::Counter, None) => (on_key("GET", &[]), Effect::Read),
-            (KeyType::Hash, _) => (on_key("HGETALL", &[]), Effect::Search),
-            (KeyType::List, _) => (on_key("LRANGE", &["0", "-1"]), Effect::Search),
-            (KeyType::Set, _) => (on_key("SMEMBERS", &[]), Effect::Search),
-            (KeyType::Zset, _) => (on_key("ZRANGE", &["0", "-1"]), Effect::Search),
+            (key_type, _) => whole_read(key_type),
         };
         let read = self.add(space, request.name(), words, effect, next);
         let Some(ttl) = ttl else {
@@ -142,7 +138,7 @@ impl TrafficCommands {
             }
         }
         if key_type == KeyType::List {
-            let trim = on_key("LTRIM", &[&format!("-{elements}"), "-1"]);
+            let trim = trim(elements);
             let name = format!("trim{suffix}");
             next = Some(then(self.add(space, &name, trim, Effect::Alter, next)));
         }
@@ -172,8 +168,24 @@ impl TrafficCommands {
     }
 }
 
+/// The command that reads a whole key.
+pub(super) fn whole_read(key_type: KeyType) -> (Vec<Argument>, Effect) {
+    match key_type {
+        KeyType::String | KeyType::Counter => (on_key("GET", &[]), Effect::Read),
+        KeyType::Hash => (on_key("HGETALL", &[]), Effect::Search),
+        KeyType::List => (on_key("LRANGE", &["0", "-1"]), Effect::Search),
+        KeyType::Set => (on_key("SMEMBERS", &[]), Effect::Search),
+        KeyType::Zset => (on_key("ZRANGE", &["0", "-1"]), Effect::Search),
+    }
+}
+
+/// The command that keeps only the last `elements` of a list.
+pub(super) fn trim(elements: u32) -> Vec<Argument> {
+    on_key("LTRIM", &[&format!("-{elements}"), "-1"])
+}
+
 /// The command that writes all `elements` of a key. Sending it again does not add elements, except to a list.
-fn written(key_type: KeyType, elements: u32) -> Vec<Argument> {
+pub(super) fn written(key_type: KeyType, elements: u32) -> Vec<Argument> {
     let value = || Argument::One(vec![ArgumentPart::Value]);
     // A number before the value makes the members different.
     let member = |number: u32| {

@@ -28,6 +28,7 @@ pub(crate) fn warnings(plan: &Plan) -> Vec<String> {
 
 fn of_one(plan: &Plan) -> Vec<String> {
     let advice = [
+        super::type_conflicts::warning(plan),
         lru_without_ticks(plan),
         nothing_is_evicted(plan),
         latency_of_a_closed_loop(plan),

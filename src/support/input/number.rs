@@ -65,7 +65,7 @@ pub(crate) fn with_decimal_point(text: &str, mark: Option<DecimalMark>) -> Resul
 pub(crate) struct Numeral<'a> {
     /// The digits with all separators.
     digits: &'a str,
-    exponent: i16,
+    exponent: Option<i16>,
 }
 
 /// A number whose only separator can stand before thousands or before decimals, such as `1,500`.
@@ -104,7 +104,8 @@ impl<'a> Numeral<'a> {
         if !first.starts_with(|letter: char| letter.is_ascii_digit()) {
             return None;
         }
-        let (exponent, rest) = exponent(rest).unwrap_or((0, rest));
+        let (exponent, rest) =
+            exponent(rest).map_or((None, rest), |(power, rest)| (Some(power), rest));
         Some((Self { digits, exponent }, rest.trim_start()))
     }
 
@@ -134,7 +135,7 @@ impl<'a> Numeral<'a> {
             (point, comma, Some(DecimalMark::Comma)) => comma.or(point),
             (point, comma, _) => point.or(comma),
         };
-        let exponent = self.exponent;
+        let exponent = self.exponent.unwrap_or(0);
         Ok(digits.map(|digits| Decimal { digits, exponent }))
     }
 
@@ -148,7 +149,14 @@ impl<'a> Numeral<'a> {
             .collect();
         let is_grouped = match groups.as_slice() {
             [first, others @ ..] if !others.is_empty() => {
-                (1..=3).contains(&first.len())
+                // Scientific notation has one digit before its decimals, so `1.037E+03` is 1037.
+                let is_scientific = self.exponent.is_some()
+                    && first.len() == 1
+                    && others.len() == 1
+                    && decimals.is_empty()
+                    && whole.contains(thousands);
+                !is_scientific
+                    && (1..=3).contains(&first.len())
                     && !first.starts_with('0')
                     && others.iter().all(|group| group.len() == 3)
             }

@@ -5,17 +5,26 @@ use super::Decision::{self, Above, As, No, Same, Warns, Yes};
 use super::{At, Setting};
 
 const fn row(name: &'static str, at: At, decisions: [Decision; 7]) -> Setting {
-    Setting { name, at, decisions }
+    Setting {
+        name,
+        at,
+        decisions,
+    }
 }
 
 const BY_FIRST: Decision = As("part 1 does it for all parts");
 const POOLED: Decision = As("all servers are one cache with the sum of their memory");
-const RANDOM_SIZES: Decision = No("because only a run orders the sizes; remove it, or use `cachebench run`");
+const RANDOM_SIZES: Decision =
+    No("because only a run orders the sizes; remove it, or use `cachebench run`");
 const ONE_VARIANT: Decision = As("speed is measured in the variant of --variant");
 const MERGED: Decision = As("the requests are merged by time");
-const SLICES: Decision = As("in the whole run of each side; the time slices are a closed loop");
+const SLICES: Decision = As(
+    "they apply when each server runs the whole workload; speed is then compared in a closed loop",
+);
 const EVEN: Decision = As("Poisson arrivals are evenly spaced");
-const IN_FLIGHT: Decision = As("in a closed loop, this many reads miss together until the write after the miss; logs keep their order");
+const IN_FLIGHT: Decision = As(
+    "in a closed loop, concurrent reads of a key all miss until it is written; logs keep their order",
+);
 const WHOLE_KEYS: Decision = As("as reads, writes and deletions of whole keys");
 const NO_SERVER: Decision = Same("no server is contacted");
 const NO_SPEED: Decision = Same("there are no connections and no latencies");
@@ -23,236 +32,746 @@ const ONLY_TRAFFIC: Decision = Same("only the traffic is taken from the workload
 const NO_KEYS: Decision = Same("messages use no keys");
 const NO_LAG: Decision = Same("replicas hold the keys of their master");
 const SAME_SIZES: Decision = Same("only the sizes of values count");
-const OWN_CLOCK: Decision = Same("it belongs to the embedded server, which another target replaces");
+const OWN_CLOCK: Decision =
+    Same("it belongs to the embedded server, which another target replaces");
 const ONE_THREAD: Decision = Same("more threads draw other requests from the same distribution");
-const ASSUMED_SHARE: Decision =
-    Warns("gives each phase a share of the requests that depends on the server, so a rate was assumed; give each of these phases a \
-        `rate`");
-const FIRST_RATE: Decision =
-    Warns("counts as one trial with its first rate, because only a server has a highest rate; write a fixed `rate`, or use `cachebench \
-        run`");
-const ASSUMED_COUNT: Decision =
-    Warns("ends a phase after a number of requests that depends on the server, so a rate was assumed; write `count` instead, or add a \
-        `rate`");
-const ONE_SIZE: Decision =
-    No("which cannot scale the workload to the server; run it once with `cachebench run`, write the numbers of keys from that report \
-        into the workload, and remove `capacity`");
-const FROM_DATABASE: Decision = No("whose cache contains pages from the database; remove the setting");
-const OWN_CLIENTS: Decision = No("which has clients of its own; remove the setting, or `application`");
-const ONLY_PAGES: Decision =
-    No("which knows only `get` (the view of a page) and `set` (a change of its row); use these, or remove `application`");
-const ONLY_REDIS: Decision = No("which has no such commands; remove them, or use a Redis server as the target");
-const NO_LIBRARY: Decision = No("because the client libraries are those of Redis Cluster; remove the setting");
-const RECORD_IT: Decision =
-    No("because only a run shows which keys and values that uses; remove it, or plan with a trace of the run from `cachebench \
-        record`");
+const ASSUMED_SHARE: Decision = Warns(
+    "gives each phase a share of the requests that depends on the server, so a rate was assumed; give each of these phases a \
+        `rate`",
+);
+const FIRST_RATE: Decision = Warns(
+    "counts as one trial with its first rate, because only a server has a highest rate; write a fixed `rate`, or use `cachebench \
+        run`",
+);
+const ASSUMED_COUNT: Decision = Warns(
+    "ends a phase after a number of requests that depends on the server, so a rate was assumed; write `count` instead, or add a \
+        `rate`",
+);
+const ONE_SIZE: Decision = No(
+    "which cannot scale the workload to the server; run it once with `cachebench run`, write the numbers of keys from that report \
+        into the workload, and remove `capacity`",
+);
+const FROM_DATABASE: Decision =
+    No("whose cache contains pages from the database; remove the setting");
+const OWN_CLIENTS: Decision =
+    No("which has clients of its own; remove the setting, or `application`");
+const ONLY_PAGES: Decision = No(
+    "which knows only `get` (the view of a page) and `set` (a change of its row); use these, or remove `application`",
+);
+const ONLY_REDIS: Decision =
+    No("which has no such commands; remove them, or use a Redis server as the target");
+const NO_LIBRARY: Decision =
+    No("because the client libraries are those of Redis Cluster; remove the setting");
+const RECORD_IT: Decision = No(
+    "because only a run shows which keys and values that uses; remove it, or plan with a trace of the run from `cachebench \
+        record`",
+);
 const OWN_TIMES: Decision = No("because it has times of its own; search with a `mix`");
-const ONE_CACHE: Decision = No("which needs one server or a cluster; write such a target, or remove `application`");
-const ONLY_SHARDS: Decision =
-    No("which has neither a cluster mode nor replicas; for several servers, write memcached://a,b or target: { spawn: { program: \
-        memcached, servers: 3 } }");
+const ONE_CACHE: Decision =
+    No("which needs one server or a cluster; write such a target, or remove `application`");
+const ONLY_SHARDS: Decision = No(
+    "which has neither a cluster mode nor replicas; for several servers, write memcached://a,b or target: { spawn: { program: \
+        memcached, servers: 3 } }",
+);
 const IN_BYTES: Decision = No("whose memory limit must be a size, as in capacity: { bytes: 2mb }");
-const SIZES: Decision = No("because only a run reads it; write the sizes instead, as in values: { histogram: { file: sizes.csv } }");
-const APART: Decision = No("because the commands of a log are executed, and those of `traffic` are not; write two workloads");
-const SENT_AGAIN: Decision = Warns("is ignored, so no request is sent again; to measure that, use `cachebench run`");
-const NO_END: Decision =
-    Warns("counts only the times recorded in the trace, so a run can send another number of requests; write `limit` instead, \
-        or a `speed` such as as_recorded");
-const NO_REPLIES: Decision =
-    Warns("depends on the replies of a server, so its requests are an estimate; for exact ones, plan with a trace of the run from \
-        `cachebench record`");
-const ONE_KEY: Decision = No("because a simulated request has one key and no reply; remove these commands, or use `cachebench run`");
+const SIZES: Decision = No(
+    "because only a run reads it; write the sizes instead, as in values: { histogram: { file: sizes.csv } }",
+);
+const APART: Decision = No(
+    "because the commands of a log are executed, and those of `traffic` are not; write two workloads",
+);
+const SENT_AGAIN: Decision =
+    Warns("is ignored, so no request is sent again; to measure that, use `cachebench run`");
+const NO_END: Decision = Warns(
+    "counts only the times recorded in the trace, so a run can send another number of requests; write `limit` instead, \
+        or a `speed` such as as_recorded",
+);
+const NO_REPLIES: Decision = Warns(
+    "depends on the replies of a server, so its requests are an estimate; for exact ones, plan with a trace of the run from \
+        `cachebench record`",
+);
+const ONE_KEY: Decision = No(
+    "because a simulated request has one key and no reply; remove these commands, or use `cachebench run`",
+);
 
-pub(super) const TITLES: Setting = row("`name`, `question`, `answer`, `warm_up`", At::Target, [Yes, Yes, ONLY_TRAFFIC, Yes, Yes, Yes, Yes]);
+pub(super) const TITLES: Setting = row(
+    "`name`, `question`, `answer`, `warm_up`",
+    At::Target,
+    [Yes, Yes, ONLY_TRAFFIC, Yes, Yes, Yes, Yes],
+);
 pub(super) const SEED: Setting = row("`seed`", At::Target, [Yes, Yes, Yes, Yes, Yes, Yes, Yes]);
-pub(super) const TARGET: Setting = row("`target`", At::Target, [
-    As("--baseline and --candidate replace it"), As("it decides the memory of a key"), ONLY_TRAFFIC, Yes, Yes, Yes, Yes,
-]);
-pub(super) const OWN_SERVER: Setting = row("a `target` that cachebench starts", At::Target, [
-    Yes, NO_SERVER, NO_SERVER,
-    No("because several parts can only measure a server that all of them reach; add --target redis://HOST:PORT"), Yes, Yes, Yes,
-]);
-pub(super) const MEMCACHED: Setting = row("memcached as the `target`", At::Target, [
-    Yes, As("the policy `lru` has its slab classes and queues; a warning names what is left out and matters"),
-    Warns("uses memory in another way than Redis and Valkey, for which the nodes are chosen; to measure it, use `cachebench run`"), Yes,
-    Yes, No("whose servers use a Redis client; write a Redis server as the target"), Yes,
-]);
-pub(super) const CLUSTER: Setting = row("a cluster as the `target`", At::Target, [Yes, POOLED, ONLY_TRAFFIC, Yes, Yes, Yes, ONLY_SHARDS]);
-pub(super) const SHARDS: Setting = row("a `target` with sharded `servers`", At::Target, [
-    Yes, POOLED, ONLY_TRAFFIC, Yes, Yes, ONE_CACHE, Yes,
-]);
-pub(super) const REPLICAS: Setting = row("a `target` with `replicas` or Sentinels", At::Target, [
-    Yes, NO_LAG, ONLY_TRAFFIC, Yes, Yes, ONE_CACHE, ONLY_SHARDS,
-]);
-pub(super) const VIRTUAL_CLOCK: Setting = row("`clock: virtual`", At::Target, [
-    Yes, Yes, Yes, OWN_CLOCK, Yes, No("which needs the real clock, because its database does; remove clock: virtual"), OWN_CLOCK,
-]);
-pub(super) const ACCESS: Setting = row("`allow`, `key_prefix`, `timeouts`", At::Target, [Yes, NO_SERVER, NO_SERVER, Yes, Yes, Yes, Yes]);
-pub(super) const EARLIER_KEYS: Setting = row("`clean_up` or `dbfilename`", At::Target, [
-    As("`clean_up` is refused if only one side is a running server"),
-    Warns("can give a server keys before the first phase, but a simulated cache starts empty; write them in a phase"), ONLY_TRAFFIC,
-    BY_FIRST, Yes, Yes, Yes,
-]);
-pub(super) const THREADS: Setting = row("`threads`", At::Target, [
-    Yes, ONE_THREAD, ONE_THREAD, As("the number is for all parts together"), Yes,
-    Warns("above 1 is not reached, because one thread sends the requests of all users of an `application`; remove it"), Yes,
-]);
-pub(super) const CLIENT: Setting = row("`client`", At::Client, [Yes, NO_SPEED, NO_SPEED, Yes, Yes, OWN_CLIENTS, NO_LIBRARY]);
-pub(super) const APPLICATION: Setting = row("an `application`", At::Target, [
-    No("because its database would be measured too; run the workload on each server, and use `cachebench compare`"),
-    No("because it has several caches and a database; use `cachebench run`, or remove `application` and `origin`"),
-    No("because its requests are views of pages, and not those that its cache gets; remove `application` and `origin`, and write \
-        `values`, `ttl` and `on_miss`"),
-    No("because stale reads and duplicate queries are recognized only by a process that sees all queries and updates; run it without \
-        --part and --meet, or remove `application` and `origin`"),
-    Yes, Yes, No("because its servers use a Redis client; write a Redis server as the target"),
-]);
-pub(super) const DIRECTIVES: Setting = row("directives", At::Target, [
-    Yes, As("those of memory, eviction and encodings count"),
-    As("`maxmemory-policy` is today's policy, unless `compare` varies it or a sample has one"), BY_FIRST, Yes, Yes,
-    As("they are its options"),
-]);
-pub(super) const CONFIG_SET: Setting = row("`capacity` or directives for a running server", At::Target, [
-    Yes, Yes, ONLY_TRAFFIC, BY_FIRST, Yes, Yes,
-    No("whose options cannot be changed after its start; remove `capacity` and the directives, or let cachebench start the server \
-        with --target spawn:memcached"),
-]);
-pub(super) const CAPACITY_BYTES: Setting = row("`capacity` in bytes", At::Capacity, [
-    Yes, Yes, ONLY_TRAFFIC, BY_FIRST, Yes, Yes, As("in pages of 1 MiB"),
-]);
-pub(super) const CAPACITY_KEYS: Setting = row("`capacity` in keys", At::Capacity, [Yes, Yes, ONLY_TRAFFIC, BY_FIRST, Yes, IN_BYTES, Yes]);
-pub(super) const SCALE: Setting = row("`capacity` with `scale`", At::Capacity, [
-    ONE_SIZE, As("the numbers of keys stay as written"), ONLY_TRAFFIC, ONE_SIZE, Yes, IN_BYTES, Yes,
-]);
-pub(super) const KEYS: Setting = row("`keys` and key spaces", At::Keys, [Yes, Yes, Yes, Yes, Yes, Yes, Yes]);
-pub(super) const EXISTING: Setting = row("`existing` keys", At::Keys, [
-    Yes, No("because a simulated cache starts empty; remove `existing`, or use `cachebench run`"),
-    Warns("count as the workload describes them, not as they are on the server; for those, sample it with `cachebench capture`"),
-    Yes, Yes, FROM_DATABASE, Yes,
-]);
-pub(super) const VALUES: Setting = row("`values`", At::Values, [Yes, Yes, Yes, Yes, Yes, FROM_DATABASE, Yes]);
-pub(super) const SPACE_VALUES: Setting = row("`values` of a key space", At::Keys, [
-    Yes, Yes, Yes, Yes, Yes, Warns("is ignored, because an `application` caches pages from its database; remove it"), Yes,
-]);
-pub(super) const VALUE_FILE: Setting = row("a `file` in `values`", At::Values, [Yes, SIZES, SIZES, Yes, Yes, FROM_DATABASE, Yes]);
-pub(super) const NEW_BYTES: Setting = row("`new_each_write: bytes`", At::Values, [
-    Yes, SAME_SIZES, SAME_SIZES, Yes, Yes, FROM_DATABASE, Yes,
-]);
-pub(super) const NEW_SIZE: Setting = row("`new_each_write: size`", At::Values, [
-    Yes, No("because a simulated key keeps its size; remove it, or use `cachebench run`"), Same("the sizes have the same distribution"),
-    Yes, Yes, FROM_DATABASE, Yes,
-]);
-pub(super) const RISING: Setting = row("`rising_over`", At::Values, [Yes, RANDOM_SIZES, RANDOM_SIZES, Yes, Yes, FROM_DATABASE, Yes]);
-pub(super) const TRAFFIC: Setting = row("a `traffic` phase", At::Phases, [Yes, Yes, Yes, Yes, OWN_TIMES, ONLY_PAGES, Yes]);
-pub(super) const TRAFFIC_AND_LOG: Setting = row("`traffic` together with the `replay` of a log", At::Phases, [
-    Yes, APART, APART, Yes, Yes, ONLY_PAGES, Yes,
-]);
-pub(super) const PAUSES: Setting = row("`settle`, `pause`", At::Target, [Yes, Yes, Yes, Yes, Yes, Yes, Yes]);
-pub(super) const EVENTS: Setting = row("`events`", At::Phases, [
-    SLICES, Warns("were not simulated; use `cachebench run` for them"), ONLY_TRAFFIC, BY_FIRST,
-    No("because all its trials must find the same server; move them to an earlier phase"), As("it has events of its own"), Yes,
-]);
-pub(super) const READ_BACK: Setting = row("`read_back`", At::ReadBack, [
-    Yes, Same("a simulated cache loses no writes"), ONLY_TRAFFIC, BY_FIRST, Yes, FROM_DATABASE, Yes,
-]);
-pub(super) const SURVIVAL: Setting = row("`survival`", At::Survival, [Yes, Yes, ONLY_TRAFFIC, BY_FIRST, Yes, FROM_DATABASE, Yes]);
-pub(super) const KEY_STATISTICS: Setting = row("`key_statistics`", At::Target, [
-    Yes, Same("--policy belady gives the optimal hit ratio"), ONLY_TRAFFIC, Yes, As("the other phases have them"), Yes, Yes,
-]);
-pub(super) const COMPARE: Setting = row("`compare`", At::Target, [ONE_VARIANT, Yes, ONLY_TRAFFIC, Yes, Yes, Yes, Yes]);
-pub(super) const COMPARED_TRAFFIC: Setting = row("`compare` with `rate`, `values` or `ttl`", At::Target, [
-    ONE_VARIANT, Yes, Warns("counts only with its first variant; write today's values, and remove them from `compare`"), Yes,
-    Yes, Yes, Yes,
-]);
-pub(super) const REPEAT: Setting = row("`repeat`", At::Target, [
-    Yes, Warns("gives no more than the first repetition in a simulation; for other draws, use --seed"), ONLY_TRAFFIC, Yes, Yes, Yes, Yes,
-]);
-pub(super) const EXPECT: Setting = row("`expect`", At::Target, [
-    Yes, As("a warning names those whose metrics need a server"), ONLY_TRAFFIC, BY_FIRST, Yes, Yes, Yes,
-]);
-pub(super) const PARALLEL: Setting = row("`parallel`", At::Phases, [
-    Yes, MERGED, MERGED, Yes, No("because the other phases would end before its trials do; move it out"),
-    No("which runs one phase at a time; write them one after another"), Yes,
-]);
-pub(super) const UNPACED_PARALLEL: Setting = row("`parallel` without a `rate`", At::Phases, [
-    Yes, ASSUMED_SHARE, ASSUMED_SHARE, Yes, Above, Above, Yes,
-]);
-pub(super) const SEARCH: Setting = row("`rate: { highest }`", At::Phases, [
-    No("because it searches for the highest rate, and both servers need the same load; give the phase a fixed `rate`, or record a \
-        baseline with `cachebench run` and gate with --baseline FOLDER --tolerance highest_rate=10%"),
-    FIRST_RATE, FIRST_RATE,
-    No("because one process chooses the trials of a search; run it without --part and --meet, or write a ramp, as in rate: { from: \
-        100k/s, to: 2M/s, over: 60s }"),
-    Yes, Yes, Yes,
-]);
-pub(super) const DRAWS: Setting = row("`keys`, `order` and `scattered` of a phase", At::Phases, [Yes, Yes, Yes, Yes, Yes, Yes, Yes]);
-pub(super) const LENGTH: Setting = row("`count`, `for`, `limit`", At::Phases, [
-    SLICES, Yes, As("a single steady phase goes on until nearly all keys were requested"), Yes,
-    As("`for` is the length of the last trial, and `count` is refused"), Yes, Yes,
-]);
-pub(super) const UNPACED_FOR: Setting = row("`for` without a `rate`", At::Phases, [Yes, ASSUMED_COUNT, ASSUMED_COUNT, Yes, Yes, Yes, Yes]);
-pub(super) const RATE: Setting = row("`rate`", At::Phases, [SLICES, EVEN, EVEN, Yes, As("each trial has its own"), Yes, Yes]);
-pub(super) const CLIENTS: Setting = row("`clients`", At::Phases, [
-    Yes, IN_FLIGHT, NO_SPEED, As("the number is for all parts together"), Yes, As("it limits the requests at the same time"), Yes,
-]);
-pub(super) const PIPELINE: Setting = row("`pipeline`", At::Phases, [
-    Yes, IN_FLIGHT, NO_SPEED, Yes, Yes,
-    Warns("is ignored, because the users of an `application` wait for each page; raise `clients` for more requests at the same time"), Yes,
-]);
-pub(super) const TTL: Setting = row("`ttl`", At::Phases, [
-    Yes, Yes, Yes, Yes, Yes,
-    Warns("of a phase is ignored, because an `application` decides how long it keeps a page; write application: { ttl: 30s } instead"),
-    As("in whole seconds"),
-]);
-pub(super) const READ_FROM: Setting = row("`read_from`", At::Phases, [
-    Yes, NO_LAG, ONLY_TRAFFIC, Yes, Yes, Warns("is ignored, because an `application` reads from masters; remove it"),
-    No("which has no replicas; remove `read_from`"),
-]);
-pub(super) const LOST_REPLIES: Setting = row("`lost_replies`", At::Phases, [
-    Yes, SENT_AGAIN, SENT_AGAIN, Yes, Yes, OWN_CLIENTS, NO_LIBRARY,
-]);
-pub(super) const REPLAY: Setting = row("`replay`", At::Phases, [
-    As("one in `parallel` with the measured phase must be the measured one itself"), Yes, Yes, Yes, OWN_TIMES, ONLY_PAGES, Yes,
-]);
-pub(super) const UNPACED_REPLAY: Setting = row("`for` with `speed: as_fast_as_possible`", At::Phases, [
-    Yes, NO_END, NO_END, Yes, OWN_TIMES, ONLY_PAGES, Yes,
-]);
-pub(super) const FAN_OUT: Setting = row("`fan_out`", At::Phases, [
-    No("whose time slices have no subscribers; measure another phase with --phase, or use `cachebench run` and `cachebench compare`"),
-    NO_KEYS, NO_KEYS, Yes, Yes, ONLY_PAGES, ONLY_REDIS,
-]);
-pub(super) const CYCLE: Setting = row("`cycle`", At::Cycle, [
-    Yes, Yes, Yes, Yes, Yes, No("whose users have no fixed order; remove `cycle`"), Yes,
-]);
-pub(super) const RECONNECT: Setting = row("`reconnect_every`", At::Phases, [
-    No("which keeps its connections open between time slices; remove it from the measured phase and those beside it, or use \
-        `cachebench run` and `cachebench compare`"),
-    NO_SPEED, NO_SPEED, Yes, Yes, OWN_CLIENTS, Yes,
-]);
-pub(super) const LISTS: Setting = row("a list in `send`", At::Phases, [Yes, Yes, Yes, Yes, Yes, ONLY_PAGES, Yes]);
-pub(super) const TANGLED_LISTS: Setting = row("a list in `send` with `on_miss` or several keys", At::Phases, [
-    Yes, No("because its commands do not wait for each other; write single commands, or use `cachebench run`"), NO_REPLIES, Yes, Yes,
-    ONLY_PAGES, Yes,
-]);
-pub(super) const TRANSACTIONS: Setting = row("a transaction", At::Phases, [
-    Yes, No("because it depends on the other clients; remove WATCH, MULTI and EXEC, or use `cachebench run`"), As("none is aborted"),
-    Yes, Yes, ONLY_PAGES, ONLY_REDIS,
-]);
-pub(super) const CURSOR: Setting = row("`{cursor}`", At::Phases, [Yes, ONE_KEY, NO_REPLIES, Yes, Yes, ONLY_PAGES, ONLY_REDIS]);
-pub(super) const FURTHER_KEYS: Setting = row("`{key2}`", At::Phases, [Yes, ONE_KEY, RECORD_IT, Yes, Yes, ONLY_PAGES, Yes]);
-pub(super) const COMMANDS: Setting = row("`operations` other than `get` and `set`", At::Phases, [
-    Yes, Yes, WHOLE_KEYS, Yes, Yes, ONLY_PAGES, Yes,
-]);
-pub(super) const REDIS_COMMANDS: Setting = row("`operations` that only Redis has", At::Phases, [
-    Yes, Yes, WHOLE_KEYS, Yes, Yes, Above,
-    No("which has no counterpart of it; use get, set, mget, mset, incr, append, strlen, del, unlink, exists, touch, expire, pexpire, \
-        persist and ping, or a Redis server as the target"),
-]);
-pub(super) const FOLLOWERS: Setting = row("`on_miss` or `then`", At::Phases, [
-    Yes, Yes, Yes, Yes, Yes, No("which fills its cache itself; remove the setting"), Yes,
-]);
-pub(super) const NEW_KEYS: Setting = row("`key: new`", At::Phases, [
-    Yes, Yes, Yes, Yes,
-    Warns("inserts the same keys in each trial of a search, so later trials overwrite them; to measure inserts, write a fixed `rate`"),
-    Yes, Yes,
-]);
+pub(super) const TARGET: Setting = row(
+    "`target`",
+    At::Target,
+    [
+        As("--baseline and --candidate replace it"),
+        As("keys take as much memory as on that server"),
+        ONLY_TRAFFIC,
+        Yes,
+        Yes,
+        Yes,
+        Yes,
+    ],
+);
+pub(super) const OWN_SERVER: Setting = row(
+    "a `target` that cachebench starts",
+    At::Target,
+    [
+        Yes,
+        NO_SERVER,
+        NO_SERVER,
+        No(
+            "because several parts can only measure a server that all of them reach; add --target redis://HOST:PORT",
+        ),
+        Yes,
+        Yes,
+        Yes,
+    ],
+);
+pub(super) const MEMCACHED: Setting = row(
+    "memcached as the `target`",
+    At::Target,
+    [
+        Yes,
+        As(
+            "the policy `lru` has its slab classes and queues; a warning names what is left out and matters",
+        ),
+        Warns(
+            "uses memory in another way than Redis and Valkey, for which the nodes are chosen; to measure it, use `cachebench run`",
+        ),
+        Yes,
+        Yes,
+        No("whose servers use a Redis client; write a Redis server as the target"),
+        Yes,
+    ],
+);
+pub(super) const CLUSTER: Setting = row(
+    "a cluster as the `target`",
+    At::Target,
+    [Yes, POOLED, ONLY_TRAFFIC, Yes, Yes, Yes, ONLY_SHARDS],
+);
+pub(super) const SHARDS: Setting = row(
+    "a `target` with sharded `servers`",
+    At::Target,
+    [Yes, POOLED, ONLY_TRAFFIC, Yes, Yes, ONE_CACHE, Yes],
+);
+pub(super) const REPLICAS: Setting = row(
+    "a `target` with `replicas` or Sentinels",
+    At::Target,
+    [Yes, NO_LAG, ONLY_TRAFFIC, Yes, Yes, ONE_CACHE, ONLY_SHARDS],
+);
+pub(super) const VIRTUAL_CLOCK: Setting = row(
+    "`clock: virtual`",
+    At::Target,
+    [
+        Yes,
+        Yes,
+        Yes,
+        OWN_CLOCK,
+        Yes,
+        No("which needs the real clock, because its database does; remove clock: virtual"),
+        OWN_CLOCK,
+    ],
+);
+pub(super) const ACCESS: Setting = row(
+    "`allow`, `key_prefix`, `timeouts`",
+    At::Target,
+    [Yes, NO_SERVER, NO_SERVER, Yes, Yes, Yes, Yes],
+);
+pub(super) const EARLIER_KEYS: Setting = row(
+    "`clean_up` or `dbfilename`",
+    At::Target,
+    [
+        As("`clean_up` is refused if only one side is a running server"),
+        Warns(
+            "can give a server keys before the first phase, but a simulated cache starts empty; write them in a phase",
+        ),
+        ONLY_TRAFFIC,
+        BY_FIRST,
+        Yes,
+        Yes,
+        Yes,
+    ],
+);
+pub(super) const THREADS: Setting = row(
+    "`threads`",
+    At::Target,
+    [
+        Yes,
+        ONE_THREAD,
+        ONE_THREAD,
+        As("the number is for all parts together"),
+        Yes,
+        Warns(
+            "above 1 is not reached, because one thread sends the requests of all users of an `application`; remove it",
+        ),
+        Yes,
+    ],
+);
+pub(super) const CLIENT: Setting = row(
+    "`client`",
+    At::Client,
+    [Yes, NO_SPEED, NO_SPEED, Yes, Yes, OWN_CLIENTS, NO_LIBRARY],
+);
+pub(super) const APPLICATION: Setting = row(
+    "an `application`",
+    At::Target,
+    [
+        No(
+            "because its database would be measured too; run the workload on each server, and use `cachebench compare`",
+        ),
+        No(
+            "because it has several caches and a database; use `cachebench run`, or remove `application` and `origin`",
+        ),
+        No(
+            "because its requests are views of pages, and not those that its cache gets; remove `application` and `origin`, and write \
+        `values`, `ttl` and `on_miss`",
+        ),
+        No(
+            "because stale reads and duplicate queries are recognized only by a process that sees all queries and updates; run it without \
+        --part and --meet, or remove `application` and `origin`",
+        ),
+        Yes,
+        Yes,
+        No("because its servers use a Redis client; write a Redis server as the target"),
+    ],
+);
+pub(super) const DIRECTIVES: Setting = row(
+    "directives",
+    At::Target,
+    [
+        Yes,
+        As("directives for memory, eviction and encodings are simulated"),
+        As("`maxmemory-policy` is today's policy, unless `compare` varies it or a sample has one"),
+        BY_FIRST,
+        Yes,
+        Yes,
+        As("they become command-line options of memcached"),
+    ],
+);
+pub(super) const CONFIG_SET: Setting = row(
+    "`capacity` or directives for a running server",
+    At::Target,
+    [
+        Yes,
+        Yes,
+        ONLY_TRAFFIC,
+        BY_FIRST,
+        Yes,
+        Yes,
+        No(
+            "whose options cannot be changed after its start; remove `capacity` and the directives, or let cachebench start the server \
+        with --target spawn:memcached",
+        ),
+    ],
+);
+pub(super) const CAPACITY_BYTES: Setting = row(
+    "`capacity` in bytes",
+    At::Capacity,
+    [
+        Yes,
+        Yes,
+        ONLY_TRAFFIC,
+        BY_FIRST,
+        Yes,
+        Yes,
+        As("in pages of 1 MiB"),
+    ],
+);
+pub(super) const CAPACITY_KEYS: Setting = row(
+    "`capacity` in keys",
+    At::Capacity,
+    [Yes, Yes, ONLY_TRAFFIC, BY_FIRST, Yes, IN_BYTES, Yes],
+);
+pub(super) const SCALE: Setting = row(
+    "`capacity` with `scale`",
+    At::Capacity,
+    [
+        ONE_SIZE,
+        As("the numbers of keys stay as written"),
+        ONLY_TRAFFIC,
+        ONE_SIZE,
+        Yes,
+        IN_BYTES,
+        Yes,
+    ],
+);
+pub(super) const KEYS: Setting = row(
+    "`keys` and key spaces",
+    At::Keys,
+    [Yes, Yes, Yes, Yes, Yes, Yes, Yes],
+);
+pub(super) const EXISTING: Setting = row(
+    "`existing` keys",
+    At::Keys,
+    [
+        Yes,
+        No("because a simulated cache starts empty; remove `existing`, or use `cachebench run`"),
+        Warns(
+            "count as the workload describes them, not as they are on the server; for those, sample it with `cachebench capture`",
+        ),
+        Yes,
+        Yes,
+        FROM_DATABASE,
+        Yes,
+    ],
+);
+pub(super) const VALUES: Setting = row(
+    "`values`",
+    At::Values,
+    [Yes, Yes, Yes, Yes, Yes, FROM_DATABASE, Yes],
+);
+pub(super) const SPACE_VALUES: Setting = row(
+    "`values` of a key space",
+    At::Keys,
+    [
+        Yes,
+        Yes,
+        Yes,
+        Yes,
+        Yes,
+        Warns("is ignored, because an `application` caches pages from its database; remove it"),
+        Yes,
+    ],
+);
+pub(super) const VALUE_FILE: Setting = row(
+    "a `file` in `values`",
+    At::Values,
+    [Yes, SIZES, SIZES, Yes, Yes, FROM_DATABASE, Yes],
+);
+pub(super) const NEW_BYTES: Setting = row(
+    "`new_each_write: bytes`",
+    At::Values,
+    [Yes, SAME_SIZES, SAME_SIZES, Yes, Yes, FROM_DATABASE, Yes],
+);
+pub(super) const NEW_SIZE: Setting = row(
+    "`new_each_write: size`",
+    At::Values,
+    [
+        Yes,
+        No("because a simulated key keeps its size; remove it, or use `cachebench run`"),
+        Same("the sizes have the same distribution"),
+        Yes,
+        Yes,
+        FROM_DATABASE,
+        Yes,
+    ],
+);
+pub(super) const RISING: Setting = row(
+    "`rising_over`",
+    At::Values,
+    [
+        Yes,
+        RANDOM_SIZES,
+        RANDOM_SIZES,
+        Yes,
+        Yes,
+        FROM_DATABASE,
+        Yes,
+    ],
+);
+pub(super) const TRAFFIC: Setting = row(
+    "a `traffic` phase",
+    At::Phases,
+    [Yes, Yes, Yes, Yes, OWN_TIMES, ONLY_PAGES, Yes],
+);
+pub(super) const TRAFFIC_AND_LOG: Setting = row(
+    "`traffic` together with the `replay` of a log",
+    At::Phases,
+    [Yes, APART, APART, Yes, Yes, ONLY_PAGES, Yes],
+);
+pub(super) const PAUSES: Setting = row(
+    "`settle`, `pause`",
+    At::Target,
+    [Yes, Yes, Yes, Yes, Yes, Yes, Yes],
+);
+pub(super) const EVENTS: Setting = row(
+    "`events`",
+    At::Phases,
+    [
+        SLICES,
+        Warns("were not simulated; use `cachebench run` for them"),
+        ONLY_TRAFFIC,
+        BY_FIRST,
+        No("because all its trials must find the same server; move them to an earlier phase"),
+        As("it has events of its own"),
+        Yes,
+    ],
+);
+pub(super) const READ_BACK: Setting = row(
+    "`read_back`",
+    At::ReadBack,
+    [
+        Yes,
+        Same("a simulated cache loses no writes"),
+        ONLY_TRAFFIC,
+        BY_FIRST,
+        Yes,
+        FROM_DATABASE,
+        Yes,
+    ],
+);
+pub(super) const SURVIVAL: Setting = row(
+    "`survival`",
+    At::Survival,
+    [Yes, Yes, ONLY_TRAFFIC, BY_FIRST, Yes, FROM_DATABASE, Yes],
+);
+pub(super) const KEY_STATISTICS: Setting = row(
+    "`key_statistics`",
+    At::Target,
+    [
+        Yes,
+        Same("--policy belady gives the optimal hit ratio"),
+        ONLY_TRAFFIC,
+        Yes,
+        As("for all phases except the search"),
+        Yes,
+        Yes,
+    ],
+);
+pub(super) const COMPARE: Setting = row(
+    "`compare`",
+    At::Target,
+    [ONE_VARIANT, Yes, ONLY_TRAFFIC, Yes, Yes, Yes, Yes],
+);
+pub(super) const COMPARED_TRAFFIC: Setting = row(
+    "`compare` with `rate`, `values` or `ttl`",
+    At::Target,
+    [
+        ONE_VARIANT,
+        Yes,
+        Warns(
+            "counts only with its first variant; write today's values, and remove them from `compare`",
+        ),
+        Yes,
+        Yes,
+        Yes,
+        Yes,
+    ],
+);
+pub(super) const REPEAT: Setting = row(
+    "`repeat`",
+    At::Target,
+    [
+        Yes,
+        Warns(
+            "gives no more than the first repetition in a simulation; for other draws, use --seed",
+        ),
+        ONLY_TRAFFIC,
+        Yes,
+        Yes,
+        Yes,
+        Yes,
+    ],
+);
+pub(super) const EXPECT: Setting = row(
+    "`expect`",
+    At::Target,
+    [
+        Yes,
+        As("a warning names the expectations that need a real run"),
+        ONLY_TRAFFIC,
+        BY_FIRST,
+        Yes,
+        Yes,
+        Yes,
+    ],
+);
+pub(super) const PARALLEL: Setting = row(
+    "`parallel`",
+    At::Phases,
+    [
+        Yes,
+        MERGED,
+        MERGED,
+        Yes,
+        No("because the other phases would end before its trials do; move it out"),
+        No("which runs one phase at a time; write them one after another"),
+        Yes,
+    ],
+);
+pub(super) const UNPACED_PARALLEL: Setting = row(
+    "`parallel` without a `rate`",
+    At::Phases,
+    [Yes, ASSUMED_SHARE, ASSUMED_SHARE, Yes, Above, Above, Yes],
+);
+pub(super) const SEARCH: Setting = row(
+    "`rate: { highest }`",
+    At::Phases,
+    [
+        No(
+            "because it searches for the highest rate, and both servers need the same load; give the phase a fixed `rate`, or record a \
+        baseline with `cachebench run` and gate with --baseline FOLDER --tolerance highest_rate=10%",
+        ),
+        FIRST_RATE,
+        FIRST_RATE,
+        No(
+            "because one process chooses the trials of a search; run it without --part and --meet, or write a ramp, as in rate: { from: \
+        100k/s, to: 2M/s, over: 60s }",
+        ),
+        Yes,
+        Yes,
+        Yes,
+    ],
+);
+pub(super) const DRAWS: Setting = row(
+    "`keys`, `order` and `scattered` of a phase",
+    At::Phases,
+    [Yes, Yes, Yes, Yes, Yes, Yes, Yes],
+);
+pub(super) const LENGTH: Setting = row(
+    "`count`, `for`, `limit`",
+    At::Phases,
+    [
+        SLICES,
+        Yes,
+        As("a single steady phase goes on until nearly all keys were requested"),
+        Yes,
+        As("`for` is the length of the last trial, and `count` is refused"),
+        Yes,
+        Yes,
+    ],
+);
+pub(super) const UNPACED_FOR: Setting = row(
+    "`for` without a `rate`",
+    At::Phases,
+    [Yes, ASSUMED_COUNT, ASSUMED_COUNT, Yes, Yes, Yes, Yes],
+);
+pub(super) const RATE: Setting = row(
+    "`rate`",
+    At::Phases,
+    [
+        SLICES,
+        EVEN,
+        EVEN,
+        Yes,
+        As("each trial has its own"),
+        Yes,
+        Yes,
+    ],
+);
+pub(super) const CLIENTS: Setting = row(
+    "`clients`",
+    At::Phases,
+    [
+        Yes,
+        IN_FLIGHT,
+        NO_SPEED,
+        As("the number is for all parts together"),
+        Yes,
+        As("it limits the number of concurrent requests"),
+        Yes,
+    ],
+);
+pub(super) const PIPELINE: Setting = row(
+    "`pipeline`",
+    At::Phases,
+    [
+        Yes,
+        IN_FLIGHT,
+        NO_SPEED,
+        Yes,
+        Yes,
+        Warns(
+            "is ignored, because the users of an `application` wait for each page; raise `clients` for more requests at the same time",
+        ),
+        Yes,
+    ],
+);
+pub(super) const TTL: Setting = row(
+    "`ttl`",
+    At::Phases,
+    [
+        Yes,
+        Yes,
+        Yes,
+        Yes,
+        Yes,
+        Warns(
+            "of a phase is ignored, because an `application` decides how long it keeps a page; write application: { ttl: 30s } instead",
+        ),
+        As("in whole seconds"),
+    ],
+);
+pub(super) const READ_FROM: Setting = row(
+    "`read_from`",
+    At::Phases,
+    [
+        Yes,
+        NO_LAG,
+        ONLY_TRAFFIC,
+        Yes,
+        Yes,
+        Warns("is ignored, because an `application` reads from masters; remove it"),
+        No("which has no replicas; remove `read_from`"),
+    ],
+);
+pub(super) const LOST_REPLIES: Setting = row(
+    "`lost_replies`",
+    At::Phases,
+    [
+        Yes,
+        SENT_AGAIN,
+        SENT_AGAIN,
+        Yes,
+        Yes,
+        OWN_CLIENTS,
+        NO_LIBRARY,
+    ],
+);
+pub(super) const REPLAY: Setting = row(
+    "`replay`",
+    At::Phases,
+    [
+        As("a replay can be the measured phase, but cannot run in `parallel` with it"),
+        Yes,
+        Yes,
+        Yes,
+        OWN_TIMES,
+        ONLY_PAGES,
+        Yes,
+    ],
+);
+pub(super) const UNPACED_REPLAY: Setting = row(
+    "`for` with `speed: as_fast_as_possible`",
+    At::Phases,
+    [Yes, NO_END, NO_END, Yes, OWN_TIMES, ONLY_PAGES, Yes],
+);
+pub(super) const FAN_OUT: Setting = row(
+    "`fan_out`",
+    At::Phases,
+    [
+        No(
+            "whose time slices have no subscribers; measure another phase with --phase, or use `cachebench run` and `cachebench compare`",
+        ),
+        NO_KEYS,
+        NO_KEYS,
+        Yes,
+        Yes,
+        ONLY_PAGES,
+        ONLY_REDIS,
+    ],
+);
+pub(super) const CYCLE: Setting = row(
+    "`cycle`",
+    At::Cycle,
+    [
+        Yes,
+        Yes,
+        Yes,
+        Yes,
+        Yes,
+        No("whose users have no fixed order; remove `cycle`"),
+        Yes,
+    ],
+);
+pub(super) const RECONNECT: Setting = row(
+    "`reconnect_every`",
+    At::Phases,
+    [
+        No(
+            "which keeps its connections open between time slices; remove it from the measured phase and those beside it, or use \
+        `cachebench run` and `cachebench compare`",
+        ),
+        NO_SPEED,
+        NO_SPEED,
+        Yes,
+        Yes,
+        OWN_CLIENTS,
+        Yes,
+    ],
+);
+pub(super) const LISTS: Setting = row(
+    "a list in `send`",
+    At::Phases,
+    [Yes, Yes, Yes, Yes, Yes, ONLY_PAGES, Yes],
+);
+pub(super) const TANGLED_LISTS: Setting = row(
+    "a list in `send` with `on_miss` or several keys",
+    At::Phases,
+    [
+        Yes,
+        No(
+            "because its commands do not wait for each other; write single commands, or use `cachebench run`",
+        ),
+        NO_REPLIES,
+        Yes,
+        Yes,
+        ONLY_PAGES,
+        Yes,
+    ],
+);
+pub(super) const TRANSACTIONS: Setting = row(
+    "a transaction",
+    At::Phases,
+    [
+        Yes,
+        No(
+            "because it depends on the other clients; remove WATCH, MULTI and EXEC, or use `cachebench run`",
+        ),
+        As("none is aborted"),
+        Yes,
+        Yes,
+        ONLY_PAGES,
+        ONLY_REDIS,
+    ],
+);
+pub(super) const CURSOR: Setting = row(
+    "`{cursor}`",
+    At::Phases,
+    [Yes, ONE_KEY, NO_REPLIES, Yes, Yes, ONLY_PAGES, ONLY_REDIS],
+);
+pub(super) const FURTHER_KEYS: Setting = row(
+    "`{key2}`",
+    At::Phases,
+    [Yes, ONE_KEY, RECORD_IT, Yes, Yes, ONLY_PAGES, Yes],
+);
+pub(super) const COMMANDS: Setting = row(
+    "`operations` other than `get` and `set`",
+    At::Phases,
+    [Yes, Yes, WHOLE_KEYS, Yes, Yes, ONLY_PAGES, Yes],
+);
+pub(super) const REDIS_COMMANDS: Setting = row(
+    "`operations` that only Redis has",
+    At::Phases,
+    [
+        Yes,
+        Yes,
+        WHOLE_KEYS,
+        Yes,
+        Yes,
+        Above,
+        No(
+            "which has no counterpart of it; use get, set, mget, mset, incr, append, strlen, del, unlink, exists, touch, expire, pexpire, \
+        persist and ping, or a Redis server as the target",
+        ),
+    ],
+);
+pub(super) const FOLLOWERS: Setting = row(
+    "`on_miss` or `then`",
+    At::Phases,
+    [
+        Yes,
+        Yes,
+        Yes,
+        Yes,
+        Yes,
+        No("which fills its cache itself; remove the setting"),
+        Yes,
+    ],
+);
+pub(super) const NEW_KEYS: Setting = row(
+    "`key: new`",
+    At::Phases,
+    [
+        Yes,
+        Yes,
+        Yes,
+        Yes,
+        Warns(
+            "inserts the same keys in each trial of a search, so later trials overwrite them; to measure inserts, write a fixed `rate`",
+        ),
+        Yes,
+        Yes,
+    ],
+);

@@ -177,13 +177,13 @@ impl Uses {
         #[rustfmt::skip]
         let Load {
             operations, keys, order, scattered, until, clients, pipeline, pace, ttl, read_from, lost_replies, recorded, fan_out, cycle,
-            options: PhaseOptions { reconnect_every, commands, space_ttls },
+            options: PhaseOptions { reconnect_every, commands, space_ttls, chosen_by_key },
         } = load;
         let is_timed = until.elapsed().is_some();
         self.always(&row::RATE, pace);
         self.always(&row::LENGTH, until);
         self.add(&row::UNPACED_FOR, is_timed && !load.is_open_loop());
-        self.always(&row::DRAWS, (keys, order, scattered));
+        self.always(&row::DRAWS, (keys, order, scattered, chosen_by_key));
         self.always(&row::CLIENTS, clients);
         self.add(&row::PIPELINE, *pipeline > 1);
         self.add(&row::TTL, *ttl != Ttl::None || !space_ttls.is_empty());

@@ -170,10 +170,14 @@ fn directives_of(
     }
     let mut seen = BTreeSet::new();
     let directive = |given: &Spanned<DirectiveValue>| {
-        let value = directives::value_of(&name, given, target.is_embedded(), cx.problems)?;
+        let value = directives::value_of(&name, given, target.is_embedded(), cx)?;
         if !seen.insert(value.clone()) {
+            let why = match name == crate::model::plan::MEMORY_LIKE {
+                true => ", counting the versions that it stands in for",
+                false => "",
+            };
             let message = format!(
-                "`compare` lists `{value}` twice for `{name}`; remove one of the two (to run every variant twice, write repeat: 2)"
+                "`compare` lists `{value}` twice for `{name}`{why}; remove one of the two (to run every variant twice, write repeat: 2)"
             );
             cx.report(given.span().unwrap_or_default(), message);
         }

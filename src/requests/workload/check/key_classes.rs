@@ -63,8 +63,6 @@ pub(super) fn setting_for_traffic(space: &syntax::Space) -> Option<(&'static str
         ("distribution", space.distribution.span()),
         ("operations", space.operations.span()),
         ("first", space.first.span()),
-        ("type", space.type_.span()),
-        ("elements", space.elements.span()),
         ("sliding", space.sliding.span()),
     ])
 }
@@ -94,14 +92,6 @@ fn check_beside_classes(own: &syntax::KeyClass, cx: &Context<'_>) {
 /// What the keys of a key space contain, and when they expire.
 fn data(space: &syntax::Space, cx: &Context<'_>) -> SpaceTraffic {
     let (key_type, ttl) = (space.type_.value(), space.ttl.value());
-    let has_type = space.type_.get().is_some() || !space.type_.is_written();
-    if let Some(span) = space.elements.span()
-        && has_type
-        && !key_type.is_collection()
-    {
-        let name = key_type.name();
-        cx.report(span, format!("a {name} has no elements; remove `elements`, or write type: hash, list, set or zset"));
-    }
     if let Some((Ttl::Lognormal { .. } | Ttl::Exponential { .. }, span)) = space.ttl.get() {
         cx.report(span, "the `ttl` of a key space is one time or a range; write one such as 30s or 30s ± 10%, or make one key space \
             for each time to live");

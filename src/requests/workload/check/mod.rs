@@ -17,6 +17,7 @@ mod fan_out;
 mod key_classes;
 mod key_fill;
 mod key_ttl;
+mod key_types;
 mod keys;
 mod load;
 mod memcached;

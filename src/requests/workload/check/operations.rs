@@ -40,6 +40,7 @@ pub(super) fn operations(
             reconnect_every: phase.reconnect_every.get().map(|(count, _)| count.0),
             commands: Vec::new(),
             space_ttls: Vec::new(),
+            chosen_by_key: Vec::new(),
         },
         spaces,
         has_ttl: keys_have_ttl || phase.ttl.value() != Ttl::None,

@@ -33,6 +33,7 @@ struct Data<'a> {
     /// Whether the requests go to an application. Users do not wait for each other, so it gets many clients by default.
     has_application: bool,
     ttls: Vec<crate::model::plan::Ttl>,
+    shapes: Vec<super::key_types::Shape>,
 }
 
 /// The default number of requests that an application gets at the same time.
@@ -54,6 +55,7 @@ pub(super) fn phases(
     let of_spaces = keys.spaces.iter().map(|space| largest(&space.values));
     let data = Data {
         ttls: super::key_ttl::of(workload),
+        shapes: super::key_types::of(workload, cx),
         keys,
         traffic,
         largest_value: of_spaces.fold(largest(values), u64::max),
@@ -187,7 +189,7 @@ fn kind_and_name(phase: &Spanned<syntax::Phase>) -> (&'static str, Option<(&Name
     }
 }
 
-fn unique(kind: &str, taken: &mut BTreeSet<String>) -> String {
+pub(super) fn unique(kind: &str, taken: &mut BTreeSet<String>) -> String {
     let mut name = kind.to_owned();
     let mut number = 1;
     while !taken.insert(name.clone()) {
@@ -281,6 +283,7 @@ fn load(
     if inherits_ttl {
         super::key_ttl::apply(&mut load, &data.ttls, &data.keys.spaces, named.1, cx);
     }
+    super::key_types::apply(&mut load, &data.shapes, data.keys);
     if let (false, Some((_, span))) = (load.reads(), followers(&phase.on_miss)) {
         cx.report(
             span,

@@ -272,6 +272,15 @@ pub(super) fn capacity(written: &Spanned<Capacity>, cx: &Context<'_>) -> (plan::
         }
     };
     let tolerance = limit.tolerance.value().0;
+    // In the short form, the number stands in the place of the map. The command line has its own warning.
+    if let Some((keys, at)) = limit.keys.get()
+        && at == span
+        && span.source == cx.document.source
+        && keys.0.is_multiple_of(1_000_000)
+    {
+        let millions = keys.0 / 1_000_000;
+        cx.warn(format!("this `capacity` means {millions} million keys; write {millions}mb for bytes, or {{ keys: {millions}M }} for keys"));
+    }
     let capacity = match (limit.keys.is_written(), limit.bytes.is_written()) {
         (true, false) => plan::Capacity::Keys(limit.keys.value().0),
         (false, true) => {

@@ -17,7 +17,7 @@ use crate::requests::workload::context::Context;
 use crate::requests::workload::from_yaml::Spanned;
 use crate::requests::workload::problem::Span;
 use crate::requests::workload::syntax::{self, Workload};
-use crate::requests::workload::traffic_commands::{NamedSpace, TrafficCommands};
+use crate::requests::workload::traffic_commands::{NamedSpace, TrafficCommands, written};
 
 /// Key numbers beyond the expected births of a class, in standard deviations and in keys. If they do not suffice, the numbers of the
 /// class's first keys are used again.
@@ -262,25 +262,31 @@ impl Described {
                     && load
                         .operations
                         .iter()
-                        .any(|one| writes_plainly(one, load, &space.keys, plan))
+                        .any(|one| writes_plainly(one, load, (&space.keys, data), plan))
             };
-            let is_special = data.key_type != KeyType::String || data.ttl != Ttl::None;
-            if let Some((_, name, _)) = others.iter().find(|(.., load)| is_special && writes(load))
-            {
-                cx.warn(format!("`{name}` writes strings without a time to live to the key space `{}`, whose `type` and `ttl` apply \
+            let expires = data.ttl != Ttl::None;
+            if let Some((_, name, _)) = others.iter().find(|(.., load)| expires && writes(load)) {
+                cx.warn(format!("`{name}` writes keys without a time to live to the key space `{}`, whose `ttl` applies \
                     only to `traffic` phases; give `{name}` other `keys`, or fill the cache with a `traffic` phase", space.name));
             }
         }
     }
 }
 
-/// Whether `operation` of `load` can send a SET without a TTL for one of `keys`.
-fn writes_plainly(operation: &Operation, load: &Load, keys: &Range<u64>, plan: &Plan) -> bool {
+/// Whether `operation` of `load` can write one of `keys` as a whole, without a TTL.
+fn writes_plainly(
+    operation: &Operation,
+    load: &Load,
+    (keys, data): (&Range<u64>, &SpaceTraffic),
+    plan: &Plan,
+) -> bool {
     let own = operation
         .space
         .and_then(|index| plan.keys.spaces.get(index));
     let drawn = own.map_or(&load.keys, |space| &space.keys);
-    operation.keeps_value() && drawn.start < keys.end && keys.start < drawn.end
+    let is_typed =
+        load.ttl == Ttl::None && operation.words == written(data.key_type, data.elements);
+    (operation.keeps_value() || is_typed) && drawn.start < keys.end && keys.start < drawn.end
 }
 
 fn spaces(workload: &Workload) -> &[(Spanned<String>, Spanned<syntax::Space>)] {

@@ -1,0 +1,66 @@
+//! Finds eviction policies that the server program of a workload does not have.
+
+use std::collections::BTreeSet;
+use std::path::Path;
+
+use super::TargetError;
+use super::child_process::START_LIMIT;
+use super::spawned::Spawned;
+use crate::model::plan::{Directive, Plan, Target};
+
+const POLICY: &str = "maxmemory-policy";
+/// The policies of every Redis since 4.0, and of Valkey.
+const COMMON: [&str; 8] = [
+    "noeviction",
+    "allkeys-lru",
+    "allkeys-lfu",
+    "allkeys-random",
+    "volatile-lru",
+    "volatile-lfu",
+    "volatile-random",
+    "volatile-ttl",
+];
+
+/// One warning for each such policy. It is no error, because the workload may be simulated, or run on another machine.
+pub(crate) fn missing_policies(plan: &Plan) -> Vec<String> {
+    let mut unusual = BTreeSet::new();
+    for own in plan.own_plans() {
+        if let Target::Spawn { program } | Target::SpawnCluster { program, .. } = &own.target {
+            let directives = own
+                .variants
+                .iter()
+                .flat_map(|variant| &variant.directives)
+                .chain(&own.directives);
+            let policies = directives.filter(|directive| {
+                directive.name == POLICY && !COMMON.contains(&directive.value.as_str())
+            });
+            unusual.extend(policies.map(|policy| (program, &policy.value)));
+        }
+    }
+    let warnings = unusual.into_iter().filter_map(|(program, policy)| {
+        let name = program.display();
+        let finding = match has_policy(program, policy) {
+            Some(true) => return None,
+            Some(false) => format!("`{name}` has no policy `{policy}`, so the run would fail"),
+            None => format!("`{policy}` is not a standard policy of Redis and Valkey, so the run fails unless `{name}` has it"),
+        };
+        Some(format!("{finding}; choose another policy, such as allkeys-lfu, or try --target embedded"))
+    });
+    warnings.collect()
+}
+
+/// Tries the policy, but only on the Redis or Valkey on PATH: checking a stranger's file must not start a program of their choice.
+fn has_policy(program: &Path, policy: &str) -> Option<bool> {
+    if !matches!(program.to_str(), Some("redis-server" | "valkey-server")) {
+        return None;
+    }
+    let directive = Directive {
+        name: POLICY.to_owned(),
+        value: policy.to_owned(),
+    };
+    match Spawned::start(program, &[directive], START_LIMIT) {
+        Ok(_) => Some(true),
+        Err(TargetError::NotUp { log, .. }) if log.contains(POLICY) => Some(false),
+        Err(_) => None,
+    }
+}
