@@ -13,6 +13,7 @@ context=$(mktemp -d)
 trap 'rm -rf "$context"' EXIT
 
 scripts/install.sh "$program" "$context/usr" >/dev/null
+install -D --mode 644 --target-directory "$context/usr/share/doc/cachebench" LICENSE-*
 for name in docker-entrypoint redis-server redis-cli; do ln -s cachebench "$context/usr/bin/$name"; done
 # With `docker run --user`, any user may write there.
 mkdir -m 1777 "$context/tmp" "$context/data"

@@ -42,6 +42,7 @@ debian_package() {
     mv "$root/usr/share/fish/vendor_completions.d" "$root/usr/share/fish/completions"
     mv "$root/usr/share/zsh/site-functions" "$root/usr/share/zsh/vendor-completions"
     install -D --mode 644 LICENSE-MIT "$doc/copyright"
+    { echo; cat LICENSE-DEJAVU; } >>"$doc/copyright"
     install --mode 644 CHANGELOG.md "$doc"
     cat >"$doc/changelog" <<CHANGELOG
 cachebench ($version) unstable; urgency=medium

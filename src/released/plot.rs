@@ -42,6 +42,7 @@ impl From<&Plot> for crate::output::plot::Plot {
             layouts: wide_at.map_or(0..svg.len(), |at| at..svg.len() - END.len()),
             narrow_at: svg.find(NARROW),
             height: height.map(|units| (units / UNITS_PER_PIXEL) as u32),
+            picture: None,
         };
         Self { name, svg }
     }

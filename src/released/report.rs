@@ -6,7 +6,7 @@ use crate::recording::model::Recording;
 
 pub use crate::output::report::{Figures, PAGE_FILE, ReportError, schema_of};
 
-/// Writes the CSV files, `plots/NAME.svg` and finally `report.html` into `folder`. Returns the names of the files.
+/// Writes the CSV files, `plots/NAME.svg`, `report.html` and `answer.png` into `folder`. Returns the names of the files.
 ///
 /// # Errors
 /// When a file cannot be written. Files written before that are kept.
@@ -18,6 +18,7 @@ pub fn write(recording: &Recording, folder: &Path) -> Result<Vec<PathBuf>, Repor
 pub mod comparison {
     use std::path::{Path, PathBuf};
 
+    use crate::output::report::plot_files::Pngs;
     use crate::recording::model::Recording;
     use crate::released::convert::named;
     use crate::report::ReportError;
@@ -31,7 +32,7 @@ pub mod comparison {
         figures: &ComparisonFigures,
         folder: &Path,
     ) -> Result<Vec<PathBuf>, ReportError> {
-        crate::output::report::comparison::write(&named(recordings), figures, folder)
+        crate::output::report::comparison::write(&named(recordings), figures, folder, Pngs::Answer)
     }
 
     impl ComparisonFigures {

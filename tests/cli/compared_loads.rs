@@ -90,7 +90,7 @@ fn numbers_are_curves_and_no_load_is_called_the_best() {
         "{answer}"
     );
     let curves = place.text("out/plots/curves.svg");
-    for words in ["The variants by clients", "values 10b", "values 1kb"] {
+    for words in ["Results by clients", "values 10b", "values 1kb"] {
         assert!(curves.contains(words), "{words}");
     }
 }

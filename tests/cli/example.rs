@@ -62,9 +62,10 @@ fn the_example_has_the_files_and_sections_of_this_version() {
     // `survival.csv` has a row for every key, and is too large for the repository.
     for file in files.iter().filter(|file| !file.ends_with("survival.csv")) {
         let name = file.strip_prefix(drawn.path()).unwrap();
-        let kept = fs::read_to_string(in_project("reports/example").join(name)).unwrap_or_default();
-        let fresh = fs::read_to_string(file).unwrap();
+        let kept = fs::read(in_project("reports/example").join(name)).unwrap_or_default();
+        let fresh = fs::read(file).unwrap();
         if name == Path::new(report::PAGE_FILE) {
+            let [kept, fresh] = [kept, fresh].map(|page| String::from_utf8(page).unwrap());
             assert!(headings(&fresh).contains(&"Load"));
             assert_eq!(headings(&kept), headings(&fresh), "{RENEW}");
         } else {

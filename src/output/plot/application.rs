@@ -33,10 +33,10 @@ pub(super) fn draw(recording: &Recording) -> Result<Option<Svg>, PlotError> {
     time_rows::draw(
         recording,
         &Subject {
-            title: "Response times and the load of the database",
-            how_to_read: "95% of the requests were answered within the time in the first row. Times above \
-                four times the objective are cut off. Duplicate queries ask for a page that the database has answered within the TTL and that \
-                has not changed since.",
+            title: "Response time and database load",
+            how_to_read: "the first row shows the p95 response time. Times above \
+                four times the objective are cut off. A query is a duplicate if the database already returned the same, unchanged page \
+                within the TTL.",
             rows: vec![
                 Row {
                     name: "response p95".to_owned(),

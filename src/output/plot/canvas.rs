@@ -179,7 +179,7 @@ pub(super) fn draw(title: &str, how_to_read: &str, lay_out: impl Fn(&mut Canvas)
         canvas.thin_out_ticks();
         canvas
     });
-    svg::document(title, how_to_read, &wide, &narrow)
+    svg::document(title, how_to_read, wide, &narrow)
 }
 
 /// One layout of a plot.

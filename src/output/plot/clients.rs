@@ -61,13 +61,13 @@ pub(super) fn draw(recording: &Recording) -> Result<Option<Svg>, PlotError> {
         return Ok(None);
     }
     let how_to_read = format!(
-        "{}: each row shows the requests of one client. In a gap, no request ended: the application waited. The number is the longest \
+        "{}: each row shows the requests of one client. A gap means that the client was waiting for a reply. The number is the longest \
          time between two successful requests.{}",
         plan.name,
         super::repetitions::of_the_first(recording)
     );
     Ok(Some(canvas::draw(
-        "What the application notices",
+        "Requests and outages by client",
         &how_to_read,
         |canvas| {
             let entries = [(SERVED, "requests succeed"), (FAILED, "a request fails")];

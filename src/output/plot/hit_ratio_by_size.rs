@@ -157,7 +157,7 @@ fn how_to_read(recording: &Recording, lines: &[Line<'_>], left_out: usize) -> St
             count => format!(" {count} more policies are only in the table."),
         },
         if lines.iter().any(|line| line.policy == "belady") {
-            " No eviction policy can be above the line belady, which knows all future requests."
+            " The belady line is the upper limit: a policy that knows all future requests."
         } else {
             ""
         }

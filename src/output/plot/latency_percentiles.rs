@@ -116,13 +116,14 @@ fn how_to_read(recording: &Recording) -> String {
         .count();
     let clock = match (open, loads.count() - open) {
         (0, _) => {
-            "the latency is the service time, measured from the send of a request (closed loop)"
+            "the latency is the service time, measured from when a request was sent (closed loop)"
         }
         (_, 0) => {
             "the latency is the response time, measured from the scheduled time of a request (open loop)"
         }
         _ => {
-            "in phases with a rate, the latency is the response time, measured from the scheduled time; in the others it is the service time, measured from the send"
+            "in phases with a rate, the latency is the response time, measured from the scheduled time; in the others it is the \
+             service time, measured from when a request was sent"
         }
     };
     let repeats = match (

@@ -60,8 +60,9 @@ pub(super) fn draw_resident(recording: &Recording) -> Result<Option<Svg>, PlotEr
             limit: Box::new(|_| None),
         },
     ];
-    let how_to_read = "the memory that the server's process occupies, for which a container must have room, and its ratio to the \
-        used memory. The program itself makes that ratio high in a nearly empty server. In a cluster, memory is the sum over the nodes.";
+    let how_to_read = "the memory of the server process (RSS), which must fit in its container, and its ratio to used \
+    memory. A nearly empty server has a high ratio, because RSS includes the program itself. In a cluster, memory is the sum \
+    over the nodes.";
     time_rows::draw(
         recording,
         &Subject {

@@ -1,8 +1,8 @@
-//! Draws plots of a recording as SVG. The same recording always gives the same plots.
+//! Draws plots of a recording as SVG and PNG. The same recording always gives the same plots.
 //!
 //! Each plot has a file of its own; [`all`] draws those of a report, and [`plan`] those of `cachebench plan`. [`theme`] defines colours and sizes, `canvas`
-//! collects shapes, `readings` the values for the pointer, `svg` writes both, `panel` and `axis` draw axes, `labels` names lines, and
-//! `mean_and_band` combines repetitions.
+//! collects shapes, `readings` the values for the pointer, `svg` writes both, `png` paints the shapes, `panel` and `axis` draw axes,
+//! `labels` names lines, and `mean_and_band` combines repetitions.
 
 pub(crate) mod ab_pairs;
 mod application;
@@ -24,6 +24,7 @@ mod node_load;
 mod node_shares;
 mod panel;
 pub(crate) mod plan;
+mod png;
 mod readings;
 mod repetitions;
 mod search;
@@ -56,7 +57,7 @@ pub(crate) use theme::style_sheet;
 use crate::model::recording::records::Recording;
 
 /// A finished plot.
-#[derive(Debug, Clone, PartialEq, Eq)]
+#[derive(Debug, Clone, PartialEq)]
 pub(crate) struct Plot {
     /// The file name of the plot without its extension, for example `timeline`.
     pub(crate) name: &'static str,

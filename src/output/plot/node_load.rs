@@ -60,7 +60,7 @@ pub(super) fn draw(recording: &Recording) -> Result<Option<Svg>, PlotError> {
         return Ok(None);
     };
     let how_to_read = format!(
-        "{}: each row shows the requests per second to one node, including those that it redirected. The number behind its name is the \
+        "{}: each row shows the requests per second to one node, including those that it redirected. The number after its name is the \
          node's share of all requests.{cut}{}",
         recording.plan.name,
         super::repetitions::of_the_first(recording)

@@ -50,7 +50,7 @@ pub(super) fn draw(recording: &Recording) -> Result<Option<Svg>, PlotError> {
         super::repetitions::of_the_first(recording)
     );
     Ok(Some(canvas::draw(
-        "Share of the requests by node",
+        "Share of requests by node",
         &how_to_read,
         |canvas| lay_out(canvas, &panels),
     )))

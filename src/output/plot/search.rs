@@ -39,7 +39,7 @@ pub(super) fn draw(recording: &Recording) -> Result<Option<Svg>, PlotError> {
     });
     let all: Vec<Series> = all.collect();
     let how_to_read = format!(
-        "{}: each mark is a trial with a constant rate, and a cross is one that missed the objective or in which requests piled up.{}{}",
+        "{}: each mark is a trial at a constant rate. A cross means that the trial missed the objective or that requests piled up.{}{}",
         recording.plan.name,
         super::repetitions::of_the_first(recording),
         if recording.variants.len() > theme::SERIES {
@@ -49,7 +49,7 @@ pub(super) fn draw(recording: &Recording) -> Result<Option<Svg>, PlotError> {
         }
     );
     Ok((!all.is_empty()).then(|| {
-        canvas::draw("The search for the highest rate", &how_to_read, |canvas| {
+        canvas::draw("Search for the highest rate", &how_to_read, |canvas| {
             lay_out(canvas, &all)
         })
     }))

@@ -16,8 +16,8 @@ pub(crate) fn draw(recording: &Recording) -> Result<Option<Svg>, PlotError> {
         &Subject {
             title: "Survival by last access",
             how_to_read: format!(
-                "{}: the keys are ordered by their last access. Exact LRU gives a step, sampled LRU a blurred step, and a policy that ignores \
-                 the last access a flat line.{}",
+                "{}: the keys are ordered by their last access. Exact LRU gives a sharp step, and sampled LRU a rounded one. Even random \
+                 eviction gives a slope, because older keys have been through more evictions.{}",
                 recording.plan.name,
                 repeats(recording),
             ),

@@ -2,8 +2,10 @@
 
 use std::fmt::Write as _;
 use std::ops::Range;
+use std::sync::Arc;
 
-use super::canvas::{Align, Canvas, Shape, Text};
+use super::canvas::{Align, Canvas, Rect, Shape, Text};
+use super::png::Picture;
 use super::theme::Ink;
 use super::{text_width, theme};
 
@@ -14,7 +16,7 @@ pub(crate) const WIDE: &str = "<svg class=\"wide\"";
 pub(crate) const NARROW: &str = "<svg class=\"narrow\"";
 pub(crate) const END: &str = "</svg>\n";
 
-pub(super) fn document(title: &str, how_to_read: &str, wide: &Canvas, narrow: &Canvas) -> Svg {
+pub(super) fn document(title: &str, how_to_read: &str, wide: Canvas, narrow: &Canvas) -> Svg {
     let room = wide.right() - wide.left();
     let lines = text_width::wrap(how_to_read, theme::BODY, room, 4);
     // The heading is above the height 0.
@@ -33,17 +35,16 @@ pub(super) fn document(title: &str, how_to_read: &str, wide: &Canvas, narrow: &C
     let texts = [title, how_to_read].map(escape);
     let title = text_width::truncate(title, theme::TITLE, room);
     let title = Text::new(wide.left(), 24.0 - above, title, theme::TITLE, Ink::Text);
-    write_text(&mut svg, &title);
+    let mut shapes = vec![Shape::Text(title)];
     for (number, line) in (0..).zip(lines) {
         let y = 48.0 + 17.0 * f64::from(number) - above;
-        write_text(
-            &mut svg,
-            &Text::new(wide.left(), y, line, theme::BODY, Ink::Muted),
-        );
+        let line = Text::new(wide.left(), y, line, theme::BODY, Ink::Muted);
+        shapes.push(Shape::Text(line));
     }
+    shapes.iter().for_each(|shape| write_shape(&mut svg, shape));
     let wide_at = svg.len();
     svg += WIDE;
-    write_layout(&mut svg, wide);
+    write_layout(&mut svg, &wide);
     svg += END;
     let narrow_at = svg.len();
     let _ = write!(svg, "{NARROW} display=\"none\"");
@@ -51,7 +52,15 @@ pub(super) fn document(title: &str, how_to_read: &str, wide: &Canvas, narrow: &C
     let readings = serde_json::to_string(&wide.readings).unwrap_or_default();
     let _ = write!(svg, "<metadata>{}</metadata>{END}", escape(&readings));
     let [title, how_to_read] = texts;
+    shapes.extend(wide.shapes);
+    let bounds = Rect {
+        left: 0.0,
+        top: -above,
+        right: width,
+        bottom: wide.height,
+    };
     Svg {
+        picture: Some(Arc::new(Picture { bounds, shapes })),
         layouts: wide_at..svg.len(),
         narrow_at: Some(narrow_at),
         height: Some(wide.height as u32),
@@ -86,7 +95,7 @@ fn write_shape(svg: &mut String, shape: &Shape) {
                 "<polyline fill=\"none\" stroke=\"{colour}\" stroke-width=\"{width}\""
             );
             if stroke.dashed {
-                *svg += " stroke-dasharray=\"50 50\"";
+                let _ = write!(svg, " stroke-dasharray=\"{0} {0}\"", units(theme::DASH));
             }
             write_points(svg, points);
             stroke.opacity
@@ -174,7 +183,7 @@ fn escape(text: &str) -> String {
 }
 
 /// A drawn plot. All its texts are markup.
-#[derive(Debug, Clone, PartialEq, Eq)]
+#[derive(Debug, Clone, PartialEq)]
 pub(crate) struct Svg {
     pub(crate) document: String,
     pub(crate) title: String,
@@ -184,6 +193,8 @@ pub(crate) struct Svg {
     pub(crate) narrow_at: Option<usize>,
     /// That of the wide layout, in pixels.
     pub(crate) height: Option<u32>,
+    /// The shapes for a PNG file. A plot that a program has passed in as text has none.
+    pub(crate) picture: Option<Arc<Picture>>,
 }
 
 impl Svg {

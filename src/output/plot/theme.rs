@@ -37,6 +37,8 @@ pub(super) const BOLD_WIDTH: f64 = 1.12;
 
 /// Width in pixels of a line that shows data.
 pub(super) const LINE: f64 = 2.0;
+/// Length in pixels of a dash, and of the gap after it.
+pub(super) const DASH: f64 = 5.0;
 /// Opacity of the band between the minimum and the maximum over repetitions.
 pub(super) const SPREAD: f64 = 0.16;
 

@@ -47,7 +47,7 @@ pub(crate) fn draw(
 
 fn lay_out(canvas: &mut Canvas, trend: &Trend<'_>, say: impl Fn(f64) -> String) -> f64 {
     let values = trend.values;
-    let mut entries = vec![Entry::new(Ink::Series(0), Swatch::Dot, "recording")];
+    let mut entries = vec![Entry::new(Ink::Series(0), Swatch::Dot, "run")];
     if !trend.changes.is_empty() {
         entries.push(Entry::new(
             Ink::Series(1),
@@ -59,13 +59,16 @@ fn lay_out(canvas: &mut Canvas, trend: &Trend<'_>, say: impl Fn(f64) -> String) 
     let area = canvas.panel_area(top + 20.0, if canvas.is_narrow() { 220.0 } else { HEIGHT });
     let finite = values.iter().copied().filter(|value| value.is_finite());
     let largest = finite.fold(0.0, f64::max);
-    let panel = Panel {
+    let mut panel = Panel {
         area,
         x: Axis::with_fitting_labels(1.0, values.len() as f64, area.width(), |at| {
             format!("{at:.0}")
         }),
         y: Axis::from_zero(largest, 1.0, area.height(), &say),
     };
+    // With few runs, ticks would fall between them and repeat their numbers.
+    let ticks = &mut panel.x.ticks;
+    ticks.retain(|(at, _)| (at - at.round()).abs() < 1e-9);
     panel.draw_frame(canvas);
     panel.draw_x_ticks(canvas);
     panel.draw_y_ticks(canvas);
@@ -80,12 +83,12 @@ fn lay_out(canvas: &mut Canvas, trend: &Trend<'_>, say: impl Fn(f64) -> String) 
     }
     let points = values.iter().enumerate().map(|(at, value)| Point {
         pixels: (panel.x(number(at)), y(&panel, *value)),
-        title: format!("recording {}", at + 1),
+        title: format!("run {}", at + 1),
         value: say(*value),
     });
     canvas.read_line(Ink::Series(0), trend.title, points);
     levels(canvas, &panel, trend, &say);
-    draw_x_axis_name(canvas, &area, "recordings, oldest first");
+    draw_x_axis_name(canvas, &area, "runs, oldest first");
     area.below_axis()
 }
 

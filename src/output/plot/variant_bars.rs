@@ -33,12 +33,12 @@ pub(crate) fn draw(recording: &Recording, metrics: &[(String, Selector<'_>)]) ->
     });
     let panels: Vec<Bars<'_>> = panels.filter(Bars::differs).take(PANELS_MAX).collect();
     let repeats = match super::repetitions::is_repeated(recording) {
-        true => " The thin lines reach from the lowest to the highest repetition.",
+        true => " The thin lines show the range over all repetitions.",
         false => "",
     };
     let how_to_read = format!("{}: each bar is one variant.{repeats}", recording.plan.name);
     (!panels.is_empty()).then(|| {
-        canvas::draw("The variants side by side", &how_to_read, |canvas| {
+        canvas::draw("Results by variant", &how_to_read, |canvas| {
             let sheet = VariantRows::new(canvas, recording, panels.len());
             for (index, bars) in panels.iter().enumerate() {
                 let area = sheet.begin_panel(canvas, index, bars.name);

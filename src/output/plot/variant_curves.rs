@@ -80,7 +80,7 @@ pub(crate) fn draw(recording: &Recording, metrics: &[(String, Selector<'_>)]) ->
     };
     let lay_out = |canvas: &mut Canvas| curves.lay_out(canvas, &metrics);
     Some(canvas::draw(
-        &format!("The variants by {name}"),
+        &format!("Results by {name}"),
         &how_to_read,
         lay_out,
     ))

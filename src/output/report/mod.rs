@@ -37,6 +37,7 @@ pub(crate) mod outlook;
 mod parts;
 mod phase_rows;
 pub(crate) mod plan;
+pub(crate) mod plot_files;
 pub(crate) mod policy_names;
 mod pubsub;
 mod reactions;
@@ -45,6 +46,7 @@ mod sampled_lru;
 pub(crate) mod simulation;
 mod summary;
 mod survival;
+mod survival_strip;
 #[cfg(test)]
 mod tests;
 pub(crate) mod text;
@@ -60,6 +62,7 @@ use std::path::{Path, PathBuf};
 
 use self::document::{Document, Notice, Text, Tone, detail};
 use self::headline::Topic;
+use self::plot_files::Pngs;
 use crate::model::recording::records::{Outcome, Recording};
 use crate::output::plot::{Plot, PlotError};
 use crate::output::tables::write_tables_with_progress;
@@ -82,7 +85,7 @@ pub(crate) fn describe(
     let is_summed_up = clients::compares_libraries(recording);
     let is_outage = is_about(&[Topic::Outage]) && !is_summed_up;
     let is_load = is_about(&[Topic::Speed, Topic::HitRatio, Topic::Errors, Topic::Memory]);
-    let [deciding_bytes, other_bytes] = whose_bytes::sections(recording, headline.topic);
+    let [deciding_bytes, other_bytes] = whose_bytes::sections(recording, &headline);
     let sections = vec![
         layout::tiles(&headline),
         plots.deciding,
@@ -130,7 +133,7 @@ pub(crate) fn describe(
         title: title(&figures.question, &figures.workload),
         verdict: None,
         subject: detail(format!("{} on {}", figures.workload, figures.server)),
-        answer: Text::from(&figures.answer),
+        answer: document::prose(&figures.answer),
         caveat: caveat(&figures.outcome),
         sections,
         version: Some(recording.cachebench.clone()),
@@ -157,7 +160,7 @@ fn caveat(outcome: &Outcome) -> Option<Notice> {
             tone: Tone::Bad,
             label: "failed",
             short: None,
-            text: Text::from(why) + detail(". The results so far are below."),
+            text: document::prose(why) + detail(". The results so far are below."),
         }),
     }
 }
@@ -185,12 +188,12 @@ pub enum ReportError {
     Plot(#[from] PlotError),
 }
 
-/// Writes the CSV files, `plots/NAME.svg` and finally `report.html` into `folder`. Returns the names of the files.
+/// Writes the CSV files, `plots/NAME.svg`, `report.html` and `answer.png` into `folder`. Returns the names of the files.
 ///
 /// # Errors
 /// When a file cannot be written. Files written before that are kept.
 pub(crate) fn write(recording: &Recording, folder: &Path) -> Result<Vec<PathBuf>, ReportError> {
-    write_with_progress(recording, &[], folder, &mut |_| {})
+    write_with_progress(recording, &[], folder, Pngs::Answer, &mut |_| {})
 }
 
 /// Like [`write`](fn@write). The page also shows `tables`. `progress` gets the share of the work that is done, if there is much of it.
@@ -198,20 +201,21 @@ pub(crate) fn write_with_progress(
     recording: &Recording,
     tables: &[KeyTable],
     folder: &Path,
+    pngs: Pngs,
     progress: &mut dyn FnMut(f64),
 ) -> Result<Vec<PathBuf>, ReportError> {
     let mut files = write_tables_with_progress(recording, folder, progress)?;
     let plots = layout::plots(recording, &headline::of(recording))?;
     for plot in &plots {
-        let path = folder.join("plots").join(format!("{}.svg", plot.name));
-        files.push(write_file(&path, |out| {
-            out.write_all(plot.svg.for_file().as_bytes())
-        })?);
+        files.extend(plot_files::write(&plot.svg, plot.name, folder, pngs)?);
     }
-    let page = describe(recording, &Figures::new(recording), Some(&plots));
-    let page = document::html::render(&key_patterns::added_to(page, tables));
-    files.push(write_file(&folder.join(PAGE_FILE), |out| {
+    let report = describe(recording, &Figures::new(recording), Some(&plots));
+    let report = key_patterns::added_to(report, tables);
+    let page = document::html::render(&report);
+    let page = write_file(&folder.join(PAGE_FILE), |out| {
         out.write_all(page.as_bytes())
-    })?);
+    })?;
+    files.extend(plot_files::write_answer(&report, folder)?);
+    files.push(page);
     Ok(files)
 }

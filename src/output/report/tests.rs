@@ -284,7 +284,7 @@ fn the_page_has_every_part() {
 fn the_place_of_a_cache_is_judged_by_its_objective() {
     let recording = fixture::shop();
     let answer = Figures::new(&with_phases(recording.clone())).answer;
-    let begin = "The objective of 10 µs (p95) in phase \u{201c}mix\u{201d} was held with global (0 s); it was missed with none (";
+    let begin = "The objective of 10 µs for p95 in phase \u{201c}mix\u{201d} was met with global (0 s); it was missed with none (";
     assert!(answer.starts_with(begin), "{answer}");
     let page = page(&recording);
     for part in [
@@ -359,7 +359,7 @@ fn the_same_recording_gives_the_same_report() {
     let files = super::write(&recording, first.path()).unwrap();
     let path = crate::stored::write::write_recording(&recording, again.path()).unwrap();
     super::write(&crate::stored::read::read(&path).unwrap(), again.path()).unwrap();
-    assert_eq!(files.len(), 3 + 9 + 1);
+    assert_eq!(files.len(), 3 + 9 + 2);
     for file in files {
         let other = again.path().join(file.strip_prefix(first.path()).unwrap());
         assert!(

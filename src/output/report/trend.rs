@@ -12,6 +12,7 @@ use super::document::{
     Block, Cell, Column, Document, MISSING, Section, TableOf, Text, Tone, html, literal, prose,
     terminal, time,
 };
+use super::plot_files::{self, Pngs};
 use super::unit::Unit;
 use crate::model::plan::Metric;
 use crate::model::plan::metric::{AnyMetric, FigureKind, Topic};
@@ -222,7 +223,7 @@ impl TrendFigures {
             false => "",
         };
         let how_to_read = format!(
-            "{}, {}: each dot is one recording. The orange lines are the means between significant changes (p < 0.001).{never}",
+            "{}, {}: each dot is one run. The orange lines are the means between significant changes (p < 0.001).{never}",
             self.workload, self.variant
         );
         let trend = plot::trend::Trend {
@@ -251,26 +252,36 @@ fn values(points: &[Point]) -> Vec<f64> {
     values.map(|value| value.unwrap_or(f64::INFINITY)).collect()
 }
 
-/// Writes the plot to `file` and an HTML page next to it. Writes nothing for fewer than two measurements. Returns the
+/// Writes the plot to `file`, with an HTML page and `answer.png` next to it. Writes nothing for fewer than two measurements. Returns the
 /// names of the files.
 ///
 /// # Errors
 /// When a file cannot be written or the plot cannot be drawn.
 pub fn write(figures: &TrendFigures, file: &Path) -> Result<Vec<PathBuf>, ReportError> {
-    write_history(&History::without_commits(figures), file)
+    write_history(&History::without_commits(figures), file, Pngs::Answer)
 }
 
 /// Like [`write`], with the commits.
-pub(crate) fn write_history(history: &History, file: &Path) -> Result<Vec<PathBuf>, ReportError> {
+pub(crate) fn write_history(
+    history: &History,
+    file: &Path,
+    pngs: Pngs,
+) -> Result<Vec<PathBuf>, ReportError> {
     let Some(svg) = history.figures.plot()? else {
         return Ok(Vec::new());
     };
     let page = file.with_file_name(PAGE_FILE);
     let text = html::render(&describe(history, Some(svg.clone())));
-    Ok(vec![
+    let mut files = vec![
         write_file(file, |out| out.write_all(svg.for_file().as_bytes()))?,
         write_file(&page, |out| out.write_all(text.as_bytes()))?,
-    ])
+    ];
+    let answer = file.with_file_name(plot_files::ANSWER_FILE);
+    files.extend(plot_files::write_png(&svg, &answer)?);
+    if pngs == Pngs::All {
+        files.extend(plot_files::write_png(&svg, &file.with_extension("png"))?);
+    }
+    Ok(files)
 }
 
 /// Describes the trend with its plot, the significant changes and all measurements.

@@ -22,6 +22,7 @@ pub use change::{Change, Verdict};
 use self::change::Measured;
 use self::metrics::{MetricSpec, specs};
 use super::ReportError;
+use super::plot_files::{self, Pngs};
 use super::unit::Unit;
 use crate::model::plan::metric::AnyMetric;
 use crate::model::recording::records::{FigureKind, Recording, VariantRecord};
@@ -388,24 +389,23 @@ pub(crate) fn write(
     recordings: &[(String, Recording)],
     figures: &ComparisonFigures,
     folder: &Path,
+    pngs: Pngs,
 ) -> Result<Vec<PathBuf>, ReportError> {
     let overlays = overlays(recordings)?;
     let mut files = Vec::new();
     for (number, overlay) in overlays.iter().enumerate() {
         for plot in &overlay.plots {
-            let path = folder
-                .join("plots")
-                .join(format!("{}-{}.svg", number + 1, plot.name));
-            files.push(write_file(&path, |out| {
-                out.write_all(plot.svg.for_file().as_bytes())
-            })?);
+            let name = format!("{}-{}", number + 1, plot.name);
+            files.extend(plot_files::write(&plot.svg, &name, folder, pngs)?);
         }
     }
-    let page =
-        super::document::html::render(&figures.describe(&verdict::verdict(recordings), &overlays));
-    files.push(write_file(&folder.join(PAGE_FILE), |out| {
+    let report = figures.describe(&verdict::verdict(recordings), &overlays);
+    let page = super::document::html::render(&report);
+    let page = write_file(&folder.join(PAGE_FILE), |out| {
         out.write_all(page.as_bytes())
-    })?);
+    })?;
+    files.extend(plot_files::write_answer(&report, folder)?);
+    files.push(page);
     Ok(files)
 }
 
@@ -588,7 +588,7 @@ mod tests {
             "{plain}"
         );
         let folder = tempfile::tempdir().unwrap();
-        write(&recordings, &with, folder.path()).unwrap();
+        write(&recordings, &with, folder.path(), Pngs::Answer).unwrap();
         let page = std::fs::read_to_string(folder.path().join(PAGE_FILE)).unwrap();
         assert!(page.contains("the client was busy") && !page.contains("<b>+50%"));
         // Older recordings do not say which metrics a warning concerns. Their warnings concern all metrics.
@@ -700,7 +700,7 @@ events: [ { phase: mix, at: 10s, kill: master 1 } ]
     fn the_page_contains_the_plots_and_escapes_names() {
         let (recordings, figures) = compared(hostile(), hostile());
         let folder = tempfile::tempdir().unwrap();
-        let files = write(&recordings, &figures, folder.path()).unwrap();
+        let files = write(&recordings, &figures, folder.path(), Pngs::Answer).unwrap();
         assert!(files.len() > 3, "{files:?}");
         let page = std::fs::read_to_string(folder.path().join(PAGE_FILE)).unwrap();
         assert_eq!(page.matches("<script").count(), 1, "the page's own");

@@ -26,6 +26,17 @@ pub(crate) struct Document {
 }
 
 impl Document {
+    /// Returns the plot that a page shows below its answer.
+    pub(crate) fn first_plot(&self) -> Option<&Svg> {
+        let sections = self.sections_on_pages().into_iter();
+        sections
+            .flat_map(Section::on_pages)
+            .find_map(|block| match block {
+                Block::Plot { svg, .. } => Some(svg),
+                _ => None,
+            })
+    }
+
     pub(super) fn sections(&self) -> impl Iterator<Item = &Section> {
         self.sections.iter().filter(|section| !section.is_empty())
     }

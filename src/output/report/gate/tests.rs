@@ -61,7 +61,7 @@ fn whole_gate(cost: f64) -> GateFigures {
 fn the_page_lists_failed_checks_and_plots_the_pairs() {
     let folder = tempfile::tempdir().unwrap();
     let files = super::write(&whole_gate(1.2), folder.path()).unwrap();
-    assert_eq!(files.len(), 2);
+    assert_eq!(files.len(), 3);
     let page = std::fs::read_to_string(folder.path().join("gate.html")).unwrap();
     for words in [
         "</span>Failed</h1>",

@@ -17,6 +17,7 @@ use std::path::{Path, PathBuf};
 
 use super::ReportError;
 use super::document::Document;
+use super::plot_files::{self, Pngs};
 use crate::output::plot::{self, Plot};
 use crate::prediction::sizing::answer::Answer;
 use crate::prediction::sizing::details::Details;
@@ -30,13 +31,14 @@ pub const PAGE_FILE: &str = "plan.html";
 /// # Errors
 /// When a file cannot be written. Files written before that are kept.
 pub fn write(answer: &Answer, folder: &Path) -> Result<Vec<PathBuf>, ReportError> {
-    write_detailed(answer, &Details::default(), folder)
+    write_detailed(answer, &Details::default(), folder, Pngs::Answer)
 }
 
 pub(crate) fn write_detailed(
     answer: &Answer,
     details: &Details,
     folder: &Path,
+    pngs: Pngs,
 ) -> Result<Vec<PathBuf>, ReportError> {
     let plots = plot::plan::with_details(answer, details)?;
     write_page(
@@ -44,6 +46,7 @@ pub(crate) fn write_detailed(
         &plots,
         folder,
         PAGE_FILE,
+        pngs,
     )
 }
 
@@ -52,16 +55,15 @@ pub(crate) fn write_page(
     plots: &[Plot],
     folder: &Path,
     name: &str,
+    pngs: Pngs,
 ) -> Result<Vec<PathBuf>, ReportError> {
     let page = super::document::html::render(document);
     let mut files = vec![write_file(&folder.join(name), |out| {
         out.write_all(page.as_bytes())
     })?];
     for plot in plots {
-        let path = folder.join("plots").join(format!("{}.svg", plot.name));
-        files.push(write_file(&path, |out| {
-            out.write_all(plot.svg.for_file().as_bytes())
-        })?);
+        files.extend(plot_files::write(&plot.svg, plot.name, folder, pngs)?);
     }
+    files.extend(plot_files::write_answer(document, folder)?);
     Ok(files)
 }

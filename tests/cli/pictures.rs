@@ -1,0 +1,31 @@
+//! The PNG files in the folder of a report.
+
+use std::fs;
+
+use crate::tool::{Ending, Place};
+
+#[test]
+fn the_first_plot_is_always_a_png_file_and_the_others_on_request() {
+    let place = Place::with("{ keys: { count: 100 }, phases: [ save: { keys: all } ] }");
+    let plots = |format: &str| {
+        let files = fs::read_dir(place.out().join("plots")).unwrap().flatten();
+        files
+            .filter(|file| file.path().extension().unwrap() == format)
+            .count()
+    };
+    let answer = || fs::read(place.out().join("answer.png")).unwrap();
+    Ending::of(&mut place.run()).must_be(0, &[]);
+    assert!(answer().starts_with(b"\x89PNG"));
+    assert_eq!(plots("png"), 0);
+
+    Ending::of(place.run().arg("--png")).must_be(0, &[]);
+    assert_eq!(plots("png"), plots("svg"));
+
+    // A later run without the option must not leave the pictures of the earlier one.
+    Ending::of(place.run().arg("--set=keys.count=200")).must_be(0, &[]);
+    let page = place.text("out/report.html");
+    let figure = page.split("<figure").nth(1).unwrap();
+    let id = figure.split(" id=\"").nth(1).unwrap();
+    let first = format!("plots/{}.png", id.split('"').next().unwrap());
+    assert!(fs::read(place.out().join(first)).unwrap() == answer());
+}
