@@ -86,7 +86,7 @@ fn results_have_whole_ids_only_on_request() {
         let ending = place.must_end(0, &format!("{line} --out {out}"));
         let files = glob::glob(&format!("{}/{out}/**/*.*", place.folder().display())).unwrap();
         let files: String = files
-            .map(|file| fs::read_to_string(file.unwrap()).unwrap())
+            .map(|file| String::from_utf8_lossy(&fs::read(file.unwrap()).unwrap()).into_owned())
             .collect();
         ending.stdout + &ending.stderr + &files
     };
