@@ -9,6 +9,7 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use anstyle::{AnsiColor, Style};
 
 use super::live_lines;
+use crate::output::report::document::terminal::wrap_around_code;
 use crate::requests::workload::Problems;
 use crate::support::{mask, words};
 
@@ -40,7 +41,37 @@ pub(super) fn prompt(text: &str) -> io::Result<()> {
 /// Prints a line to stderr, above the live view if there is one. Errors are ignored, because there is no other place to
 /// report them.
 pub(super) fn note(text: &str) {
-    write_note(&unstyled(text));
+    write_note(&fitted(&unstyled(text)));
+}
+
+/// A terminal would break long lines within words. In a log they stay whole, so that a search finds them.
+fn fitted(message: &str) -> String {
+    match io::stderr().is_terminal() {
+        true => wrapped(message, stderr_columns()),
+        false => message.to_owned(),
+    }
+}
+
+/// Lines that are quoted from a file, as in `3 | keys: 9`, keep their layout, because a marker below them points to a column.
+fn wrapped(message: &str, columns: usize) -> String {
+    let lines = message.split('\n').map(|line| {
+        let words = line.trim_start();
+        let is_quoted = words
+            .trim_start_matches(|first: char| first.is_ascii_digit() || first == ' ')
+            .starts_with('|');
+        if is_quoted || line.chars().count() <= columns {
+            return line.to_owned();
+        }
+        let indent = &line[..line.len() - words.len()];
+        let text = wrap_around_code(words, "  ", columns.saturating_sub(indent.len()));
+        indent.to_owned() + &text.replace('\n', &format!("\n{indent}"))
+    });
+    Vec::from_iter(lines).join("\n")
+}
+
+fn write_labelled(style: Style, label: &str, text: &str) {
+    let message = fitted(&format!("{label} {}", abridged(&unstyled(text))));
+    write_note(&message.replacen(label, &format!("{style}{label}{style:#}"), 1));
 }
 
 /// A text for stderr, in which even a colour would have come from a server or a file.
@@ -101,8 +132,7 @@ pub(super) fn show(lines: &[String]) {
 
 /// Prints a warning to stderr. Its text should say what the user can do about it.
 pub(super) fn warning(text: &str) {
-    let text = abridged(&unstyled(&mask::lines(text)));
-    write_note(&format!("{WARNING}warning:{WARNING:#} {text}"));
+    write_labelled(WARNING, "warning:", &mask::lines(text));
 }
 
 /// Warns of an option that has no effect. This is no error, because the result is still true, and scripts may rely on the exit code.
@@ -112,12 +142,7 @@ pub(super) fn ignored(option: &str, why: &str) {
 
 /// Prints an error with its causes to stderr. Every problem of a workload is printed as an error of its own.
 pub(super) fn error(error: &anyhow::Error) {
-    let write = |text: &str| {
-        write_note(&format!(
-            "{ERROR}error:{ERROR:#} {}",
-            abridged(&unstyled(text))
-        ))
-    };
+    let write = |text: &str| write_labelled(ERROR, "error:", text);
     match error.downcast_ref::<Problems>() {
         Some(problems) => {
             problems.texts().for_each(|text| write(&text));
@@ -130,7 +155,7 @@ pub(super) fn error(error: &anyhow::Error) {
 /// Prints clap's help, or its error about the arguments, which quotes them.
 pub(super) fn usage(usage: &clap::Error) {
     let plain = usage.render().to_string();
-    let safe = unstyled(&plain);
+    let safe = fitted(&unstyled(&plain));
     if usage.use_stderr() && safe != plain {
         write_note(safe.trim_end());
     } else {
@@ -200,4 +225,19 @@ pub(super) fn stderr_columns() -> usize {
 /// Returns the width in characters for a result on stdout: that of the terminal, or 80 if there is none.
 pub(super) fn columns() -> usize {
     terminal_size::terminal_size_of(io::stdout()).map_or(80, |(width, _)| usize::from(width.0))
+}
+
+#[cfg(test)]
+mod tests {
+    #[test]
+    fn messages_wrap_between_words_but_not_in_commands_or_quoted_lines() {
+        let quoted = " 3 | keys:   { count: 9, name: a long name }";
+        assert_eq!(
+            super::wrapped(
+                &format!("error: no file; run `cachebench init` first\n{quoted}"),
+                34
+            ),
+            format!("error: no file; run\n  `cachebench init` first\n{quoted}")
+        );
+    }
 }

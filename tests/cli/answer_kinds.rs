@@ -231,8 +231,8 @@ fn a_comparison_begins_with_its_verdict() {
     ];
     assert_eq!(
         output("compare", &runs.each_ref(), &[])["answer"],
-        "B (1) is worse than A (0): hit ratio in phase \u{201c}read\u{201d} 48% instead of 90% (−42 points). C (2) agrees with A (0): no clear difference. \
-         D (3) is worse than A (0): number of failed requests in phase \u{201c}warm\u{201d} 5 instead of 0."
+        "B (1) is worse than A (0): hit ratio in phase \u{201c}read\u{201d} is 48% instead of 90% (−42 points). C (2) agrees with A (0): no clear difference. \
+         D (3) is worse than A (0): number of failed requests in phase \u{201c}warm\u{201d} is 5 instead of 0."
     );
 }
 

@@ -69,7 +69,7 @@ fn use_results(place: &Place, mut recording: Value) {
     with_result("slow.json", 500, "server");
     with_result("busy.json", 500, "machine");
     let report = printed(place, "report node --out report");
-    let answer = "The highest rate with p99 < 10s and errors == 0 was 1k requests/s; 1.02k/s missed it. The server was the limit.";
+    let answer = "The highest rate with p99 < 10s and errors == 0 was 1k requests/s; 1.02k/s was too much. The server was the limit.";
     assert!(
         report["answer"].as_str().unwrap().starts_with(answer),
         "{}",

@@ -9,7 +9,9 @@ use crate::answer_kinds::{output, run};
 use crate::tool::{Ending, cachebench};
 
 /// A number after these words is a setting, a name or a remark on the machine.
-const NO_RESULT: [&str; 12] = [
+const NO_RESULT: [&str; 14] = [
+    "size gives",
+    "For",
     "objective of",
     "above",
     "within",
@@ -43,7 +45,7 @@ fn between<'a>(text: &'a str, start: &str, end: &str) -> &'a str {
     rest.split(end).next().unwrap()
 }
 
-fn answer(recording: &Recording) -> String {
+pub(crate) fn answer(recording: &Recording) -> String {
     Figures::of(recording).answer
 }
 
@@ -148,16 +150,13 @@ fn the_smallest_size_that_meets_the_objective_is_named() {
     for (sizes, start) in [
         (
             "maxmemory: [4mb, 50kb, 1mb]",
-            "The smallest compared size that meets read.hit_ratio >= 90% is maxmemory 1mb: the hit ratio is 100% there",
+            "For 90% hits you need maxmemory 1mb. Only the given sizes were tried. The hit ratio is 100% with maxmemory 1mb",
         ),
         (
             "capacity: [{ bytes: 1mb }, { bytes: 50kb }]",
-            "The smallest compared size that meets read.hit_ratio >= 90% is capacity 1",
+            "For 90% hits you need capacity 1",
         ),
-        (
-            "maxmemory: [50kb, 60kb]",
-            "No compared size meets read.hit_ratio >= 90%",
-        ),
+        ("maxmemory: [50kb, 60kb]", "No compared size gives 90% hits"),
     ] {
         let told = answer(&run(&format!(
             "{CACHE}{KEYS}phases: [ save, read ]\ncompare: {{ {sizes} }}\nexpect: [ read.hit_ratio >= 90% ]"
@@ -193,7 +192,7 @@ fn the_flood_says_why_lru_is_close_to_chance() {
     let folder = std::path::Path::new(env!("CARGO_MANIFEST_DIR")).join("reports/example");
     let told = answer(&cachebench::recording::read::read(&folder).unwrap());
     assert!(
-        told.contains("hardly more than chance because it evicts the oldest of only 5"),
+        told.contains("little better than random eviction, because it evicts the oldest of only 5"),
         "{told}"
     );
 }
@@ -245,4 +244,54 @@ fn sides_that_differ_only_in_speed_agree_otherwise() {
     (read.throughput, read.elapsed_s) = (read.throughput * 1000.0, read.elapsed_s / 1000.0);
     let told = output("compare", &[&slow, &fast], &[])["answer"].to_string();
     assert!(told.contains("Apart from speed, they agree."), "{told}");
+}
+
+#[test]
+fn a_comparison_shows_each_measured_phase_in_order() {
+    let recording = run(&format!(
+        "{KEYS}compare: {{ maxmemory-policy: [allkeys-lru, allkeys-lfu] }}\nphases: [ save: {{ keys: 0..20 }}, \
+         read: {{ name: before, keys: 0..20 }}, read: {{ name: crawl }}, read: {{ name: after, keys: 0..40 }} ]"
+    ));
+    let text = report::text::summary(&recording, &Figures::of(&recording), 80);
+    assert!(
+        text.contains("before  crawl  after") && text.contains("allkeys-lru    100%    20%    50%"),
+        "{text}"
+    );
+}
+
+#[test]
+fn a_workload_without_a_limit_gives_its_memory() {
+    let yaml = format!("{CACHE}{KEYS}phases: [ save, read ]\n");
+    let recording = run(&yaml);
+    let samples = recording.variants[0].repetitions[0].samples.iter();
+    let peak = samples
+        .map(|sample| sample.used_memory_bytes)
+        .max()
+        .unwrap();
+    let peak = cachebench::stats::format::bytes(peak as f64);
+    assert!(answer(&recording).contains(&format!("peak memory was {peak}.")));
+    assert!(!answer(&run(&(yaml + "capacity: { bytes: 1mb }"))).contains("peak memory"));
+}
+
+#[test]
+fn an_objective_that_was_not_set_is_called_a_default() {
+    for (setting, expected) in [
+        ("", "the default objective of 200 ms; p99 was"),
+        (", objective: 9s", "the objective of 9 s"),
+    ] {
+        let told = answer(&run(&format!(
+            "keys: {{ count: 9 }}\napplication: {{ cache: global{setting} }}\norigin: {{ embedded: {{ page_time: 500us }} }}\nphases: [ read ]"
+        )));
+        assert!(told.contains(expected), "{told}");
+    }
+}
+
+#[test]
+fn a_simulation_says_that_it_started_empty() {
+    let place = crate::tool::Place::with(&format!(
+        "{CACHE}{KEYS}capacity: {{ keys: 50 }}\nphases: [ read: {{ {READS}, on_miss: set }} ]"
+    ));
+    let line = "simulate workload.yaml --output-format json".split(' ');
+    let told = Ending::of(cachebench().current_dir(place.folder()).args(line)).stdout;
+    assert!(told.contains("The cache started empty, so"), "{told}");
 }

@@ -143,6 +143,11 @@ fn every_page_works_in_a_browser() {
     assert!(lost.clone().count() > 100 && lost.clone().all(|row| row.ends_with(",nothing,")));
     open(&mut browser, &folder.join("everything/report.html"));
     check_links(&mut browser);
+    check_copy(&mut browser, "| allkeys-lfu |");
+    // As on a server without HTTPS.
+    open(&mut browser, &folder.join("runs/a/report.html"));
+    browser.evaluate("delete Navigator.prototype.clipboard");
+    check_copy(&mut browser, "| mix |");
     open(&mut browser, &folder.join("simulated/report.html"));
     check_switches_and_downloads(&mut browser, folder);
     assert_eq!(browser.complaints(), [&Value::Null; 0]);
@@ -181,6 +186,18 @@ fn check_layout_and_values(browser: &mut Browser, page: &str) {
             assert_eq!(tip, json!([true, true]), "{plot} of {page} at {width}");
         }
     }
+}
+
+fn check_copy(browser: &mut Browser, row: &str) {
+    let button = "document.querySelector('.copy')";
+    browser.evaluate(&format!(
+        "void (window.copied = new Promise((done) => new MutationObserver(() => done({button}.textContent)).observe({button}, {{ childList: true }})))"
+    ));
+    browser.click(button);
+    assert_eq!(browser.evaluate("copied"), "Copied");
+    let text = browser.paste();
+    assert!(text.starts_with("### ") && text.contains(row), "{text}");
+    assert_eq!(text.matches("\n| --- ").count(), 1, "{text}");
 }
 
 fn check_links(browser: &mut Browser) {

@@ -96,7 +96,7 @@ impl Recording {
         warning.lead = format!("{}: ", self.places(&warning.places));
         warning.text = format!(
             "the machine was too busy: other programs used its CPU cores, and cachebench waited for one for up to {:.0} % of the time. \
-             Latency and throughput are inconclusive as far as that explains them. Stop the other programs, or use a machine with more cores",
+             Latency and throughput are unreliable. Stop the other programs, or use a machine with more cores",
             100.0 * most
         );
         (!warning.places.is_empty()).then_some(warning)

@@ -1,16 +1,23 @@
 //! The first table of a run, with the figures that its answer cites.
 
 use super::document::{Cell, Column, Section, TableOf};
-use super::headline::{Headline, Series};
+use super::headline::{Headline, Series, Topic, phases};
+use super::survival_strip;
+use crate::model::plan::metric::PhaseMeasure;
+use crate::model::recording::metric::Scope;
 use crate::model::recording::records::Recording;
+use crate::model::stats::format;
 
 /// A terminal leaves out columns of a wider table.
 const WIDTH_MAX: usize = 80;
+
+const WHOLE_RUN: &str = "whole run";
 
 struct Figure<'a> {
     row: String,
     column: String,
     text: &'a str,
+    is_extra: bool,
 }
 
 pub(super) fn section(recording: &Recording, headline: &Headline) -> Section {
@@ -22,6 +29,7 @@ pub(super) fn section(recording: &Recording, headline: &Headline) -> Section {
         row: one.column.clone(),
         column: one.row.clone(),
         text: one.text,
+        is_extra: false,
     });
     let turned: Vec<Figure<'_>> = turned.collect();
     let is_turned = width(&corner, &upright) > WIDTH_MAX && width(&corner, &turned) <= WIDTH_MAX;
@@ -29,17 +37,71 @@ pub(super) fn section(recording: &Recording, headline: &Headline) -> Section {
     let mut table = TableOf::new(distinct(figures.iter().map(|one| &one.row)))
         .column(Column::words(corner), |row| *row);
     for column in distinct(figures.iter().map(|one| &one.column)) {
-        table = table.column(column, |row| {
+        let is_extra = figures
+            .iter()
+            .all(|figure| figure.column != column || figure.is_extra);
+        let head = Column::figures(column);
+        table = table.column(if is_extra { head.extra() } else { head }, |row| {
             let found = figures
                 .iter()
                 .find(|one| one.row == *row && one.column == column);
             Cell::or_missing(found.map(|one| one.text.to_owned()))
         });
     }
+    if headline.topic == Topic::Survival && !is_turned {
+        table = with_survival(table, recording);
+    }
     Section::default().with(table)
 }
 
-fn by_phase<'a>(recording: &Recording, series: &'a [Series]) -> Vec<Figure<'a>> {
+/// Adds which keys survived in each variant, and the latency of the last measured phase.
+fn with_survival<'a>(table: TableOf<&'a str>, recording: &Recording) -> TableOf<&'a str> {
+    let variants = &recording.variants;
+    if variants
+        .iter()
+        .all(|variant| survival_strip::of(variant).is_none())
+    {
+        return table;
+    }
+    let variant = |row: &str| {
+        variants
+            .iter()
+            .find(|variant| variant.label == row || row == WHOLE_RUN)
+    };
+    let mut table = table.column(Column::figures("survival by key").extra(), |row| {
+        Cell::or_missing(variant(row).and_then(survival_strip::of))
+    });
+    let mut legend = survival_strip::LEGEND.to_owned();
+    if let Some(phase) = phases::measured(&recording.plan).pop() {
+        for percentile in [50.0, 99.0] {
+            let latency =
+                Scope::phase(&phase.name).metric(PhaseMeasure::LatencyPercentile(percentile));
+            table = table.column_if(
+                variants
+                    .iter()
+                    .any(|variant| latency.value(variant).is_some()),
+                Column::figures(format!("{} p{percentile}", phase.name)).extra(),
+                |row| {
+                    Cell::or_missing(
+                        variant(row)
+                            .and_then(|variant| latency.value(variant))
+                            .map(format::seconds),
+                    )
+                },
+            );
+        }
+        if variants
+            .iter()
+            .any(|variant| recording.starved(variant, Some(&phase.name)).is_some())
+        {
+            legend += " The machine was busy, so the latencies are unreliable.";
+        }
+    }
+    table.legend(legend)
+}
+
+/// Figures of the whole run come last.
+fn in_order_of_phases<'a>(recording: &Recording, series: &'a [Series]) -> Vec<&'a Series> {
     let mut series: Vec<&Series> = series.iter().collect();
     let phases = &recording.plan.phases;
     series.sort_by_key(|one| {
@@ -48,15 +110,21 @@ fn by_phase<'a>(recording: &Recording, series: &'a [Series]) -> Vec<Figure<'a>> 
             .position(|phase| phase.name == one.phase)
             .unwrap_or(usize::MAX)
     });
+    series
+}
+
+fn by_phase<'a>(recording: &Recording, series: &'a [Series]) -> Vec<Figure<'a>> {
+    let series = in_order_of_phases(recording, series);
     let figures = series.into_iter().filter_map(|one| {
         Some(Figure {
             row: if one.phase.is_empty() {
-                "whole run".to_owned()
+                WHOLE_RUN.to_owned()
             } else {
                 words([&one.phase, &one.part])
             },
             column: one.name.clone(),
             text: &one.values.first()?.1,
+            is_extra: one.is_extra,
         })
     });
     figures.collect()
@@ -94,12 +162,17 @@ fn by_variant<'a>(recording: &Recording, series: &'a [Series]) -> (String, Vec<F
             own
         }
     };
+    let series = match has_phases {
+        true => in_order_of_phases(recording, series),
+        false => series.iter().collect(),
+    };
     let mut figures = Vec::new();
     for (index, variant) in recording.variants.iter().enumerate() {
-        figures.extend(series.iter().map(|one| {
+        figures.extend(series.iter().map(|&one| {
             Figure {
                 row: variant.label.clone(),
                 column: title(one),
+                is_extra: one.is_extra,
                 text: one
                     .values
                     .iter()

@@ -102,6 +102,16 @@ impl ApplicationFigures {
         self.response_p95_s <= self.objective_s && self.failed_share <= FAILED_MAX
     }
 
+    /// Such as `default objective of 200 ms`.
+    pub(super) fn objective_text(&self) -> String {
+        let is_default = self.objective_s == DEFAULT_OBJECTIVE.as_secs_f64();
+        let default = if is_default { "default " } else { "" };
+        format!(
+            "{default}objective of {}",
+            format::seconds(self.objective_s)
+        )
+    }
+
     /// Whether so many requests failed that no time answers 95% of them.
     pub(super) fn has_failed(&self) -> bool {
         self.failed_share > FAILED_MAX
@@ -115,6 +125,9 @@ impl ApplicationFigures {
         }
     }
 }
+
+/// The default of `application.objective`. Stored results keep only the value, and not whether the workload set it.
+const DEFAULT_OBJECTIVE: Duration = Duration::from_millis(200);
 
 fn objective(recording: &Recording) -> Duration {
     let application = recording.plan.application.as_ref();
@@ -240,7 +253,7 @@ const ROWS: [Row; 12] = [
     Row {
         name: "scaling out",
         short: "",
-        meaning: "share of the memory for pages that another cache holds too: it gives no room for further pages, and grows with every server",
+        meaning: "share of the memory for pages that another cache holds too: it adds no capacity, and grows with every server",
         value: |one| percent(one.repeated_share),
     },
 ];
@@ -302,8 +315,8 @@ pub(super) fn section(variants: &[VariantFigures]) -> Section {
         .column("size", |(.., one)| format::bytes(one.cached_bytes as f64));
     Section::new("Where the pages were cached")
         .caption(format!(
-            "Phase {phase}. The objective is that 95% of the requests are answered within {}.",
-            format::seconds(first.objective_s)
+            "Phase {phase}. 95% of the requests must be answered within the {}.",
+            first.objective_text()
         ))
         .with(comparison.turned())
         .folded("Page views by application server", servers)

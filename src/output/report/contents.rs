@@ -71,7 +71,7 @@ impl ContentsReport {
                 largest(contents),
                 misses(contents, self.key_patterns.first()),
                 with_sentences(
-                    Section::new("What would tell more"),
+                    Section::new("How to find out more"),
                     &Vec::from_iter(next_step(contents)),
                 ),
             ],

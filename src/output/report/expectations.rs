@@ -100,7 +100,7 @@ fn observed(recording: &Recording, verdict: &Verdict, expectation: Option<&Expec
     if let Some((expectation, variant)) = expectation.zip(variant)
         && let Some(range) = open_range(&recording.plan, expectation, variant)
     {
-        return format!("the log leaves it open: {}", range.text());
+        return format!("the log allows any value from {}", range.text());
     }
     let not = if verdict.held || expectation.is_none() {
         ""

@@ -65,7 +65,7 @@ impl DrawnFigures {
 
 const CAPTION: &str = "Hottest key: its share of the requests. Hottest 1%: the share of the requests for the most requested \
     1% of the keys. Zipf exponent: 0 if all keys are equally popular; the higher it is, the fewer keys get most of the \
-    requests. Optimal hit ratio (Belady): the upper bound for all eviction policies, for a cache with room for the given \
+    requests. Optimal hit ratio (Belady): the upper bound for all eviction policies, for a cache that holds the given \
     number of keys. It is not computed for phases in which keys expired.";
 
 /// Only the reading phases of the first variant get a sentence, because all variants get the same requests.
@@ -99,7 +99,7 @@ pub(super) fn section(variants: &[VariantFigures]) -> Section {
         .column("optimal hit ratio", |row| {
             let room = row.figures.ideal_room_keys.map(format::count);
             mean(row.figures.ideal_hit_ratio, format::percent)
-                .note(room.map(|room| format!("with room for {room} keys")))
+                .note(room.map(|room| format!("with a capacity of {room} keys")))
         })
         .sentences(|row| {
             let (name, is_first) = (
@@ -140,7 +140,7 @@ fn sentence(name: &str, drawn: &DrawnFigures, largest: Option<&DrawnFigures>) ->
     ) {
         (Some(ratio), Some(room), _) => {
             text.push_str(&format!(
-                "; the optimal hit ratio (Belady) of a cache with room for {} keys is {}",
+                "; the optimal hit ratio (Belady) of a cache with a capacity of {} keys is {}",
                 format::count(room),
                 format::percent(ratio.mean)
             ));
@@ -150,7 +150,7 @@ fn sentence(name: &str, drawn: &DrawnFigures, largest: Option<&DrawnFigures>) ->
                 && larger > room + room / 10
             {
                 text.push_str(&format!(
-                    ", and with room for {} keys {}",
+                    ", and with a capacity of {} keys {}",
                     format::count(larger),
                     format::percent(ratio.mean)
                 ));

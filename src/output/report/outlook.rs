@@ -11,7 +11,7 @@ use crate::prediction::sizing::answer::Estimate;
 use crate::prediction::sizing::outlook::{Outlook, PolicyCurve};
 
 const TITLE: &str = "Which policy and how much memory?";
-const METHOD: &str = "A model of the keys and their popularity is fitted to the sources, and moved to the hit ratio that the server measured. \
+const METHOD: &str = "A model of the keys and their popularity is fitted to the sources, and calibrated to the hit ratio that the server measured. \
     Results are for the steady state with today's traffic, and with the default maxmemory-samples, lfu-log-factor and lfu-decay-time. \
     A range is meant to contain the true value nine times in ten.";
 

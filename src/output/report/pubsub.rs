@@ -133,7 +133,7 @@ fn sentence(place: &str, figures: &DeliveryFigures) -> String {
 /// Says how exact latencies between the parts of a run are.
 fn exactness(error_s: f64) -> String {
     format!(
-        "the clocks of the parts differ by up to {}, and latencies are as exact as that",
+        "the clocks of the parts differ by up to {}, so latencies can be off by that much",
         format::seconds(error_s)
     )
 }

@@ -16,7 +16,7 @@ pub(super) fn section(learned: &[Learned], has_replies: bool) -> Section {
         false => "Misses are inferred from the writes that follow.",
     };
     let caption = format!(
-        "What the application sends after a lookup. A replay sends it by what the lookup finds there. {misses}"
+        "What the application sends after a lookup. A replay chooses these commands by whether its own lookup hits or misses. {misses}"
     );
     let (shown, others) = learned.split_at(ROWS_SHOWN.min(learned.len()));
     let section = Section::headed("Reactions of the application")
@@ -28,7 +28,7 @@ pub(super) fn section(learned: &[Learned], has_replies: bool) -> Section {
         _ => section
             .brief(Block::Sentence(
                 Tone::Quiet,
-                Text::from(format!("The page has {more}.")),
+                Text::from(format!("The HTML report has {more}.")),
             ))
             .folded(more, table(others)),
     }

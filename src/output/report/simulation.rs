@@ -5,7 +5,7 @@ use std::path::PathBuf;
 use schemars::JsonSchema;
 use serde::Serialize;
 
-use super::document::{Document, Notice, Section, TableOf, detail, terminal};
+use super::document::{Document, Notice, Section, TableOf, detail, prose, terminal};
 use super::figures::ExpectationFigures;
 use super::headline::phases::measured;
 use crate::model::recording::records::{Reads, Recording, VariantRecord};
@@ -116,7 +116,7 @@ impl Simulation {
             });
         Document {
             title: detail("Simulated caches"),
-            answer: answer.into(),
+            answer: prose(answer),
             sections: vec![
                 Section::notices(self.warnings.iter().map(Notice::warning)),
                 Section::default().with(table),

@@ -1,8 +1,9 @@
 //! Says whose bytes a result counts if they are not those of a real server, since the same keys need other amounts of memory there.
 
 use super::document::{Block, Section, Tone, prose};
-use super::headline::Topic;
+use super::headline::{Headline, Topic};
 use crate::model::plan::MEMORY_LIKE;
+use crate::model::plan::metric::{AnyMetric, RunMeasure};
 use crate::model::recording::records::{Recording, VariantRecord};
 use crate::verdicts::gate::exact::is_simulated;
 
@@ -20,10 +21,9 @@ pub(crate) fn note(recording: &Recording) -> Option<&'static str> {
     let configuration = &recording.server.configuration;
     if is_simulated(recording) {
         return match configuration.get("server").map(String::as_str) {
-            _ if !has_limit_in_bytes(recording) => None,
             Some("embedded") => Some(OF_A_SIMULATION),
             Some(_) => None,
-            None => Some(OF_NAMES_AND_VALUES),
+            None => has_limit_in_bytes(recording).then_some(OF_NAMES_AND_VALUES),
         };
     }
     let is_own = |variant: &VariantRecord| {
@@ -60,9 +60,11 @@ pub(super) fn section(note: Option<&str>) -> Section {
 
 /// Returns two sections for the report of a run, of which at most one has the note: the first if the answer depends on it, and
 /// otherwise the second, which only pages show, since they plot the memory.
-pub(super) fn sections(recording: &Recording, topic: Topic) -> [Section; 2] {
+pub(super) fn sections(recording: &Recording, headline: &Headline) -> [Section; 2] {
     let section = section(note(recording));
-    match topic == Topic::Memory || has_limit_in_bytes(recording) {
+    let peak = Some(AnyMetric::Run(RunMeasure::UsedMemory));
+    let cites_memory = headline.series.iter().any(|series| series.metric == peak);
+    match headline.topic == Topic::Memory || cites_memory || has_limit_in_bytes(recording) {
         true => [section, Section::default()],
         false => [Section::default(), section.detail_if(true)],
     }

@@ -286,7 +286,9 @@ fn evictions_by_the_owner_are_told_first() {
         .split_whitespace()
         .collect::<Vec<_>>()
         .join(" ");
-    let answer = text.find("keys of others may be among them").expect(&text);
+    let answer = text
+        .find("applications' keys may be among them")
+        .expect(&text);
     assert!(answer < text.find("Hit ratio").expect(&text), "{text}");
     let evicted = cachebench::stats::format::count(server.info("evicted_keys"));
     assert!(

@@ -165,6 +165,16 @@ impl Browser {
         serde_json::from_value(centre).unwrap()
     }
 
+    /// Pastes into a new field, as a user would, and returns its text.
+    pub(super) fn paste(&mut self) -> String {
+        self.evaluate("document.body.appendChild(document.createElement('textarea')).focus()");
+        self.call(
+            "Input.dispatchKeyEvent",
+            json!({ "type": "keyDown", "commands": ["paste"] }),
+        );
+        serde_json::from_value(self.evaluate("document.activeElement.value")).unwrap()
+    }
+
     pub(super) fn hover(&mut self, [x, y]: [f64; 2]) {
         self.call(
             "Input.dispatchMouseEvent",

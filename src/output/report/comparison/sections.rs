@@ -5,7 +5,7 @@ use std::ops::Range;
 use super::{Change, Compared, ComparisonFigures, Overlay, Row, change_texts};
 use crate::output::report::document::{
     Block, Cell, Column, Document, Notice, Section, TableOf, Text, Tile, Tone, brief, detail,
-    either, literal, strong, time,
+    either, literal, prose, strong, time,
 };
 use crate::verdicts::gate::comparable::Difference;
 
@@ -27,12 +27,8 @@ impl ComparisonFigures {
         Document {
             name: format!("{}: comparison – cachebench", self.workload),
             title: crate::output::report::title(&self.question, &self.workload),
-            subject: detail(format!(
-                "{}, {} recordings",
-                self.workload,
-                self.recordings.len()
-            )),
-            answer: answer.into(),
+            subject: detail(format!("{}, {} runs", self.workload, self.recordings.len())),
+            answer: prose(answer),
             sections,
             ..Document::default()
         }

@@ -19,7 +19,7 @@ const OTHER_CORES: &str = "Speed is not comparable, because only some servers sh
 
 /// A metric that differs by more than chance between two variants.
 struct Finding {
-    /// Such as `hit ratio 60% instead of 66%`.
+    /// Such as `hit ratio is 60% instead of 66%`.
     text: String,
     /// `None` if neither value is better.
     is_worse: Option<bool>,
@@ -94,7 +94,7 @@ pub(super) fn verdict(recordings: &[(String, Recording)]) -> String {
             match any(|one| one.all.iter().any(|one| one.is_speed)) {
                 true => "Further differences in speed are inconclusive.",
                 false => {
-                    "Speed is inconclusive: it differs, but with too few repetitions or with a warning."
+                    "Speed is inconclusive: it differs, but the runs have too few repetitions or a warning."
                 }
             },
         ),
@@ -157,7 +157,7 @@ fn sentence(name: &str, first: &str, found: &Findings, most: usize) -> String {
         (Some(worse), None, _) => format!("{name} is worse than {first}: {worse}."),
         (None, Some(better), _) => format!("{name} is better than {first}: {better}."),
         (None, None, Some(different)) => {
-            format!("{name} keeps other keys than {first}: {different}.")
+            format!("{name} keeps different keys than {first}: {different}.")
         }
         _ if !found.has_compared => format!("{name} has no result in common with {first}."),
         _ if found.is_tolerated => {
@@ -181,7 +181,7 @@ fn findings(first: &Recording, other: &Recording) -> Findings {
             if let Some((before, now)) = found.change(&subject, [(first, *a), (other, *b)]) {
                 found.all.push(Finding {
                     text: format!(
-                        "{}{variant} {}",
+                        "{}{variant} is {}",
                         subject.title(),
                         instead(&subject, before, now)
                     ),

@@ -41,7 +41,7 @@ pub(crate) fn render(document: &Document) -> String {
                         @for one in open { (part(one)) }
                         @if !folded.is_empty() { section { h2 { "Details" } @for one in folded { (part(one)) } } }
                     }
-                    footer { (document.origin()) " This page works offline." }
+                    footer { (document.origin()) " This report works offline." }
                 }
             }
         }
@@ -71,7 +71,7 @@ fn top(document: &Document, outline: &Outline<'_>) -> Markup {
         });
     let status: Vec<_> = status.collect();
     html! {
-        header #Answer {
+        header #Answer data-markdown=(super::markdown::summary(document)) {
             @if document.subject.is_on_pages() { p.name { (text(&document.subject)) } }
             @match &document.verdict {
                 Some((verdict, _)) => h1.verdict { (mark(*verdict)) (text(&document.title)) },
@@ -239,6 +239,7 @@ fn table(table: &Table) -> Markup {
                 (row(table, one, (index == 0).then_some(rows.len())))
             } } }
         } }
+        @if table.legend.is_on_pages() { p.caption { (text(&table.legend)) } }
     }
 }
 

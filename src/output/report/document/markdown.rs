@@ -6,11 +6,12 @@ use super::model::{Block, Check, Document, Notice, Section, Tile};
 use super::table::{Cell, RowStyle, Table};
 use super::text::{Kind, Text};
 use crate::support::mask;
+use crate::support::words::counted;
 
 /// Jira takes 32,767 characters in a comment, and GitHub twice as many.
 const TICKET_MAX: usize = 32_000;
 
-/// The folded sections are left out if they would make the text too long for a ticket.
+/// The answer and one table, and the rest in a fold. Minor sections are left out if they would make the text too long for a ticket.
 pub(crate) fn render(document: &Document) -> String {
     let mut sections = document.sections_on_pages();
     let whole = with_sections(document, &sections, "");
@@ -18,10 +19,86 @@ pub(crate) fn render(document: &Document) -> String {
         return whole;
     }
     sections.retain(|section| !section.is_folded);
-    with_sections(document, &sections, " The HTML page has more details.")
+    with_sections(document, &sections, " The HTML report has more details.")
+}
+
+/// Only the answer and its table.
+pub(super) fn summary(document: &Document) -> String {
+    let problems = problems(document).map(|counts| format!("The full report has {counts}."));
+    paragraphs([head(document)].into_iter().chain(problems)) + "\n"
 }
 
 fn with_sections(document: &Document, sections: &[&Section], remark: &str) -> String {
+    let main = main_table(document).map(|(_, table)| table);
+    let mut rest = vec![paragraph(&document.subject)];
+    rest.extend(sections.iter().flat_map(|part| section(part, main)));
+    rest.push(escaped(&document.origin()) + remark);
+    let rest = match (document.answer.is_on_pages(), problems(document)) {
+        // Without an answer, as after an error, the sections are all there is to read.
+        (false, _) => paragraphs(rest),
+        (true, None) => folded("Details", &paragraphs(rest)),
+        (true, Some(counts)) => folded(&format!("Details, with {counts}"), &paragraphs(rest)),
+    };
+    paragraphs([head(document), rest]) + "\n"
+}
+
+fn paragraphs(parts: impl IntoIterator<Item = String>) -> String {
+    super::terminal::join(parts, "\n\n")
+}
+
+/// The table below the answer: the first one, or for a verdict the first with a row that has this verdict.
+fn main_table(document: &Document) -> Option<(&Section, &Block)> {
+    let sections = document.sections_on_pages().into_iter();
+    let blocks = sections.flat_map(|section| {
+        section
+            .on_pages()
+            .into_iter()
+            .map(move |block| (section, block))
+    });
+    let verdict = document.verdict.as_ref().map(|(mark, _)| mark);
+    blocks
+        .filter(|(_, block)| matches!(block, Block::Table(_) | Block::Checks(_)))
+        .min_by_key(|(_, block)| verdict.is_some_and(|mark| !marks(block).contains(mark)))
+        .filter(|_| document.answer.is_on_pages())
+}
+
+fn marks(block: &Block) -> Vec<Mark> {
+    match block {
+        Block::Checks(checks) => checks.iter().map(|check| check.mark).collect(),
+        Block::Table(table) => {
+            let cells = table.rows.iter().flat_map(|row| &row.cells);
+            cells.filter_map(|cell| cell.mark).collect()
+        }
+        _ => Vec::new(),
+    }
+}
+
+/// Counts what a reader of the answer alone must not miss, as in `1 unmet expectation and 2 warnings`.
+fn problems(document: &Document) -> Option<String> {
+    fn nouns(block: &Block) -> Vec<&'static str> {
+        match block {
+            Block::Notice(notice) => vec![notice.label],
+            Block::Indented(inner) => nouns(inner),
+            _ => Vec::new(),
+        }
+    }
+    let blocks = || document.sections().flat_map(Section::on_pages);
+    let mut all = Vec::from_iter(blocks().flat_map(nouns));
+    // A verdict already says whether checks have failed.
+    if document.verdict.is_none() {
+        let unmet = blocks()
+            .flat_map(marks)
+            .filter(|mark| *mark != Mark::Passed);
+        all.extend(unmet.map(|_| super::one_screen::UNMET));
+    }
+    all.sort_unstable();
+    let counts = all
+        .chunk_by(|a, b| a == b)
+        .map(|same| counted(same.len() as u64, same[0]));
+    (!all.is_empty()).then(|| super::terminal::join(counts, " and "))
+}
+
+fn head(document: &Document) -> String {
     let title = match &document.verdict {
         Some((mark, name)) => {
             let word = text(&document.title).to_lowercase();
@@ -31,15 +108,22 @@ fn with_sections(document: &Document, sections: &[&Section], remark: &str) -> St
     };
     let mut parts = vec![format!("### {title}"), paragraph(&document.answer)];
     parts.extend(document.caveat.iter().map(notice));
-    parts.push(paragraph(&document.subject));
-    parts.extend(sections.iter().copied().flat_map(section));
-    parts.push(escaped(&document.origin()) + remark);
-    parts.retain(|part| !part.is_empty());
-    parts.join("\n\n") + "\n"
+    if let Some((section, table)) = main_table(document) {
+        parts.extend(section.title.is_on_pages().then(|| heading(section)));
+        parts.push(block(table));
+    }
+    paragraphs(parts)
 }
 
-fn section(section: &Section) -> Vec<String> {
-    let mut parts: Vec<String> = section.on_pages().into_iter().map(block).collect();
+fn heading(section: &Section) -> String {
+    format!("#### {}", text(&section.title))
+}
+
+/// Leaves out the `main` table, which stands below the answer.
+fn section(section: &Section, main: Option<&Block>) -> Vec<String> {
+    let mut blocks = section.on_pages();
+    blocks.retain(|block| main.is_none_or(|main| !std::ptr::eq(*block, main)));
+    let mut parts: Vec<String> = blocks.into_iter().map(block).collect();
     if section.title.is_on_pages() && parts.iter().any(|part| !part.is_empty()) {
         if section.is_folded {
             let title: String = section
@@ -49,7 +133,7 @@ fn section(section: &Section) -> Vec<String> {
                 .collect();
             return vec![folded(&title, &parts.join("\n\n"))];
         }
-        parts.insert(0, format!("#### {}", text(&section.title)));
+        parts.insert(0, heading(section));
     }
     parts
 }
@@ -159,6 +243,9 @@ fn table(table: &Table) -> Vec<String> {
             _ => cell(one),
         });
         lines.push(line(group(&escaped(name)).chain(cells)));
+    }
+    if table.legend.is_on_pages() {
+        lines.extend([String::new(), paragraph(&table.legend)]);
     }
     lines
 }

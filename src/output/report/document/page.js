@@ -1,5 +1,5 @@
-// The controls of a page: values at the pointer, switches for series, downloads, and links into folded parts. Without this script,
-// the page can still be read. Names from a recording only ever become `textContent`.
+// The controls of a page: values at the pointer, switches for series, downloads, copying, and links into folded parts. Without
+// this script, the page can still be read. Names from a recording only ever become `textContent`.
 addEventListener("DOMContentLoaded", () => {
   // A curve has a value at the pointer if one of its points is this near, in thousandths of the panel's width.
   const SAME_PLACE = 7;
@@ -156,6 +156,32 @@ addEventListener("DOMContentLoaded", () => {
   }
   addEventListener("pointerdown", clear, true);
   addEventListener("resize", clear);
+
+  // Browsers offer `navigator.clipboard` only to some addresses, and not to a CI server on plain HTTP.
+  const copy = async (text) => {
+    try {
+      await navigator.clipboard.writeText(text);
+      return true;
+    } catch {
+      const field = document.body.appendChild(make("textarea", { value: text, style: "position:fixed;top:0;opacity:0" }));
+      field.select();
+      const isCopied = document.execCommand("copy");
+      field.remove();
+      return isCopied;
+    }
+  };
+  const header = document.querySelector("header");
+  const COPY = "Copy as Markdown";
+  const copier = make("button", {
+    className: "copy",
+    title: "Copy the answer and its table, for a chat or a pull request",
+    ariaLive: "polite",
+    onclick: async () => {
+      copier.textContent = (await copy(header.dataset.markdown)) ? "Copied" : "Copying is blocked";
+      setTimeout(() => (copier.textContent = COPY), 2000);
+    },
+  }, COPY);
+  header.prepend(copier);
 
   const reveal = (hash) => {
     const target = document.getElementById(hash.slice(1));

@@ -12,6 +12,8 @@ pub(crate) struct Table {
     pub(super) rows: Vec<Row>,
     /// What the terminal prints instead of the table.
     pub(super) sentences: Option<Vec<String>>,
+    /// Explains the [extra](Column::extra) columns, wherever they are shown.
+    pub(super) legend: Text,
     is_turned: bool,
 }
 
@@ -49,6 +51,7 @@ pub(crate) struct Column {
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Importance {
     Detail,
+    Extra,
     IfRoom,
     #[default]
     Essential,
@@ -81,6 +84,12 @@ impl Column {
     /// Only pages show the column.
     pub(crate) fn detail(mut self) -> Self {
         self.importance = Importance::Detail;
+        self
+    }
+
+    /// The terminal shows the column if the whole table fits, if need be with titles of two lines.
+    pub(crate) fn extra(mut self) -> Self {
+        self.importance = Importance::Extra;
         self
     }
 
@@ -208,6 +217,11 @@ impl<T> TableOf<T> {
             true => self.column(column, cell),
             false => self,
         }
+    }
+
+    pub(crate) fn legend(mut self, legend: impl Into<Text>) -> Self {
+        self.table.legend = legend.into();
+        self
     }
 
     pub(crate) fn styles(self, style: impl Fn(&T) -> RowStyle) -> Self {

@@ -182,3 +182,32 @@ fn names_are_escaped_in_every_place() {
     let text = markdown::render(&document);
     assert!(!text.contains("<i>") && !text.contains('\u{7}'), "{text}");
 }
+
+#[test]
+fn markdown_has_the_answer_and_one_table_and_counts_what_it_folds() {
+    let table = |name: &str, mark| {
+        let cell = |row: &&str| Cell::from(*row).mark(mark);
+        Section::default().with(TableOf::new(["1"]).column(name, cell))
+    };
+    let mut document = of(vec![
+        Section::notices([Notice::warning("busy")]),
+        table("first", None),
+        table("second", Some(Mark::Failed)),
+    ]);
+    document.answer = "Yes.".into();
+    let head = "### Title\n\nYes.\n\n| first |\n| --- |\n| 1 |\n\n";
+    let counts = "1 unmet expectation and 1 warning";
+    assert_eq!(
+        markdown::summary(&document),
+        format!("{head}The full report has {counts}.\n")
+    );
+    let text = markdown::render(&document);
+    let rest = text
+        .strip_prefix(&format!("{head}<details><summary>Details, with {counts}<"))
+        .unwrap();
+    assert!(
+        rest.contains("| second |") && !rest.contains("first") && rest.ends_with("</details>\n")
+    );
+    document.verdict = Some((Mark::Failed, "gate".to_owned()));
+    assert!(markdown::summary(&document).contains("Yes.\n\n| second |"));
+}

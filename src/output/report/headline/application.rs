@@ -100,7 +100,7 @@ fn entries<'a>(
 /// Says which variants held the objective. A busy machine can only slow them down, so only a miss is in doubt.
 fn objective(run: &Run<'_>, phase: &Phase, draft: &mut Draft) -> Option<String> {
     let all = entries(run, phase, |one| Some(one.response_p95_s));
-    let objective = format::seconds(figures(all.first()?.variant, phase)?.objective_s);
+    let objective = figures(all.first()?.variant, phase)?.objective_text();
     let p95 = run.subject(phase, PhaseMeasure::LatencyPercentile(95.0));
     draft.cite_as(p95.series(), &all, |one| {
         figures(one.variant, phase)
@@ -123,23 +123,41 @@ fn objective(run: &Run<'_>, phase: &Phase, draft: &mut Draft) -> Option<String> 
             let label = run.is_compared.then_some(variant.label);
             draft.figure("p95 response time", one.response(), label, rating);
         }
-        group.push(match run.is_compared {
-            true => format!("{} ({})", variant.label, one.response()),
-            false => one.response(),
-        });
+        group.push(format!("{} ({})", variant.label, one.response()));
     }
-    let with = if run.is_compared { "with" } else { "at" };
+    let p99 = run.subject(phase, PhaseMeasure::LatencyPercentile(99.0));
+    if !run.is_compared {
+        let only = all.first()?.variant;
+        let (result, place) = (figures(only, phase)?, run.in_phase(&phase.name));
+        if result.has_failed() {
+            return Some(format!(
+                "Of the requests{place}, {}, so p95 is not within the {objective}.",
+                result.response()
+            ));
+        }
+        draft.cite(run, &p99);
+        let side = if held.is_empty() { "above" } else { "within" };
+        let tail = only
+            .value(p99.selector)
+            .map(|time_s| format!("; p99 was {}", p99.format(time_s)));
+        return Some(format!(
+            "p95{place} was {}, {side} the {objective}{}.",
+            result.response(),
+            tail.unwrap_or_default()
+        ));
+    }
+    draft.add_extra(run, &p99);
     let groups = [
-        (held, "was held"),
+        (held, "was met"),
         (missed, "was missed"),
         (unknown, "is inconclusive"),
     ];
     let told = groups.iter().filter(|(group, _)| !group.is_empty());
     let told: Vec<String> = told
-        .map(|(group, verb)| format!("{verb} {with} {}", list(group)))
+        .map(|(group, verb)| format!("{verb} with {}", list(group)))
         .collect();
     Some(format!(
-        "The objective of {objective} (p95){} {}.",
+        "The {objective} for p95{} {}.",
         run.in_phase(&phase.name),
         told.join("; it ")
     ))
@@ -247,7 +265,10 @@ fn outage(run: &Run<'_>, index: usize, draft: &mut Draft) -> Option<String> {
     let (slow, fine) = entries.split_at(entries.partition_point(|one| one.value > 0.0));
     let (what, objective) = (
         quoted(&first.action.to_string()),
-        format::seconds(objective_s),
+        figures(worst.variant, run.plan.phases.get(index)?).map_or_else(
+            || format::seconds(objective_s),
+            |result| format!("the {}", result.objective_text()),
+        ),
     );
     if slow.is_empty() {
         return Some(format!(
@@ -269,7 +290,7 @@ fn outage(run: &Run<'_>, index: usize, draft: &mut Draft) -> Option<String> {
     );
     let never = match fine {
         [] => String::new(),
-        _ => format!("; never{}", run.with(&labels(fine))),
+        _ => format!("; this never happened{}", run.with(&labels(fine))),
     };
     Some(format!(
         "After {what}, requests failed or the p99 was above {objective} for {}{never}.",

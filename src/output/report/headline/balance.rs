@@ -94,9 +94,9 @@ fn growth(run: &Run<'_>, subjects: &[Subject<'_>], draft: &mut Draft) -> Option<
     }
     let (subject, ends @ [fewest, most]) = ends?;
     Some(format!(
-        "From {} to {}, the throughput can grow at most {}, if each node has its own core. The busiest node is the limit: its share{} is {}.",
-        fewest.variant.label,
-        most.variant.label,
+        "From {} to {} masters, throughput can grow at most {}, if each node has its own core. The busiest node is the limit: its share of the requests{} is {}.",
+        masters(&fewest)?,
+        masters(&most)?,
         join(&factors),
         subject.place,
         listing(run, &ends, |share| subject.format(share))

@@ -79,6 +79,17 @@ impl Draft {
         });
     }
 
+    /// Adds a figure to the table that no sentence cites.
+    pub(super) fn add_extra(&mut self, run: &Run<'_>, subject: &Subject<'_>) {
+        let head = Series {
+            is_extra: true,
+            ..subject.series()
+        };
+        self.cite_as(head, &values(run, subject), |entry| {
+            subject.format(entry.value)
+        });
+    }
+
     /// Cites a figure of the whole run that is no metric.
     pub(super) fn cite_derived(
         &mut self,

@@ -15,8 +15,7 @@ use crate::model::stats::format;
 use crate::verdicts::gate::exact::SAMPLE;
 
 /// It comes before everything else, also in the verdict of a gate.
-pub(crate) const EVICTED_OTHERS: &str =
-    "The server evicted keys during the run, and keys of others may be among them; see below.";
+pub(crate) const EVICTED_OTHERS: &str = "The server evicted keys during the run, and other applications' keys may be among them; see below.";
 
 /// With more failed requests than this share, they are the result of a run.
 const MOSTLY_FAILED: f64 = 0.5;
@@ -38,13 +37,13 @@ pub(super) fn tell(run: &Run<'_>, draft: &mut Draft) {
     }
     if let Some((variant, pause_s)) = draft.pause.take().filter(|_| draft.starved.is_none()) {
         let pause = Unit::Seconds.format(pause_s);
-        draft.say(format!("{variant} is behind only because of one pause of {pause}; `repeat` shows whether it comes again."));
+        draft.say(format!("{variant} is behind only because of one pause of {pause}; `repeat` shows whether it happens again."));
     }
     if run.recording.has_warning(warning::Kind::UnequalStarts) {
         draft.say("The variants had different amounts of free memory, so none is ranked; see the warning.".to_owned());
     } else if let Some(share) = draft.starved {
         draft.say(format!(
-            "The machine was too busy for a verdict on speed: cachebench waited for a CPU for up to {:.0}% of the time.",
+            "The machine was too busy to measure speed reliably: cachebench waited for a CPU for up to {:.0}% of the time.",
             100.0 * share
         ));
     } else if draft.is_doubted {
@@ -150,7 +149,7 @@ pub(super) fn tell_absence(run: &Run<'_>, draft: &mut Draft) {
 fn corruption(run: &Run<'_>, draft: &mut Draft) {
     if let Some(counts) = counts(run, "wrong values", &concerned(run, wrong_values), draft) {
         draft.begin_with(format!(
-            "Values that were read were corrupt or belonged to another key: {counts}{}.",
+            "Reads that returned a corrupt value or another key's value: {counts}{}.",
             run.each()
         ));
     }
@@ -265,7 +264,7 @@ fn events(run: &Run<'_>) -> Option<String> {
     }
     Some(match outage::has_happened(run) {
         false if run.is_simulated() => "The events were not simulated.".to_owned(),
-        false => "No event happened, because the phase ended before its time.".to_owned(),
+        false => "No event happened, because the phase ended before any was due.".to_owned(),
         true => {
             format!("Only {fewest} of the {planned} events happened before the end of their phase.")
         }

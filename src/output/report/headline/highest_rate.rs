@@ -77,7 +77,7 @@ fn tell_single(run: &Run<'_>, found: &Found, draft: &mut Draft) {
     draft.figure(&label, format!("{rate}/s"), None, Rating::Neutral);
     let interval = match (found.high, found.repetitions) {
         (None, _) => String::new(),
-        (Some(high), 1) => format!("; {}/s missed it", short(high)),
+        (Some(high), 1) => format!("; {}/s was too much", short(high)),
         (Some(high), count) => format!(
             ", between {} and {} in {count} repetitions",
             short(found.low),

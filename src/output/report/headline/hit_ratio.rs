@@ -105,9 +105,9 @@ pub(super) fn by_space(run: &Run<'_>, whole: &Subject<'_>, draft: &mut Draft) ->
     spaces.sort_by(|a, b| a.0.total_cmp(&b.0));
     let most = if run.is_compared { 2 } else { PARTS_MAX };
     let lowest = if spaces.len() > most {
-        "Lowest by"
+        "Lowest hit ratios by"
     } else {
-        "By"
+        "Hit ratio by"
     };
     let told = spaces.iter().take(most).map(|(best, subject, entries)| {
         draft.cite(run, subject);

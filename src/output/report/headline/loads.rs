@@ -114,7 +114,11 @@ pub(super) fn compare<'a>(
     match groups(run, &wins, false).as_slice() {
         [] => {
             let is_single = subject.is_speed() && run.each().is_empty();
-            let hint = if is_single { " without `repeat`" } else { "" };
+            let hint = if is_single {
+                " (measured once; set `repeat` to be sure)"
+            } else {
+                ""
+            };
             let names: Vec<&String> = rivals.iter().map(|(name, _)| name).collect();
             let range = curve(subject, entries, 2, |variant| variant.label.to_owned());
             format!(
@@ -133,12 +137,12 @@ pub(super) fn compare<'a>(
                 .iter()
                 .map(|(name, won)| format!("{name} with {}", loads_of(won)));
             let rest = if wins.len() < loads.len() {
-                "; none with the other loads"
+                "; no clear winner with the other loads"
             } else {
                 ""
             };
             format!(
-                "Clearly the {extreme} {title}: {}{rest}.",
+                "The {extreme} {title} depends on the load: {}{rest}.",
                 told.collect::<Vec<_>>().join("; ")
             )
         }
@@ -157,5 +161,5 @@ pub(super) fn overloaded(run: &Run<'_>, phase: &Phase, share: f64) -> Option<Str
     let behind: Vec<String> = run.variants.iter().filter_map(behind).collect();
     let told = format::list(&behind, 3);
     (!behind.is_empty())
-        .then(|| format!("Only a part of the scheduled requests per second were answered: {told}."))
+        .then(|| format!("Only some of the scheduled requests were answered, per second: {told}."))
 }

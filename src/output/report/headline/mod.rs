@@ -36,6 +36,7 @@ use self::draft::Draft;
 use self::run::Run;
 use self::subject::Subject;
 use super::figures::{VariantFigures, variants_of};
+use crate::model::plan::metric::{AnyMetric, Part};
 use crate::model::recording::records::Recording;
 
 pub(crate) fn of(recording: &Recording) -> Headline {
@@ -76,6 +77,10 @@ pub(super) fn with_figures(recording: &Recording, figures: &[VariantFigures]) ->
             tell(&run, &mut draft);
         }
     }
+    if !has_goal {
+        draft.say(objective::met_only_with(&run));
+    }
+    add_other_phases(&run, &mut draft);
     if !warm_log::tell(&run, has_goal, &mut draft) {
         set_up::tell(&run, has_goal, &mut draft);
     }
@@ -83,6 +88,31 @@ pub(super) fn with_figures(recording: &Recording, figures: &[VariantFigures]) ->
     draft.add(lag);
     faults::tell(&run, &mut draft);
     draft.finish()
+}
+
+/// Shows the deciding metric in every measured phase. The last phase alone would hide a dip, such as that during a crawl.
+fn add_other_phases(run: &Run<'_>, draft: &mut Draft) {
+    let deciding = draft.series.first().and_then(|series| series.metric);
+    // Operations are numbered within their phase, so they cannot be followed across phases.
+    let Some(AnyMetric::Phase(_, part @ (Part::Whole | Part::Space(_)), measure)) = deciding else {
+        return;
+    };
+    if !run.is_compared
+        || !matches!(
+            draft.topic,
+            Topic::HitRatio | Topic::Speed | Topic::Delivery
+        )
+    {
+        return;
+    }
+    let measured = phases::measured(run.plan);
+    for (index, phase) in run.plan.phases.iter().enumerate() {
+        if measured.iter().any(|other| other.name == phase.name)
+            && let Some(subject) = Subject::of(run.plan, AnyMetric::Phase(index, part, measure))
+        {
+            draft.add_extra(run, &subject);
+        }
+    }
 }
 
 fn tell(run: &Run<'_>, draft: &mut Draft) {
@@ -104,11 +134,18 @@ fn tell(run: &Run<'_>, draft: &mut Draft) {
 /// Gives the metrics that the workload names. The first one decides which variant is the best.
 fn tell_named(run: &Run<'_>, named: &[Subject<'_>], draft: &mut Draft) {
     let before = outage::tell_change(run, named, draft);
+    // "No clear difference" in a quiet phase would read as if a later phase had changed nothing.
+    let is_reference = |first: &Subject<'_>| {
+        !ranking::tells_apart(run, first)
+            && named
+                .iter()
+                .any(|other| other.noun == first.noun && ranking::tells_apart(run, other))
+    };
     if run.is_compared || before.is_some() {
         for (index, subject) in named.iter().enumerate() {
             let sentence = match index {
                 _ if before.is_some_and(|place| index == 0 || index == place) => None,
-                0 => ranking::rank(run, subject, draft),
+                0 if !is_reference(subject) => ranking::rank(run, subject, draft),
                 _ => ranking::list(run, subject, draft),
             };
             draft.say(sentence);

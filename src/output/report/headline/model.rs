@@ -26,6 +26,8 @@ pub(crate) struct Series {
     pub(crate) part: String,
     /// `None` if the figure is derived from metrics.
     pub(crate) metric: Option<AnyMetric>,
+    /// Whether no sentence cites it, so that a narrow table can do without it.
+    pub(crate) is_extra: bool,
     /// The place of each variant in the recording, and its value as the sentences have it.
     pub(crate) values: Vec<(usize, String)>,
 }

@@ -4,11 +4,12 @@ use super::draft::Draft;
 use super::model::Topic;
 use super::ranking::{self, Entry};
 use super::run::{Run, Variant};
+use super::size_search;
 use super::sizes;
 use super::subject::Subject;
-use super::words::list;
 use crate::model::plan::compared::Dimension;
 use crate::model::plan::{Better, Capacity, Comparison, Expectation, Plan, Side};
+use crate::output::report::needed_sizes;
 use crate::verdicts::gate::expectations::verdict;
 
 /// Returns the expectations that ask for a good enough result. Others, such as `errors == 0`, only guard a run.
@@ -36,6 +37,24 @@ pub(super) fn all(plan: &Plan) -> impl Iterator<Item = (&Expectation, Subject<'_
 pub(super) fn first<'a>(run: &Run<'a>, topics: &[Topic]) -> Option<Subject<'a>> {
     let mut subjects = all(run.plan).map(|(_, subject)| subject);
     subjects.find(|one| topics.contains(&one.topic()) && run.has_measured(one))
+}
+
+/// Names the variants that meet the objectives, if others do not. A miss of speed can be inconclusive, so it is left to the list of checks.
+pub(super) fn met_only_with(run: &Run<'_>) -> Option<String> {
+    let shared = all(run.plan).filter(|(objective, subject)| {
+        objective.variants.len() == run.plan.variants.len() && !subject.is_speed()
+    });
+    let objectives = Vec::from_iter(shared.map(|(objective, _)| objective));
+    let meeting = run.variants.iter().filter(|variant| {
+        objectives
+            .iter()
+            .all(|objective| verdict(run.plan, objective, variant.record).held)
+    });
+    let labels = Vec::from_iter(meeting.map(|variant| variant.label));
+    (run.is_fair() && (1..run.variants.len()).contains(&labels.len())).then(|| {
+        let goal = size_search::goal(run, objectives.iter().copied());
+        format!("You get {goal} only{}.", run.with(&labels))
+    })
 }
 
 /// The size that the workload asks for. A number of keys is one size, whatever limits were calibrated for it.
@@ -71,16 +90,6 @@ fn has_sizes(run: &Run<'_>, largest: u64) -> bool {
     }
 }
 
-/// A single objective needs no phase before it.
-fn goal(objectives: &[(&Expectation, Subject<'_>)]) -> String {
-    match objectives {
-        [(only, _)] => only.text.rsplit(": ").next().unwrap_or_default().to_owned(),
-        _ => list(&Vec::from_iter(
-            objectives.iter().map(|(one, _)| one.text.as_str()),
-        )),
-    }
-}
-
 /// memcached rounds a limit up to its pages.
 fn is_rounded_up(run: &Run<'_>, variant: Variant<'_>) -> bool {
     !run.is_simulated()
@@ -90,7 +99,7 @@ fn is_rounded_up(run: &Run<'_>, variant: Variant<'_>) -> bool {
 fn label_with_limit(run: &Run<'_>, variant: Variant<'_>) -> String {
     match is_rounded_up(run, variant) {
         true => format!(
-            "{}, which this server turns into {}",
+            "{} (this server rounds it up to {})",
             variant.label,
             sizes::room(variant).1
         ),
@@ -143,7 +152,7 @@ pub(super) fn tell_smallest<'a>(run: &Run<'a>, draft: &mut Draft) -> Option<Subj
                 .all(|(one, _)| verdict(run.plan, one, entry.variant.record).held)
     };
     let (goal, noun) = (
-        goal(&objectives),
+        size_search::goal(run, objectives.iter().map(|(objective, _)| *objective)),
         format!("{}{}", subject.noun, subject.part),
     );
     let at = |one: &Entry<'_>| format!("{} with {}", subject.format(one.value), one.variant.label);
@@ -151,7 +160,7 @@ pub(super) fn tell_smallest<'a>(run: &Run<'a>, draft: &mut Draft) -> Option<Subj
     let Some(chosen) = entries.iter().copied().find(meets) else {
         ranking::show(run, subject, &[best], false, draft);
         draft.say(format!(
-            "No {} meets {goal}: the best {noun} is {}.",
+            "No {} gives {goal}: the best {noun} is {}.",
             if largest == u64::MAX {
                 "size, not even an unlimited one,"
             } else {
@@ -167,31 +176,38 @@ pub(super) fn tell_smallest<'a>(run: &Run<'a>, draft: &mut Draft) -> Option<Subj
     ranking::show(run, subject, &shown, true, draft);
     let rest = match smaller {
         Some(one) => format!(", and {}", at(&one)),
-        None if may_be_smaller(run, chosen.variant) => ", and a smaller size may do too".to_owned(),
+        None if may_be_smaller(run, chosen.variant) => {
+            ", so a smaller size may be enough".to_owned()
+        }
         None => String::new(),
     };
-    draft.say(format!(
-        "The smallest compared size that meets {goal} is {}: the {noun} is {} there{rest}.",
-        label_with_limit(run, chosen.variant),
-        subject.format(chosen.value)
-    ));
     entries.retain(meets);
-    draft.add(next_policy(run, &entries));
+    draft.say(match run.is_simulated() {
+        true => needed_sizes::sentence(&goal, needs(&entries), 1),
+        false => format!(
+            "For {goal} you need {}.",
+            label_with_limit(run, chosen.variant)
+        ),
+    });
+    draft.say(format!(
+        "Only the given sizes were tried. The {noun} is {}{rest}.",
+        at(&chosen)
+    ));
     draft.add(
         run.is_simulated()
-            .then(|| "A server can differ by a point, so round up.".to_owned()),
+            .then(|| "A real server can differ slightly, so round up.".to_owned()),
     );
     Some(subject.clone())
 }
 
-/// Says what the second best policy of a simulation needs. `enough` is sorted by size.
-fn next_policy(run: &Run<'_>, enough: &[Entry<'_>]) -> Option<String> {
-    let setting = |one: &Entry<'_>| sizes::setting(run, one.variant);
-    let best = setting(enough.first().filter(|_| run.is_simulated())?);
-    let next = enough.iter().find(|one| setting(one) != best)?;
-    Some(format!(
-        "{} needs {}.",
-        setting(next),
-        sizes::room(next.variant).1
-    ))
+/// The smallest sufficient size of each policy in a simulation. `enough` is sorted by size.
+fn needs(enough: &[Entry<'_>]) -> Vec<(u64, String)> {
+    let mut seen = std::collections::BTreeSet::new();
+    let needs = enough.iter().filter_map(|entry| {
+        let ((size, shown), policy) =
+            (sizes::room(entry.variant), size_search::name(entry.variant));
+        seen.insert(policy.clone())
+            .then(|| (size, format!("{shown} with {policy}")))
+    });
+    needs.collect()
 }

@@ -228,7 +228,7 @@ pub(super) fn tell_change(
             .is_some_and(|keys| keys.min > 0.0)
     });
     if has_fallen && has_evicted && matches!(event.deed, ClusterAction::Failover { .. }) {
-        draft.add("A replica does not see its master's reads, so it protects only keys that were read from itself.".to_owned());
+        draft.add("A replica does not see its master's reads, so after a failover it does not know which keys were popular on the master.".to_owned());
     }
     Some(place)
 }
@@ -312,7 +312,7 @@ fn undisturbed(run: &Run<'_>, recoveries: &[Entry<'_>], draft: &mut Draft) -> St
     }
     if recoveries.is_empty() {
         return format!(
-            "The outage after {names} is unknown, because no request went to the keys that it concerned."
+            "The outage after {names} is unknown, because no request went to the affected keys."
         );
     }
     let mut slowest = longest(run, PhaseMeasure::LatencyMax);

@@ -230,14 +230,18 @@ pub(super) fn rank(run: &Run<'_>, subject: &Subject<'_>, draft: &mut Draft) -> O
         ),
         _ if leaders.len() == entries.len() => {
             let is_single = subject.is_speed() && run.each().is_empty();
-            let hint = if is_single { " without `repeat`" } else { "" };
+            let hint = if is_single {
+                " (measured once; set `repeat` to be sure)"
+            } else {
+                ""
+            };
             format!(
                 "No clear difference in the {title}{hint}: {}",
                 values(&entries)
             )
         }
         _ => format!(
-            "{} share the {extreme} {title}, within the noise: {}",
+            "{} tie for the {extreme} {title}, within run-to-run variation: {}",
             list_of(&labels(leaders)),
             values(&entries)
         ),

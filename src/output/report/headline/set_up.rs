@@ -3,8 +3,10 @@
 use super::draft::Draft;
 use super::model::Topic;
 use super::run::{Run, Variant};
-use crate::model::plan::metric::{AnyMetric, PhaseMeasure};
-use crate::model::plan::{KeyDistribution, Load, PhaseEnd, compared::Dimension};
+use super::subject::Subject;
+use super::{ranking, size_search, sizes};
+use crate::model::plan::metric::{AnyMetric, PhaseMeasure, RunMeasure};
+use crate::model::plan::{KeyDistribution, Load, Operation, PhaseEnd, compared::Dimension};
 use crate::model::recording::metric::Scope;
 
 /// A cause that explains the misses of a smaller share of the reads is not worth a sentence.
@@ -33,9 +35,34 @@ pub(super) fn tell(run: &Run<'_>, has_goal: bool, draft: &mut Draft) {
         ) => cause_of_misses(run, index, had_room && !tests_eviction),
         _ => None,
     });
-    draft.say(cause.filter(|_| !run.is_simulated()));
+    if had_room {
+        tell_unlimited_memory(run, draft);
+    }
+    // A search for a size has its own warm-up, and describes it.
+    draft.say(cause.filter(|_| !size_search::is_search(run)));
     if had_room && tests_eviction && !(has_goal && run.is_simulated()) {
         draft.say("No variant evicted a key, so this run does not test eviction.".to_owned());
+    }
+}
+
+/// Without a limit, the memory that the keys took is a result. That of an external server includes other applications' keys.
+fn tell_unlimited_memory(run: &Run<'_>, draft: &mut Draft) {
+    let peak = Subject::of_run(run.plan, RunMeasure::UsedMemory);
+    let is_unlimited = |variant: &Variant<'_>| {
+        sizes::room(*variant).0 == u64::MAX
+            && !run.plan.of_variant(variant.index).target.is_external()
+    };
+    let is_result = draft.topic != Topic::Memory
+        && run.plan.answer.is_empty()
+        && run.plan.operations().any(Operation::may_change_data)
+        && run.variants.iter().all(is_unlimited)
+        && (!run.is_compared || ranking::tells_apart(run, &peak));
+    let entries = ranking::contenders(run, &peak);
+    if is_result && !entries.is_empty() {
+        draft.cite(run, &peak);
+        ranking::show(run, &peak, &entries, false, draft);
+        let sizes = ranking::listing(run, &entries, |bytes| peak.format(bytes));
+        draft.say(format!("With no memory limit, peak memory was {sizes}."));
     }
 }
 
@@ -71,11 +98,15 @@ fn cause_of_misses(run: &Run<'_>, index: usize, had_room: bool) -> Option<String
             "Nothing"
         };
         Some(format!(
-            "{cold} refills a key after a miss{place} (in a workload: `on_miss: set`)."
+            "{cold} refills a key after a miss{place} (`on_miss: set` in a workload does that)."
         ))
     } else if is_cold && matters(most_keys) {
+        let advice = match load.recorded {
+            Some(_) => "",
+            None => " To leave them out, begin with a phase that has `warm_up: true`.",
+        };
         Some(format!(
-            "The cache started empty{room}, so first requests count as misses{place}; put a phase with `warm_up: true` before."
+            "The cache started empty{room}, so the result{place} includes cold misses.{advice}"
         ))
     } else {
         had_room.then(|| {
@@ -94,6 +125,8 @@ fn most_keys(variant: &Variant<'_>) -> f64 {
     samples
         .map(|one| one.keys)
         .max()
+        .filter(|keys| *keys > 0)
+        .or_else(|| variant.record.repetitions.first()?.capacity_keys)
         .map_or(f64::INFINITY, |keys| keys as f64)
 }
 

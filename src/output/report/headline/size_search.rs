@@ -24,7 +24,7 @@ pub(super) fn tell<'a>(run: &Run<'a>, draft: &mut Draft) -> Option<Subject<'a>> 
     for subject in &subjects {
         ranking::note(run, subject, &ranking::values(run, subject), draft);
     }
-    let goal = goal(run);
+    let goal = goal(run, run.plan.expect.iter());
     // The search keeps only the verdicts of the smallest sufficient cache of each policy.
     let chosen = Vec::from_iter(run.variants.iter().copied().filter(|variant| {
         let mut verdicts = run
@@ -60,6 +60,10 @@ pub(super) fn tell<'a>(run: &Run<'a>, draft: &mut Draft) -> Option<Subject<'a>> 
     }
     draft.say(start(run).map(str::to_owned));
     Some(subject.clone())
+}
+
+pub(super) fn is_search(run: &Run<'_>) -> bool {
+    noted(run, SIZES).is_some()
 }
 
 fn noted<'a>(run: &Run<'a>, name: &str) -> Option<&'a str> {
@@ -103,7 +107,7 @@ fn tell_needs(run: &Run<'_>, goal: &str, chosen: &[Variant<'_>], draft: &mut Dra
 }
 
 /// The policy of a variant, and what else sets it apart besides its size.
-fn name(variant: Variant<'_>) -> String {
+pub(super) fn name(variant: Variant<'_>) -> String {
     let policy = variant
         .record
         .directives
@@ -124,8 +128,9 @@ fn name(variant: Variant<'_>) -> String {
     }
 }
 
-fn goal(run: &Run<'_>) -> String {
-    let mut goals = Vec::from_iter(run.plan.expect.iter().map(|objective| {
+/// Such as `95% hits`.
+pub(super) fn goal<'a>(run: &Run<'_>, objectives: impl Iterator<Item = &'a Expectation>) -> String {
+    let mut goals = Vec::from_iter(objectives.map(|objective| {
         match (objective.sides, objective.comparison) {
             (
                 [

@@ -107,9 +107,12 @@ fn winners(run: &Run<'_>, subject: &Subject<'_>, sizes: &[&[Entry<'_>]]) -> Stri
         [] => "No variant is clearly ahead of the others of its size".to_owned(),
         [(name, won)] if won.len() == sizes.len() => format!("{name} is ahead at every size"),
         [(name, won)] => format!(
-            "{name} is ahead {}, and none clearly at the others",
+            "{name} is ahead {}, with no clear winner at the other sizes",
             at(won)
         ),
-        _ => format!("Clearly ahead are {}", told.collect::<Vec<_>>().join(", ")),
+        _ => format!(
+            "The winner depends on the size: {}",
+            told.collect::<Vec<_>>().join(", ")
+        ),
     }
 }

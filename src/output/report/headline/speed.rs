@@ -174,7 +174,7 @@ pub(super) fn tell_deliveries(run: &Run<'_>, draft: &mut Draft) {
     }
     draft.say((!told.is_empty()).then(|| {
         format!(
-            "Time until a subscriber had a message: {}.",
+            "Time until a subscriber received a message: {}.",
             told.join("; ")
         )
     }));
@@ -203,7 +203,7 @@ pub(super) fn tell_memory(run: &Run<'_>, draft: &mut Draft) {
         draft.add(per_key);
     }
     if draft.is_empty() {
-        draft.say("The server does not tell its memory.".to_owned());
+        draft.say("The server does not report its memory use.".to_owned());
     }
 }
 

@@ -130,6 +130,7 @@ impl<'a> Subject<'a> {
             phase: self.phase.unwrap_or_default().to_owned(),
             part: bare(self.part.trim_start_matches(" of ")),
             metric: self.metric,
+            is_extra: false,
             values: Vec::new(),
         }
     }
@@ -294,7 +295,7 @@ fn noun(measure: PhaseMeasure) -> String {
         PhaseMeasure::BusiestNodeRate => "throughput per CPU second of the busiest node",
         PhaseMeasure::MovedKeys => "share of the keys that moved",
         PhaseMeasure::Recovery => "recovery time",
-        PhaseMeasure::RecoveryOldRate => "time until the old rate",
+        PhaseMeasure::RecoveryOldRate => "time until throughput recovered",
         PhaseMeasure::Queries => "number of database queries",
         PhaseMeasure::StaleAgeMax => "age of stale pages",
         PhaseMeasure::Delivered => "number of deliveries",

@@ -73,9 +73,9 @@ fn like_chance(run: &Run<'_>, group: &Subject<'_>) -> Option<String> {
     let is_close = lru.value - random.value < (1.0 - random.value) / 4.0 && lru.value < 1.0;
     let samples = setting(lru.variant, "maxmemory-samples");
     (is_explained && is_close).then(|| format!(
-"{} keeps {} more than chance because it evicts the oldest of only {} random keys, and so overlooks older ones once they \
-             are rare; a higher `maxmemory-samples` changes that.",
-lru.variant.label, if lru.value > random.value { "hardly" } else { "no" }, samples.as_deref().unwrap_or(SAMPLES)))
+"{} does {} better than random eviction, because it evicts the oldest of only {} sampled keys; raise `maxmemory-samples` \
+             to improve it.",
+lru.variant.label, if lru.value > random.value { "little" } else { "no" }, samples.as_deref().unwrap_or(SAMPLES)))
 }
 
 /// Explains the survival rates of a variant on memcached with its default queues, which surprise those who know the LRU of Redis.
@@ -93,7 +93,7 @@ fn of_memcached(run: &Run<'_>, variant: Variant<'_>) -> Option<String> {
         return None;
     }
     Some(format!(
-        "With {}, {} remained, because memcached by default protects a key only from its second read on.",
+        "With {}, {} remained, because memcached by default protects a key only after its second read.",
         variant.label,
         shares(variant)?
     ))

@@ -36,7 +36,7 @@ pub(super) fn tell(run: &Run<'_>, has_goal: bool, draft: &mut Draft) -> bool {
             .filter_map(|variant| log.ranges(*variant));
         let assumed = ranges.filter(|ranges| ranges.whole.is_wide() && !ranges.deciding.is_wide());
         draft.say(assumed.map(|ranges| ranges.whole).reduce(HitRange::union).map(|range| {
-            format!("The log does not show whether the keys that it never writes exist, which allows hit ratios from {}.", range.text())
+            format!("The log does not show whether keys that are only read exist, so the hit ratio could be anywhere from {}.", range.text())
         }));
         return false;
     };
