@@ -257,7 +257,10 @@ pub(super) fn table(table: &Table, columns: usize, is_alone: bool) -> String {
         .any(|column| column.importance == Importance::Extra)
     {
         let mut rows = cells(table, Importance::Extra);
-        break_titles(&mut rows, columns);
+        if width(&rows) > columns {
+            // All titles are broken, so that neighbours such as p50 and p99 look alike.
+            break_titles(&mut rows, 0);
+        }
         if width(&rows) <= columns {
             let legend = styled(DIM, &wrap(&plain(&table.legend), "", columns));
             return join([lay_out(rows, columns), legend], "\n");
