@@ -1,6 +1,6 @@
 //! The first table of a run, with the figures that its answer cites.
 
-use super::document::{Cell, Column, Section, TableOf};
+use super::document::{Cell, Column, Section, TableOf, literal};
 use super::headline::{Headline, Series, Topic, phases};
 use super::survival_strip;
 use crate::model::plan::metric::PhaseMeasure;
@@ -69,7 +69,9 @@ fn with_survival<'a>(table: TableOf<&'a str>, recording: &Recording) -> TableOf<
             .find(|variant| variant.label == row || row == WHOLE_RUN)
     };
     let mut table = table.column(Column::figures("survival by key").extra(), |row| {
-        Cell::or_missing(variant(row).and_then(survival_strip::of))
+        // Code has a fixed-width font, in which the bars of all rows line up.
+        let strip = variant(row).and_then(survival_strip::of);
+        literal(strip.unwrap_or_default())
     });
     let mut legend = survival_strip::LEGEND.to_owned();
     if let Some(phase) = phases::measured(&recording.plan).pop() {

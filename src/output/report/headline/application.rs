@@ -263,16 +263,11 @@ fn outage(run: &Run<'_>, index: usize, draft: &mut Draft) -> Option<String> {
     draft.cite_derived("slow for", &entries, format::seconds);
     let worst = *entries.first()?;
     let (slow, fine) = entries.split_at(entries.partition_point(|one| one.value > 0.0));
-    let (what, objective) = (
-        quoted(&first.action.to_string()),
-        figures(worst.variant, run.plan.phases.get(index)?).map_or_else(
-            || format::seconds(objective_s),
-            |result| format!("the {}", result.objective_text()),
-        ),
-    );
+    let what = quoted(&first.action.to_string());
+    let objective = figures(worst.variant, run.plan.phases.get(index)?)?.objective_text();
     if slow.is_empty() {
         return Some(format!(
-            "After {what}, no request failed, and the p99 stayed within {objective}{}.",
+            "After {what}, no request failed, and the p99 stayed within the {objective}{}.",
             run.with(&labels(fine))
         ));
     }
@@ -293,7 +288,7 @@ fn outage(run: &Run<'_>, index: usize, draft: &mut Draft) -> Option<String> {
         _ => format!("; this never happened{}", run.with(&labels(fine))),
     };
     Some(format!(
-        "After {what}, requests failed or the p99 was above {objective} for {}{never}.",
+        "After {what}, requests failed or the p99 was above the {objective} for {}{never}.",
         listing(run, slow, format::seconds).trim_start_matches("from ")
     ))
 }

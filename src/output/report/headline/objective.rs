@@ -151,10 +151,8 @@ pub(super) fn tell_smallest<'a>(run: &Run<'a>, draft: &mut Draft) -> Option<Subj
                 .iter()
                 .all(|(one, _)| verdict(run.plan, one, entry.variant.record).held)
     };
-    let (goal, noun) = (
-        size_search::goal(run, objectives.iter().map(|(objective, _)| *objective)),
-        format!("{}{}", subject.noun, subject.part),
-    );
+    let goal = size_search::goal(run, objectives.iter().map(|(objective, _)| *objective));
+    let noun = format!("{}{}", subject.noun, subject.part);
     let at = |one: &Entry<'_>| format!("{} with {}", subject.format(one.value), one.variant.label);
     draft.topic = subject.topic();
     let Some(chosen) = entries.iter().copied().find(meets) else {
@@ -182,13 +180,7 @@ pub(super) fn tell_smallest<'a>(run: &Run<'a>, draft: &mut Draft) -> Option<Subj
         None => String::new(),
     };
     entries.retain(meets);
-    draft.say(match run.is_simulated() {
-        true => needed_sizes::sentence(&goal, needs(&entries), 1),
-        false => format!(
-            "For {goal} you need {}.",
-            label_with_limit(run, chosen.variant)
-        ),
-    });
+    draft.say(recommendation(run, &goal, chosen.variant, &entries));
     draft.say(format!(
         "Only the given sizes were tried. The {noun} is {}{rest}.",
         at(&chosen)
@@ -200,8 +192,11 @@ pub(super) fn tell_smallest<'a>(run: &Run<'a>, draft: &mut Draft) -> Option<Subj
     Some(subject.clone())
 }
 
-/// The smallest sufficient size of each policy in a simulation. `enough` is sorted by size.
-fn needs(enough: &[Entry<'_>]) -> Vec<(u64, String)> {
+/// Names the `chosen` variant, or for a simulation the smallest size of each policy. `enough` is sorted by size.
+fn recommendation(run: &Run<'_>, goal: &str, chosen: Variant<'_>, enough: &[Entry<'_>]) -> String {
+    if !run.is_simulated() {
+        return format!("For {goal} you need {}.", label_with_limit(run, chosen));
+    }
     let mut seen = std::collections::BTreeSet::new();
     let needs = enough.iter().filter_map(|entry| {
         let ((size, shown), policy) =
@@ -209,5 +204,5 @@ fn needs(enough: &[Entry<'_>]) -> Vec<(u64, String)> {
         seen.insert(policy.clone())
             .then(|| (size, format!("{shown} with {policy}")))
     });
-    needs.collect()
+    needed_sizes::sentence(goal, needs.collect(), 1)
 }
