@@ -76,6 +76,7 @@ pub(crate) fn must_agree(recording: &Recording) {
     );
     let page = std::fs::read_to_string(folder.path().join(report::PAGE_FILE)).unwrap();
     let text = report::text::summary(recording, &figures, 80);
+    let text = anstream::adapter::strip_str(&text).to_string();
     let is_table = |block: &&str| block.lines().next().is_some_and(|head| head.contains("  "));
     let tables = [
         text.split("\n\n").find(is_table).unwrap().to_owned(),
