@@ -244,7 +244,8 @@ fn results_contain_no_password_and_no_formula() {
         0,
     ));
     let files = glob::glob(&format!("{}/*/**/*.*", place.folder().display())).unwrap();
-    texts.extend(files.map(|file| fs::read_to_string(file.unwrap()).unwrap()));
+    let contents = files.map(|file| fs::read(file.unwrap()).unwrap());
+    texts.extend(contents.map(|bytes| String::from_utf8_lossy(&bytes).into_owned()));
     assert!(texts.len() > 13, "{}", texts.len());
     assert_eq!(texts.iter().find(|text| text.contains("Hush")), None);
     let table = fs::read_to_string(place.out().join("survival.csv")).unwrap();
