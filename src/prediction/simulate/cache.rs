@@ -238,7 +238,10 @@ impl SimulatedCache {
     }
 
     pub(super) fn counts(&self) -> Counts {
-        self.cache.counts
+        Counts {
+            table_bytes: self.cache.table_bytes(),
+            ..self.cache.counts
+        }
     }
 
     /// Returns the recorded accesses to each key, and whether the cache contains the key.
@@ -550,6 +553,22 @@ impl Cache {
         if self.evicts_afterwards {
             self.make_room(policy, 0);
         }
+        self.note_peak();
+    }
+
+    #[inline]
+    fn note_peak(&mut self) {
+        let bytes = self.counts.used_bytes + self.table_bytes();
+        self.counts.peak_bytes = self.counts.peak_bytes.max(bytes);
+    }
+
+    #[inline]
+    fn table_bytes(&self) -> u64 {
+        match (&self.tables, self.size.server()) {
+            (Some(tables), _) => tables.bytes(),
+            (None, Some(server)) => server.table_bytes(self.counts.keys),
+            (None, None) => 0,
+        }
     }
 
     #[inline]
@@ -625,6 +644,7 @@ impl Cache {
             let used = &mut self.counts.used_bytes;
             *used = *used + u64::from(request.bytes) - u64::from(before);
             self.make_room(policy, 0);
+            self.note_peak();
         }
     }
 
@@ -649,13 +669,8 @@ impl Cache {
         match self.size {
             CacheSize::Unlimited => false,
             CacheSize::Keys(keys) => self.counts.keys + needed > keys,
-            CacheSize::Bytes { bytes, server } => {
-                let tables = match (&self.tables, server) {
-                    (Some(tables), _) => tables.bytes(),
-                    (None, Some(server)) => server.table_bytes(self.counts.keys),
-                    (None, None) => 0,
-                };
-                self.counts.used_bytes + needed + tables + self.reserved_bytes > bytes
+            CacheSize::Bytes { bytes, .. } => {
+                self.counts.used_bytes + needed + self.table_bytes() + self.reserved_bytes > bytes
             }
         }
     }

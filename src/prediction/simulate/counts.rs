@@ -24,6 +24,10 @@ pub(super) struct Counts {
     /// Number of keys in the cache.
     pub(super) keys: u64,
     pub(super) used_bytes: u64,
+    /// The memory of the hash tables, which `used_bytes` does not include.
+    pub(super) table_bytes: u64,
+    /// The highest sum of these two so far.
+    pub(super) peak_bytes: u64,
     /// The refills in the log of the last phase alone.
     pub(super) refills: Option<Refills>,
     /// The open lookups in that log.

@@ -98,6 +98,8 @@ impl KeySampling {
             expired: scaled(counts.expired),
             keys: scaled(counts.keys),
             used_bytes: scaled(counts.used_bytes),
+            table_bytes: scaled(counts.table_bytes),
+            peak_bytes: scaled(counts.peak_bytes),
             open: counts.open.zip(counts.open, |count, _| scaled(count)),
             refills: counts
                 .refills

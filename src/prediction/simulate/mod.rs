@@ -213,6 +213,8 @@ fn by_phase(turns: &[Turn], phases: usize, caches: usize) -> Vec<Vec<Counts>> {
             expired: state.expired,
             keys: state.keys,
             used_bytes: state.used_bytes,
+            table_bytes: state.table_bytes,
+            peak_bytes: state.peak_bytes,
             ..*sum
         });
         counts.map(|counts| sampling.estimate(counts)).collect()
@@ -244,24 +246,24 @@ fn check(plan: &Plan, settings: &[CacheSetting]) -> Result<(), SimulateError> {
 
 /// Returns `setting` with the memory that the servers of `variant` have for keys: their `maxmemory` minus the memory that they use without any key.
 fn room_for_keys(plan: &Plan, variant: Option<&Variant>, setting: CacheSetting) -> CacheSetting {
-    let (servers, is_cluster) = (
-        plan.masters_of(variant),
-        plan.target_of(variant).is_cluster(),
-    );
     let size = match setting.size {
         CacheSize::Bytes {
             bytes,
             server: Some(server),
         } => CacheSize::Bytes {
-            bytes: bytes.saturating_sub(
-                servers * server.empty_bytes_in_run(plan.max_clients() + OWN_CLIENTS)
-                    + u64::from(is_cluster) * server.cluster_bytes(servers),
-            ),
+            bytes: bytes.saturating_sub(empty_bytes(plan, variant, server)),
             server: Some(server),
         },
         other => other,
     };
     CacheSetting { size, ..setting }
+}
+
+/// The memory that the masters of `variant` use without any key.
+fn empty_bytes(plan: &Plan, variant: Option<&Variant>, server: ServerMemory) -> u64 {
+    let masters = plan.masters_of(variant);
+    masters * server.empty_bytes_in_run(plan.max_clients() + OWN_CLIENTS)
+        + u64::from(plan.target_of(variant).is_cluster()) * server.cluster_bytes(masters)
 }
 
 /// Removes the variants whose caches hold too few sampled keys, with a warning for each.

@@ -31,7 +31,11 @@ pub(super) struct Results {
 
 /// Returns the [`closed_loop_rate`] of each cache, which does not depend on the other caches.
 pub(super) fn closed_loop_rates(plan: &Plan, settings: &[CacheSetting]) -> Vec<f64> {
-    let limits = Vec::from_iter(settings.iter().map(|setting| capacity(setting.size)));
+    let limits = Vec::from_iter(
+        settings
+            .iter()
+            .map(|setting| capacity(setting.size.reported())),
+    );
     let rate = |index| {
         nominal_rate::of_cache(plan, &limits, index)
             .unwrap_or_else(|| closed_loop_rate(&plan.only_variant(index)))

@@ -90,7 +90,21 @@ pub enum CacheSize {
     },
 }
 
+/// Only caches with a size in bytes count their memory. This size, which no workload fills, makes an unlimited cache count it too.
+pub(super) const UNLIMITED_BYTES: u64 = 1 << 50;
+
 impl CacheSize {
+    /// The size as reports show it.
+    pub(super) fn reported(self) -> Self {
+        match self {
+            Self::Bytes {
+                bytes: UNLIMITED_BYTES,
+                ..
+            } => Self::Unlimited,
+            other => other,
+        }
+    }
+
     pub(super) fn server(self) -> Option<ServerMemory> {
         match self {
             Self::Bytes { server, .. } => server,
@@ -118,7 +132,7 @@ impl CacheSize {
 /// Formats the size for people, such as `14000 keys` or `3145728 bytes`.
 impl fmt::Display for CacheSize {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
+        match self.reported() {
             Self::Unlimited => f.write_str("unlimited"),
             Self::Keys(keys) => write!(f, "{keys} keys"),
             Self::Bytes { bytes, .. } => write!(f, "{bytes} bytes"),

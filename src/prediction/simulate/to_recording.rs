@@ -7,7 +7,8 @@ use super::generated_steps::is_executed;
 use super::memcached::is_memcached;
 use super::passes::closed_loop_rates;
 use super::reading::has_inexact_phase;
-use super::{CacheSetting, CacheSize, Counts, bytes_of};
+use super::variants::asks_for_memory;
+use super::{CacheSetting, CacheSize, Counts, bytes_of, empty_bytes};
 use crate::model::host;
 use crate::model::plan::metric::{AnyMetric, Part, PhaseMeasure};
 use crate::model::plan::modes::Mode;
@@ -140,10 +141,12 @@ fn rate_effects(
     all
 }
 
-/// Returns a warning if there is no result at all, because no key was read and nobody asks which keys survive.
+/// Returns a warning if there is no result at all, because no key was read and the workload asks for neither survival nor memory.
 fn without_reads(plan: &Plan, records: &[VariantRecord]) -> Option<String> {
     let mut reads = records.iter().map(VariantRecord::reads);
-    let has_none = !plan.survival.probe && reads.all(|reads| reads.hits + reads.misses == 0);
+    let has_none = !plan.survival.probe
+        && !asks_for_memory(plan)
+        && reads.all(|reads| reads.hits + reads.misses == 0);
     let text = "no simulated request reads a key, so there is no miss ratio; use a trace or a workload with reads";
     has_none.then(|| text.to_owned())
 }
@@ -233,8 +236,11 @@ fn repetition(
         before = counts;
     }
     let survival = cache.and_then(|cache| cache.survival());
+    let empty = setting.size.server().map_or(0, |server| {
+        empty_bytes(plan, plan.variants.get(index), server)
+    });
     Repetition {
-        maxmemory_bytes: match setting.size {
+        maxmemory_bytes: match setting.size.reported() {
             CacheSize::Bytes { bytes, .. } => bytes,
             CacheSize::Keys(_) | CacheSize::Unlimited => 0,
         },
@@ -243,7 +249,7 @@ fn repetition(
             CacheSize::Bytes { .. } | CacheSize::Unlimited => None,
         },
         phases: records,
-        samples: cache.map(|_| sample(before)).into_iter().collect(),
+        samples: cache.map(|_| samples(before, empty)).unwrap_or_default(),
         survival: survival.map(|(accesses, present)| -> SurvivalRecord {
             score(accesses.keys(), &present, &plan.survival.groups)
         }),
@@ -276,11 +282,11 @@ fn phase_record(name: &str, before: Counts, after: Counts) -> PhaseRecord {
     record
 }
 
-/// Returns the state of a cache at the end, like a sample of the server's INFO.
-fn sample(counts: Counts) -> Sample {
-    Sample {
+/// The state of a cache at the end, like a sample of the server's INFO. If it used more memory earlier, a copy with that peak comes first.
+fn samples(counts: Counts, empty_bytes: u64) -> Vec<Sample> {
+    let sample = |bytes: u64| Sample {
         at_s: 0.0,
-        used_memory_bytes: counts.used_bytes,
+        used_memory_bytes: empty_bytes + bytes,
         rss_bytes: 0,
         keys: counts.keys,
         evicted_keys: counts.evicted,
@@ -288,7 +294,10 @@ fn sample(counts: Counts) -> Sample {
         hits: counts.hits,
         misses: counts.misses,
         cpu_s: 0.0,
-    }
+    };
+    let last = counts.used_bytes + counts.table_bytes;
+    let peak = (counts.peak_bytes > last).then_some(counts.peak_bytes);
+    peak.into_iter().chain([last]).map(sample).collect()
 }
 
 /// Returns the directives that describe a simulated cache in its recording.
@@ -302,7 +311,7 @@ pub(super) fn directives(setting: CacheSetting) -> Vec<Directive> {
         "maxmemory-policy",
         setting.policy.name().to_owned(),
     )];
-    if let CacheSize::Bytes { bytes, .. } = setting.size {
+    if let CacheSize::Bytes { bytes, .. } = setting.size.reported() {
         directives.push(directive("maxmemory", bytes.to_string()));
     }
     directives

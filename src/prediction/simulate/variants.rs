@@ -12,8 +12,9 @@ use super::memcached;
 use super::operations::KeyForms;
 use super::plan_steps::PlanSteps;
 use super::reading::has_log;
-use super::setting::{CacheSetting, CacheSize, Policy};
+use super::setting::{CacheSetting, CacheSize, Policy, UNLIMITED_BYTES};
 use super::to_recording::directives;
+use crate::model::plan::metric::{AnyMetric, RunMeasure};
 use crate::model::plan::{Capacity, Directive, MEMORY_LIKE, Plan, Variant};
 use crate::model::server_memory::ServerMemory;
 use crate::model::stats::format;
@@ -28,7 +29,7 @@ const LRU: Policy = Policy::Eviction(SimulatedPolicy::Lru);
 
 /// Returns the caches to simulate, and makes them the variants of `plan`. They are those that the workload describes, in which
 /// `policies` and `sizes` replace the policies and the sizes. If neither the user nor the workload gives a size, the sizes are
-/// shares of the number of keys, unless small caches would break the expectations of the workload. `share` is the share of the
+/// shares of the number of keys, unless the workload has expectations or asks how much memory it needs. `share` is the share of the
 /// keys that are simulated.
 ///
 /// # Errors
@@ -43,11 +44,26 @@ pub(crate) fn choose(
 ) -> Result<Vec<CacheSetting>, SimulateError> {
     // One simulation has one load. `own_plans::for_each` simulates each compared one.
     plan.compared = None;
-    let written = of_workload(plan, server)?;
+    let mut written = of_workload(plan, server)?;
     let is_limited = written.iter().any(|one| one.size != CacheSize::Unlimited);
     let mut sizes = sizes.to_vec();
-    if sizes.is_empty() && !is_limited && plan.expect.is_empty() {
-        sizes = sizes_of(count_keys(plan, share)?);
+    if sizes.is_empty() && !is_limited {
+        if asks_for_memory(plan) && server.is_some() && !policies.contains(&Policy::Belady) {
+            let unlimited = |variant| {
+                size(
+                    Capacity::Bytes(UNLIMITED_BYTES),
+                    server_of(plan, variant, server),
+                )
+            };
+            for (setting, variant) in written.iter_mut().zip(&plan.variants) {
+                setting.size = unlimited(variant);
+            }
+            if !policies.is_empty() {
+                sizes.push(size(Capacity::Bytes(UNLIMITED_BYTES), server));
+            }
+        } else if plan.expect.is_empty() {
+            sizes = sizes_of(count_keys(plan, share)?);
+        }
     }
     if policies.is_empty() && sizes.is_empty() {
         return Ok(written);
@@ -71,10 +87,20 @@ pub(crate) fn choose(
     Ok(settings)
 }
 
+pub(super) fn asks_for_memory(plan: &Plan) -> bool {
+    plan.answer_metrics().any(|metric| {
+        matches!(
+            metric,
+            AnyMetric::Run(RunMeasure::UsedMemory | RunMeasure::BytesPerKey)
+        )
+    })
+}
+
 /// Gives `plan` the rate that a run with these `sizes` assumes.
 pub(super) fn assume_rate(plan: &mut Plan, sizes: &[CacheSize]) {
     if !plan.has_given_rate() {
-        let rate = nominal_rate::for_caches(plan, sizes.iter().copied().map(capacity));
+        let rate =
+            nominal_rate::for_caches(plan, sizes.iter().map(|size| capacity(size.reported())));
         plan.nominal_rate = plan.nominal_rate.map(|_| rate);
     }
 }

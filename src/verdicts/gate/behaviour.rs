@@ -244,6 +244,13 @@ static CHANGES: &[Change] = &[
         reach: |_, _| 0.0,
         concerns: |old, new| had_rate_of_another(old) && time_matters(old, new),
     },
+    Change {
+        since: 6,
+        before: "its simulations reported only the memory of the keys that were left at the end",
+        is_only_memory: true,
+        reach: |_, _| 0.0,
+        concerns: |old, _| old.recording.server.target == SIMULATED,
+    },
 ];
 
 /// Stands for the changes of releases after this one.
