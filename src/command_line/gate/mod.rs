@@ -19,6 +19,7 @@ use super::long_step::LongStep;
 use super::open_files_limit::raise_open_files_limit;
 use super::progress::Progress;
 use super::workload_args::WorkloadArgs;
+use super::workload_source::WorkloadSource;
 use super::{Exit, password, provenance, run, signals, terminal};
 use crate::load::runner::{RunError, StopFlag, own_data};
 use crate::model::plan::{Expectation, Plan};
@@ -290,7 +291,9 @@ fn subject(arguments: &Arguments) -> anyhow::Result<Subject> {
         return Ok(Subject::Stored(Box::new(recording), provenance));
     }
     let (Some(baseline), Some(candidate)) = (&arguments.baseline, &arguments.candidate) else {
-        let mut plan = arguments.changes.load(file)?;
+        let mut plan = arguments
+            .changes
+            .load(earlier_example(arguments).as_ref().unwrap_or(file))?;
         password::fill(&mut plan)?;
         let objectives = objectives(&arguments.objective, &plan)?;
         objectives::add_objectives(&mut plan, &objectives).map_err(BadInput)?;
@@ -303,6 +306,19 @@ fn subject(arguments: &Arguments) -> anyhow::Result<Subject> {
     let objectives = objectives(&arguments.objective, &pair.candidate)?;
     objectives::add_objectives(&mut pair.candidate, &objectives).map_err(BadInput)?;
     Ok(Subject::Pair(Box::new(pair)))
+}
+
+/// The version of a built-in example that the baseline was recorded with, if that is not today's. Errors are reported by the later steps.
+fn earlier_example(arguments: &Arguments) -> Option<PathBuf> {
+    let WorkloadSource::Example(example) = WorkloadSource::find(&arguments.subject).ok()? else {
+        return None;
+    };
+    let (baseline, provenance) = stored_baseline(arguments).ok()??;
+    let name = example.earlier_name(provenance.behaviour_of(&baseline))?;
+    terminal::warning(
+        "this example has changed since the baseline's release, so its earlier version is run; record a new baseline to use the current one",
+    );
+    Some(name)
 }
 
 fn stored(file: &Path) -> anyhow::Result<(Recording, Provenance)> {

@@ -1,4 +1,4 @@
-//! Protects the keys of others on an external server with a memory limit.
+//! Protects other applications' keys on an external server with a memory limit.
 //!
 //! A run is refused in advance only if it certainly cannot fit, would strand too many pages of a memcached, or if the server hides what
 //! would have to be watched. Every other run is watched, and stopped when its allowance runs out.
@@ -45,7 +45,7 @@ fn stores(plan: &Plan) -> bool {
     plan.generates_writes() || !reads_only_traces()
 }
 
-/// Returns an error if `plan` must not run beside the keys of others. Call this before anything is changed on the server.
+/// Returns an error if `plan` must not run beside other applications' keys. Call this before anything is changed on the server.
 pub(super) fn check(plan: &Plan, interrupt: &StopFlag) -> Result<(), TargetError> {
     check_variant(plan, 1, &mut WrittenClasses::default(), interrupt)
 }
@@ -331,7 +331,7 @@ pub(super) fn shortage(server: &mut RunningTarget, place: &str) -> Option<RunErr
         .into_iter()
         .filter(|_| watched.is_untouched);
     let why = format!(
-        "the run was stopped {place}, after {} requests, to protect the keys of others: {peer} {lack}. \
+        "the run was stopped {place}, after {} requests, to protect other applications' keys: {peer} {lack}. \
          Use {cure}, or an empty server. {OR_EVICT}{}",
         format::count(watched.requests),
         evicted.map(|text| format!("; {text}")).collect::<String>()
@@ -363,7 +363,7 @@ pub(super) fn evictions(server: &RunningTarget) -> Vec<String> {
 pub(super) fn slowed_down(waited_s: f64, elapsed_s: f64) -> Option<String> {
     (waited_s > WAITED_MAX * elapsed_s).then(|| {
         format!(
-            "requests were held back for {} of the time, to protect the keys of others in the server's free memory. So throughput and \
+            "requests were held back for {} of the time, to protect other applications' keys in the server's free memory. So throughput and \
              latency are worse than those of the server. Use fewer clients, a shorter pipeline or a server with more free memory",
             format::percent((waited_s / elapsed_s).min(1.0))
         )

@@ -121,7 +121,7 @@ fn about_left_pages(server: &Endpoint, left: &[(u64, u64)]) -> Option<Warning> {
     let why = match left.iter().all(|(_, pages)| *pages == 1) {
         true => "A size class keeps its last page until the server restarts",
         false => {
-            "The server did not move pages (`slabs reassign`), or a move could have cost keys of others; its `slab_automove` or a \
+            "The server did not move pages (`slabs reassign`), or a move could have cost other applications' keys; its `slab_automove` or a \
              restart frees them"
         }
     };

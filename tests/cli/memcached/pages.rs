@@ -81,7 +81,7 @@ fn no_page_is_moved_while_a_slow_client_reads_a_key_of_others() {
     });
     let workload = "name: p\nkeys: { count: 50 }\nvalues: { fixed: 100000b }\nphases: [ save ]\n";
     let recording = run(workload, &format!("--target {}", server.url()));
-    assert_warns(&recording, "could have cost keys of others");
+    assert_warns(&recording, "could have cost other applications' keys");
     assert_eq!(
         ["curr_items", "slabs_moved"].map(|name| server.stat(name)),
         [1, 0]

@@ -32,7 +32,7 @@ impl Reason {
             Self::Invalid => "their arguments are invalid",
             Self::Server => "they could change the server",
             Self::Script => "the log lacks the commands that scripts have executed",
-            Self::OtherKeys => "they would read the keys of others on this server",
+            Self::OtherKeys => "they would read other applications' keys on this server",
             Self::NotEmbedded => "the embedded server does not have them",
             Self::NotMemcached => "memcached does not have them",
             Self::Database => "the number of their database is too high",

@@ -93,7 +93,7 @@ pub(super) fn check(plan: &Plan, workload: &Workload, cx: &Context<'_>) {
         };
         if !plan.loads().any(sets_it) {
             cx.report(span, "`ttl` has no effect, because no phase without a `ttl` of its own sends `set` or `pexpire` for these keys; \
-                add such a phase, or remove `ttl` (a replay and an application have their own)");
+                add such a phase, write `then: pexpire` in an operation, or remove `ttl` (a replay and an application have their own)");
         }
     }
 }
