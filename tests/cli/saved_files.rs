@@ -173,7 +173,7 @@ fn a_trend_shows_the_newest_recordings() {
         &place,
         "trend all --metric read.hit_ratio --output-format json",
     ));
-    trend.must_be(0, &["the newest 1000 of the 1002 recordings"]);
+    trend.must_be(0, &["the newest 1000 of the 1002 runs"]);
     let has = |name| trend.stdout.contains(name);
     assert_eq!(
         ["2001.json", "2002.json", "3001.json"].map(has),

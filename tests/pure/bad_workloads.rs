@@ -1609,7 +1609,7 @@ fn settings_from_the_command_line() {
     );
     refused_set(
         "keys.cuont=5",
-        "--set keys.cuont: unknown key `cuont`; known: name, count, existing, ttl; did you mean `count`?\n  |\n1 | 5\n  | ^",
+        "--set keys.cuont: unknown key `cuont`; known: name, count, existing, type, elements, ttl; did you mean `count`?\n  |\n1 | 5\n  | ^",
     );
     refused_set(
         "phases.svae.keys=all",

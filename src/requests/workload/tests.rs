@@ -105,11 +105,11 @@ fn a_free_name_gives_a_safe_prefix() {
 
 #[test]
 fn writes_without_the_ttl_of_their_phase_are_named() {
-    let lasting = plan("operations: { set: 50%, hset: 50% }, ttl: 1h", "");
+    let lasting = plan("operations: { pexpire: 50%, hset: 50% }, ttl: 1h", "");
     assert!(describe(&lasting).contains("ttl 1h (not for keys written by hset)"));
     assert!(warnings(&lasting)[0].contains("hset: { share: 5%, then: pexpire }"));
     let expiring = plan(
-        "operations: { set: 50%, hset: { share: 50%, then: pexpire } }, ttl: 1h",
+        "operations: { pexpire: 50%, hset: { share: 50%, then: pexpire } }, ttl: 1h",
         "",
     );
     assert!(describe(&expiring).contains("ttl 1h, pexpire after hset"));
