@@ -187,7 +187,7 @@ pub(crate) struct Saved {
     pub(crate) masters: Vec<Master>,
 }
 
-/// What even a single output tells about a master. What it hides is absent or 0.
+/// A master's figures from one INFO reply. Fields that the server omits are `None` or 0.
 #[derive(Debug, Clone)]
 pub(crate) struct Master {
     pub(crate) memory: MasterMemory,

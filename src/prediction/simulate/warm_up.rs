@@ -24,11 +24,11 @@ const REQUESTS_FOR_TTL_MAX: f64 = 2e7;
 /// The share by which the misses of a steady cache may change. That is less than one step between the sizes of a search.
 const DRIFT_MAX: f64 = 0.01;
 
-/// A plan with warm-up phases that send the traffic of its first measured phases.
+/// A plan that warms the cache with the same traffic that it then measures.
 #[derive(Clone)]
 pub(super) struct WarmUp {
     pub(super) plan: Plan,
-    /// There are several if they run in parallel.
+    /// The indices of the warm-up phases; more than one if they run in parallel.
     phases: Range<usize>,
     /// The number of requests that the workload itself gives them.
     written: u64,

@@ -120,9 +120,9 @@ pub(crate) struct Counters {
     pub(crate) lookups_per_s: f64,
     /// From `keyspace_misses`.
     pub(crate) misses_per_s: f64,
-    /// From `evicted_keys`; absent if unknown.
+    /// Keys evicted per second, from `evicted_keys` in INFO; absent if unknown.
     pub(crate) evicted_per_s: Option<f64>,
-    /// From `expired_keys`; absent if unknown.
+    /// Keys expired per second, from `expired_keys` in INFO; absent if unknown.
     pub(crate) expired_per_s: Option<f64>,
 }
 

@@ -20,7 +20,7 @@ pub(crate) struct DetailedAnswer {
 pub(crate) struct Details {
     /// What the sources lack that can make the whole answer wrong, as complete sentences.
     pub(crate) caveat: Option<String>,
-    /// Whether any of the possible nodes meet the goal.
+    /// Whether any available node size and count meets the goal.
     pub(crate) verdict: Option<Verdict>,
     /// Today's server next to the model of it.
     pub(crate) today_check: TodayCheck,

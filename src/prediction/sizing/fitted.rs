@@ -128,7 +128,7 @@ pub(crate) struct Fitted {
     pub(super) check: TodayCheck,
     /// What the user should know about the sources, as complete sentences.
     pub(crate) notes: Vec<String>,
-    /// Notes on times with more traffic than the model has.
+    /// Warnings about bursts and peak hours that exceed the modelled request rate.
     pub(crate) peak_notes: Vec<String>,
     /// Further notes, which only concern an order for more traffic.
     pub(super) order_notes: Vec<String>,

@@ -38,7 +38,7 @@ pub(super) fn tell(run: &Run<'_>, has_goal: bool, draft: &mut Draft) {
     if had_room {
         tell_unlimited_memory(run, draft);
     }
-    // A search for a size has its own warm-up, and describes it.
+    // The answer of `simulate --objective` already says whether the cache was warm.
     draft.say(cause.filter(|_| !size_search::is_search(run)));
     if had_room && tests_eviction && !(has_goal && run.is_simulated()) {
         draft.say("No variant evicted a key, so this run does not test eviction.".to_owned());
