@@ -36,8 +36,10 @@ fn keys_on_moved_pages_count_as_evicted() {
 fn a_key_whose_value_extstore_has_dropped_has_not_survived() {
     let folder = tempfile::tempdir().unwrap();
     let file = folder.path().join("values");
+    // The server can drop another page of its file after the run, for example while the test reads. The smallest possible page has
+    // 259 of these values, which is within the tolerance below.
     let options = format!(
-        "-m 16 -o ext_page_size=4,ext_wbuf_size=2,ext_path={}:32m",
+        "-m 16 -o ext_page_size=2,ext_wbuf_size=2,ext_path={}:32m",
         file.display()
     );
     let Some(server) = Memcached::start(&options) else {
