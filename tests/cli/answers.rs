@@ -379,7 +379,7 @@ fn values_and_writes() {
         &["capacity.bytes=1mb", "phases.flood.pipeline=1"],
     );
     let (_, refusing) = flood.each().last().unwrap();
-    flood.has(["Every request succeeded with allkeys-lfu, allkeys-random and volatile-ttl"]);
+    flood.has(["Every request succeeded with allkeys-lru, allkeys-random and volatile-ttl"]);
     flood.has([format!(
         "Refused writes (OOM): {} with noeviction",
         count(failed(refusing))

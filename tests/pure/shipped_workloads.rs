@@ -223,9 +223,10 @@ fn each_workload_runs_unchanged_on_a_spawned_server() {
             None => program,
         };
         assert_eq!(there.target, expected);
-        // A real server counts its own memory.
+        // A real server counts its own memory, and has its own LRU clock.
         let mut here = here;
-        here.directives.retain(|one| one.name != "memory-like");
+        let is_own = |name: &str| matches!(name, "memory-like" | "lru-clock-resolution");
+        here.directives.retain(|one| !is_own(&one.name));
         assert_eq!(
             Plan {
                 target: here.target.clone(),

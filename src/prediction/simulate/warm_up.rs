@@ -4,6 +4,7 @@ use std::ops::Range;
 use std::time::Duration;
 
 use super::timing::{closed_loop_rate, planned_requests};
+use crate::model::command_table::Growth;
 use crate::model::plan::metric::AnyMetric;
 use crate::model::plan::{
     KeyChoice, KeyDistribution, Load, Operation, Phase, PhaseEnd, Plan, Rate, Side, Ttl,
@@ -233,9 +234,7 @@ pub(super) fn first_measured(plan: &Plan) -> Option<Range<usize>> {
 /// Whether more requests of `load` are more of the same. A single scan, new keys and growing values have no steady state.
 fn is_repeatable(plan: &Plan, load: &Load) -> bool {
     let grows = |operation: &Operation| {
-        let appends = ["append", "lpush", "rpush", "xadd"]
-            .iter()
-            .any(|name| operation.command().eq_ignore_ascii_case(name));
+        let appends = operation.growth() == Some(Growth::Appends);
         operation.key == KeyChoice::New
             || appends && operation.share > 0.0 && plan.key_traffic.is_none()
     };

@@ -8,7 +8,6 @@ mod entry;
 use super::check::label_of_directive;
 use super::from_yaml::ProblemList;
 use super::overrides::{self, Overrides};
-use super::problem::Span;
 use super::quantity;
 use super::yaml::{Content, Node};
 use crate::model::limits;
@@ -81,15 +80,14 @@ impl Compared {
         self.entries.iter().any(|one| one.name == name)
     }
 
-    /// An application ignores these settings of a phase, so a ranking of their values would show only noise.
-    pub(super) fn refuse_for_application(&self, span: Span, problems: &ProblemList) {
-        for name in [Dimension::TTL, Dimension::PIPELINE] {
-            if self.has(name) {
-                let message = format!(
-                    "`{name}` cannot be compared with an `application`, which ignores it; remove it from `compare`"
-                );
-                problems.report(span, message);
-            }
+    /// An application ignores the `pipeline` of a phase, so a ranking of its values would show only noise.
+    pub(super) fn refuse_for_application(&self, problems: &ProblemList) {
+        let pipelines = self
+            .entries
+            .iter()
+            .find(|entry| entry.name == Dimension::PIPELINE);
+        if let Some(first) = pipelines.and_then(|entry| entry.items.first()) {
+            problems.report(first.node.span, "an `application` ignores `pipeline`, so its values cannot be compared; remove it from `compare`");
         }
     }
 

@@ -21,6 +21,7 @@ pub(crate) type DirectiveSupport<'a> =
 
 /// The directive that selects the eviction policy.
 pub(crate) const POLICY: &str = "maxmemory-policy";
+const LRU_CLOCK_RESOLUTION: &str = "lru-clock-resolution";
 
 /// The eviction policies of the embedded server: those of Redis and Valkey, exact LRU, SIEVE and S3-FIFO.
 pub(crate) const POLICIES: [&str; 13] = [
@@ -53,7 +54,7 @@ const DIRECTIVES: [&str; 22] = [
     MEMORY_LIKE,
     "lfu-log-factor",
     "lfu-decay-time",
-    "lru-clock-resolution",
+    LRU_CLOCK_RESOLUTION,
     "cluster-quick-failover",
     "lazyfree-lazy-eviction",
     "lazyfree-lazy-expire",
@@ -116,6 +117,17 @@ pub(super) fn directive(
     let is_program = target.is_spawned();
     // A workload that stands for a real server is also run with one as its `--target`, which needs no model of its memory.
     if key == MEMORY_LIKE && !target.is_embedded() && cx.target.is_some() {
+        return None;
+    }
+    let is_cachebench =
+        matches!(target, Target::Spawn { program } if program.ends_with("cachebench"));
+    if key == LRU_CLOCK_RESOLUTION
+        && !(target.is_embedded() || is_cachebench)
+        && cx.target.is_some()
+    {
+        cx.warn(format!(
+            "the run ignores the directive `{key}`, because the LRU clock of Redis and Valkey always counts seconds"
+        ));
         return None;
     }
     if let Some(why) = why_ignored(&key, target) {

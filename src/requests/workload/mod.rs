@@ -236,7 +236,7 @@ impl Loader {
             plans = self.plans(&compared, &tree, &setup)?;
         }
         if plans.iter().any(|plan| plan.application.is_some()) {
-            compared.refuse_for_application(start_of(&tree), &self.problems);
+            compared.refuse_for_application(&self.problems);
         }
         compared.join(plans, &self.problems)
     }

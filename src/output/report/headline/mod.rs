@@ -100,7 +100,7 @@ fn add_other_phases(run: &Run<'_>, draft: &mut Draft) {
     if !run.is_compared
         || !matches!(
             draft.topic,
-            Topic::HitRatio | Topic::Speed | Topic::Delivery
+            Topic::HitRatio | Topic::Speed | Topic::Delivery | Topic::Application
         )
     {
         return;

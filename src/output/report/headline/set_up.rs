@@ -62,7 +62,9 @@ fn tell_unlimited_memory(run: &Run<'_>, draft: &mut Draft) {
         draft.cite(run, &peak);
         ranking::show(run, &peak, &entries, false, draft);
         let sizes = ranking::listing(run, &entries, |bytes| peak.format(bytes));
-        draft.say(format!("With no memory limit, peak memory was {sizes}."));
+        draft.say(format!(
+            "With no memory limit, the whole server's peak memory was {sizes}."
+        ));
     }
 }
 

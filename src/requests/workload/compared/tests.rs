@@ -163,3 +163,17 @@ fn the_command_line_replaces_compared_values() {
     );
     assert_eq!(plan.ignored_settings.len() + plan.warnings.len(), 2);
 }
+
+#[test]
+fn a_compared_ttl_is_that_of_the_application() {
+    let workload = "keys: 10\napplication: { servers: 2 }\nphases: [ read: { rate: 10/s, for: 1s } ]\ncompare: { ttl: [1s, 1m] }";
+    let plan = parse(workload).unwrap();
+    let ttl_s = |variant| {
+        let own = plan.of_variant(variant);
+        own.application_of(own.variants.get(variant))
+            .unwrap()
+            .ttl
+            .as_secs()
+    };
+    assert_eq!([ttl_s(0), ttl_s(1)], [1, 60]);
+}
