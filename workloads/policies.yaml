@@ -16,7 +16,7 @@ name: policies
 question: A crawler reads every page once. Which eviction policy keeps the pages that visitors read?
 answer: after.hit_ratio
 seed: 42
-target: embedded
+target: { embedded: { nominal_rate: 1000/s } }    # the shop's request rate, which decides how fast LFU counters decay
 
 keys: { name: "page:{i}", count: 20k }
 values: { fixed: 1000b }

@@ -222,7 +222,7 @@ phases:
       count: 1k
 
   - save:                       # flood: is the same, for writes that are meant to overfill the server
-      name: flood
+      name: rewrite
       keys: 0..1000
       order: { zipfian: { exponent: 0.99 } }          # default exponent: 0.99; 0 is uniform, the maximum is 3. The first key is the hottest
       ttl: 1h

@@ -11,7 +11,7 @@
 name: shared_cache
 question: "Sessions and a catalogue share a cache: which of them loses, and under which policy?"
 seed: 42
-target: embedded
+target: { embedded: { nominal_rate: 1000/s } }    # the shop's request rate, which decides how fast LFU counters decay
 
 keys:
   sessions:  { count: 20k, weight: 70%, values: { fixed: 300b } }                                # sessions:0 to sessions:19999
