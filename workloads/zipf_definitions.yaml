@@ -11,7 +11,7 @@ name: zipf_definitions
 question: How does YCSB's zipfian distribution change the hit ratio of a cache, compared with a real Zipf distribution?
 answer: [zipf.hit_ratio, ycsb.hit_ratio]
 seed: 42
-target: { embedded: { maxmemory-policy: allkeys-lfu } }
+target: { embedded: { maxmemory-policy: allkeys-lfu, nominal_rate: 1000/s } }
 
 keys: { name: "user:{i:07}", count: 100k }
 values: { fixed: 100b }
