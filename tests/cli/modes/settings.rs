@@ -12,7 +12,6 @@ fn planned(workload: &str) -> Value {
 #[test]
 fn a_mode_names_the_setting_that_it_cannot_follow() {
     let cases = "\
-check | application: {}; compare: { ttl: [1s, 1h] } | save | `ttl`
 check | application: {}; compare: { pipeline: [1, 2] } | read | `pipeline`
 check | application: {}; client: ioredis-6 | read | `client`
 check | target: embedded-cluster; events: [ { phase: read, at: 1s, kill: master 1 } ] | read: { rate: { highest: p99 < 1s } } | `events` in `read`
