@@ -1,8 +1,9 @@
 #!/usr/bin/env bash
 # Compares cachebench with Redis, Valkey and other load generators. All programs are measured in the same run.
 #
-#   job        wall time of lru_flood.yaml, beside an earlier release, which is built once
+#   job        wall time of lru_flood.yaml, beside the last release, which is built once
 #   build      CPU time of the first build, beside that release; only on request
+#   regressions  CPU time of every example and of the README's commands, beside that release; only on request
 #   floor      CPU time per request of the server and the load generator, beside programs that only make system calls
 #   names      how fast a CSV file with names is simulated, beside libCacheSim and a log of MONITOR
 #   cpu        CPU time per operation of the embedded server, redis-server and valkey-server
@@ -17,7 +18,7 @@
 #   proxy      CPU time per request of `cachebench record`, beside HAProxy
 #   logs       how many commands of a log are read and executed per CPU second
 #
-# Arguments: [--rounds N] [--keys N] [NAME...]. Without names, everything is measured.
+# Arguments: [--rounds N] [--keys N] [--only TEXT] [NAME...]. Without names, everything is measured. --only selects commands of `regressions`.
 #
 # `scripts/bench.sh replay` instead measures the errors of replays against applications on three real servers, for docs/replay.md.
 # `plan` and `start` measure those of plans on Redis, in the steady state and at the start of a sale, for docs/capacity-planning.md.

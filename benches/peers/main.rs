@@ -6,7 +6,7 @@
 //! machine:
 //!
 //! ```text
-//! cargo bench --bench peers                                  everything but `sale` and `build`
+//! cargo bench --bench peers                                  everything but `sale`, `build` and `regressions`
 //! cargo bench --bench peers -- --rounds 9 --keys 1000000 cpu memory client lateness cluster simulate
 //! cargo bench --bench peers -- sale                          only on request: a plan and its sale with a cache of 4 GB
 //! ```
@@ -29,6 +29,7 @@ mod memcached;
 mod memory;
 mod proxy;
 mod ratio;
+mod regressions;
 mod release;
 mod sale;
 mod simulate;
@@ -40,7 +41,7 @@ use std::process::Command;
 
 use common::{program, program_or_skip};
 
-const PARTS: &str = "job floor names cpu server flood memory client lateness cluster simulate proxy logs memcached sale build";
+const PARTS: &str = "job floor names cpu server flood memory client lateness cluster simulate proxy logs memcached sale build regressions";
 
 /// The command line options of this benchmark.
 struct Options {
@@ -50,7 +51,9 @@ struct Options {
     keys: u64,
     /// The size of the cache in the measurement `sale`.
     sale_mb: u64,
-    /// Some of [`PARTS`]; empty for all but `sale` and `build`, which take long.
+    /// `regressions` measures only the commands that contain this text.
+    only: String,
+    /// Some of [`PARTS`]; empty for all but `sale`, `build` and `regressions`, which take long.
     parts: Vec<String>,
 }
 
@@ -60,6 +63,7 @@ impl Options {
             rounds: 5,
             keys: 1_000_000,
             sale_mb: 4096,
+            only: String::new(),
             parts: Vec::new(),
         };
         let mut arguments = arguments.filter(|argument| argument != "--bench");
@@ -75,10 +79,11 @@ impl Options {
                         .filter(|n| *n >= 32)
                         .ok_or("--sale-mb N, at least 32")?
                 }
+                "--only" => options.only = arguments.next().ok_or("--only TEXT")?,
                 name if PARTS.split(' ').any(|part| part == name) => options.parts.push(argument),
                 other => {
                     return Err(format!(
-                        "{other}: [--rounds N] [--keys N] [--sale-mb N] and any of: {PARTS}"
+                        "{other}: [--rounds N] [--keys N] [--sale-mb N] [--only TEXT] and any of: {PARTS}"
                     ));
                 }
             }
@@ -107,6 +112,9 @@ fn main() {
     };
     if options.parts.iter().any(|part| part == "build") {
         release::measure_build(options.rounds);
+    }
+    if options.parts.iter().any(|part| part == "regressions") {
+        regressions::measure(options.rounds, &options.only);
     }
     if options.wants("job") {
         release::measure_main_job(options.rounds);

@@ -1,4 +1,4 @@
-//! Compares what users wait for with an earlier release: the first build, and the main job.
+//! Compares what users wait for with the last release: the first build, and the main job.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -9,11 +9,22 @@ use crate::client::{cpu_of_children, succeed};
 use crate::common::program_or_skip;
 use crate::ratio::alternate;
 
-const RELEASE: &str = "5480c5a";
-const ROOT: &str = env!("CARGO_MANIFEST_DIR");
+pub(crate) const RELEASE: &str = "be9712d";
+pub(crate) const ROOT: &str = env!("CARGO_MANIFEST_DIR");
 
 fn program_of(commit: &str) -> PathBuf {
     Path::new(ROOT).join(format!("target/peers/bin/cachebench-{commit}"))
+}
+
+/// Returns this program, or that of the release, which is built once.
+pub(crate) fn program(is_ours: bool) -> PathBuf {
+    if is_ours {
+        return env!("CARGO_BIN_EXE_cachebench").into();
+    }
+    if !program_of(RELEASE).is_file() {
+        build(RELEASE);
+    }
+    program_of(RELEASE)
 }
 
 /// Builds a commit in an empty folder, keeps its program, and returns the CPU time in seconds.
@@ -57,16 +68,9 @@ pub(crate) fn measure_build(rounds: usize) {
 }
 
 pub(crate) fn measure_main_job(rounds: usize) {
-    if !program_of(RELEASE).is_file() {
-        build(RELEASE);
-    }
     let folder = tempfile::tempdir().expect("a temporary folder");
     let run = |target: &str, is_ours: bool| {
-        let mut run = Command::new(if is_ours {
-            env!("CARGO_BIN_EXE_cachebench").into()
-        } else {
-            program_of(RELEASE)
-        });
+        let mut run = Command::new(program(is_ours));
         run.args([
             "run",
             "lru_flood.yaml",
