@@ -147,6 +147,10 @@ impl Observers {
 }
 
 impl Observer for Observers {
+    fn exports_speed(&self) -> bool {
+        self.metrics.is_some()
+    }
+
     fn on_step(&mut self, name: &str) {
         self.progress.on_step(name);
     }

@@ -1,6 +1,6 @@
 //! Estimates how long a run will still take.
 
-use crate::load::runner::{PhaseLength, Progress};
+use crate::load::runner::{PhaseLength, Progress, concurrency};
 use crate::model::plan::{Action, Phase, PhaseEnd, Plan, Rate};
 
 /// What is known about the length of a phase before it has run.
@@ -40,7 +40,7 @@ impl TimeLeft {
                 .map(|phase| (!phase.beside).then(|| planned(phase)))
                 .collect(),
             waiting: repetitions,
-            is_staggered: plan.may_stagger(),
+            is_staggered: plan.may_stagger() || concurrency(plan) > 1,
             ..Self::default()
         }
     }

@@ -1,6 +1,6 @@
 //! Opens and reads the traces that a plan replays.
 
-use std::collections::{BTreeMap, HashMap};
+use std::collections::BTreeMap;
 use std::fs::{self, File};
 use std::io::{self, Read, Seek as _, Write as _};
 use std::ops::ControlFlow;
@@ -246,7 +246,7 @@ pub(crate) fn has_times(recorded: &RecordedTrace) -> bool {
 pub(crate) fn uses(
     recorded: &RecordedTrace,
     requests: u64,
-    numbers: &mut HashMap<u64, u32>,
+    numbers: &mut foldhash::HashMap<u64, u32>,
 ) -> Option<Vec<(u32, Option<Use>)>> {
     let mut trace = open(recorded).ok()?;
     let (prefix, mut list) = (

@@ -539,3 +539,49 @@ phases: [ replay: { file: trace, format: oracle_general } ]
     assert!(phase.in_flight > 0);
     assert_closed(phase);
 }
+
+/// A log of strings and hashes whose refills are missing, so that the replay adds one directly after each miss.
+fn mixed_log(options: &str) -> String {
+    let set = format!("SET page:# {}{options}", "v".repeat(900));
+    let commands = [
+        "GET page:#",
+        "HGET user:# name",
+        &set,
+        "MGET page:# page:1#",
+        "HSET user:# name x",
+    ];
+    let line = |number: usize| {
+        let key = (number * number % 211).min(number % 307).to_string();
+        let words = commands[number % 5]
+            .replace('#', &key)
+            .replace(' ', "\" \"");
+        format!(
+            "{}.{:03}000 [0 127.0.0.1:5000] \"{words}\"\n",
+            1_700_000_000 + number / 250,
+            number % 250 * 4
+        )
+    };
+    (0..2000).map(line).collect()
+}
+
+#[test]
+fn a_log_in_batches_has_the_hits_of_single_commands() {
+    for (options, limit) in [
+        ("", ""),
+        (" EX 1", ""),
+        ("", "capacity: 100kb\npolicy: allkeys-lru\n"),
+    ] {
+        let folder = folder(mixed_log(options).as_bytes());
+        let file = folder.path().join("workload.yaml").display().to_string();
+        let [batched, single] = ["hit_ratio", "throughput"].map(|answer| {
+            let yaml = format!(
+                "{limit}answer: replay.{answer}\nphases: [ replay: {{ file: trace, format: monitor, on_miss: set, speed: as_fast_as_possible }} ]"
+            );
+            let recording = run(&load(&file, &yaml, &Overrides::default()).unwrap(), |_| ()).unwrap();
+            let phase = only(&recording);
+            assert!(phase.hits > 100 && phase.misses > 10, "{yaml}");
+            (phase.hits, phase.misses, phase.operations_by_kind.clone())
+        });
+        assert_eq!(batched, single, "{options} {limit}");
+    }
+}

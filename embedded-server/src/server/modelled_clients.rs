@@ -81,7 +81,7 @@ impl Server {
         if self.clock.is_virtual() {
             self.blocked.clock_drivers.insert(client.slot);
         }
-        if self.clock.is_virtual() && self.keyspace.memory_model().is_some() {
+        if self.clock.is_virtual() && (requests == 0 || self.keyspace.memory_model().is_some()) {
             self.overhead
                 .clients
                 .change(client.slot, |one| one.pipeline = Some(requests));
@@ -193,13 +193,17 @@ impl Server {
         }
     }
 
-    /// Notes how much of the memory that was just measured for a client does not count, because the model stands for it.
+    /// Notes how much of the memory that was just measured for a client does not count, because the model stands for it, or because the
+    /// client only bundles requests that a real server would get one by one.
     #[inline]
     pub(super) fn replace_own_buffers(&mut self, client: &Client) {
-        if client.slot < self.overhead.clients.by_slot.len() {
-            let own = self
-                .model_of_buffers(client)
-                .map_or(0, |_| client.input_capacity + client.output().capacity());
+        if let Some(modelled) = self.overhead.clients.by_slot.get(client.slot) {
+            let only_bundles =
+                modelled.pipeline == Some(0) && client.class() == ClientClass::Normal;
+            let own = match only_bundles || self.model_of_buffers(client).is_some() {
+                true => client.input_capacity + client.output().capacity(),
+                false => 0,
+            };
             let counted = ClientMemory::of(client.counted_bytes).counted_bytes;
             self.overhead
                 .clients

@@ -288,6 +288,12 @@ fn subject(arguments: &Arguments) -> anyhow::Result<Subject> {
         let (mut recording, provenance) = stored(file)?;
         let objectives = objectives(&arguments.objective, &recording.plan)?;
         gate::demand(&mut recording, &objectives);
+        if recording.is_batched() && recording.plan.judges_speed() {
+            terminal::warning(
+                "this run sent its log in batches, so its latencies are those of whole batches; to judge single commands, give the \
+                 gate the workload or the log instead of the recording",
+            );
+        }
         return Ok(Subject::Stored(Box::new(recording), provenance));
     }
     let (Some(baseline), Some(candidate)) = (&arguments.baseline, &arguments.candidate) else {

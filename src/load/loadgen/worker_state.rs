@@ -16,6 +16,7 @@ use super::journal::Recorder;
 use super::key_history::KeyHistory;
 use super::progress::PhaseProgress;
 use super::pubsub::publisher::Publisher;
+use super::replay::Batching;
 use super::schedule::nanoseconds;
 use super::socket_counters;
 use super::value_bytes::ValueBytes;
@@ -148,6 +149,9 @@ impl State {
             engine.source.encoder.use_options(operations, options, data);
             engine.sequences = Sequences::new(operations, options, is_cluster, &mut engine.rules);
             engine.wanted = engine.sequences.as_ref().map(|_| Vec::new());
+        }
+        if engine.is_batched() {
+            engine.pipeline = Batching::COMMANDS_MAX;
         }
         // An open loop must not sleep past its schedule.
         self.coalesces = job.access.wire().is_memcached()

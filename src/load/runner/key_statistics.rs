@@ -1,7 +1,7 @@
 //! Computes how requests were distributed over keys, and passes them to the [`Optimum`]. Since all random choices come from the
 //! seed, the requests are generated again after the last phase, so the load generator does not have to count them.
 
-use std::collections::HashMap;
+use foldhash::HashMap;
 
 use super::optimum::Optimum;
 use crate::model::plan::{Effect, Load, Operation, RecordedTrace};
@@ -51,7 +51,7 @@ impl RequestAnalysis {
     pub(super) fn new(room: Option<u64>, keys: u64) -> Self {
         Self {
             optimum: Optimum::new(room, keys.min(KEYS_MAX) as usize),
-            numbers: HashMap::new(),
+            numbers: HashMap::default(),
             hottest: None,
             keys,
         }

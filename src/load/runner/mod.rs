@@ -49,6 +49,7 @@ pub(crate) use crate::load::loadgen::latency_buckets::LatencyBuckets;
 pub(crate) use crate::load::loadgen::{PhaseProgress, StopFlag};
 pub(crate) use observer::{Event, NoObserver, Observer};
 pub use observer::{PhaseLength, Progress};
+pub(crate) use repetition::concurrent::concurrency;
 pub(crate) use threads::threads;
 
 use crate::load::origin::Origin;
@@ -130,6 +131,9 @@ pub(crate) fn run_part(
     let started_at = jiff::Timestamp::now().to_string();
     let mut run = Run::new(plan, observer, interrupt);
     run.own_plans = OwnPlans::new(plan.matrix().clone(), plan.own_plans());
+    if parts.is_none() && !run.observer.observer.exports_speed() {
+        (run.concurrency, run.judges_speed) = (concurrency(plan), plan.judges_speed());
+    }
     run.parts = parts;
     run.warn(look.warnings());
     run.warn(scaled.iter().map(|text| Warning::remark(text)));
@@ -220,6 +224,12 @@ struct Run<'a> {
     origin: Option<Origin>,
     /// The name, version and configuration of the first server of the current target.
     server: Option<Server>,
+    /// Whether this thread fills in `server`.
+    describes_server: bool,
+    /// Number of repetitions that run at the same time.
+    concurrency: usize,
+    /// See [`Plan::judges_speed`].
+    judges_speed: bool,
     /// The `maxmemory` setting in bytes, by the index of each variant whose plan sets a capacity.
     maxmemory_bytes: BTreeMap<usize, u64>,
     variants: Vec<VariantRecord>,
@@ -247,6 +257,9 @@ impl<'a> Run<'a> {
             begun: 0,
             origin: None,
             server: None,
+            describes_server: true,
+            concurrency: 1,
+            judges_speed: true,
             maxmemory_bytes: BTreeMap::new(),
             variants: variants.collect(),
             warnings: Vec::new(),
@@ -271,6 +284,7 @@ impl<'a> Run<'a> {
         });
         match self.plan.may_stagger() && self.parts.is_none() && self.all_plans().len() == 1 {
             true => self.stagger(order.collect()),
+            false if self.concurrency > 1 => self.run_concurrently(order),
             false => order.try_for_each(|(variant, number)| self.repeat(variant, number)),
         }
     }

@@ -12,6 +12,11 @@ pub(crate) trait Observer {
     /// Learns that a step outside the phases begins, such as `looking up the surviving keys`. It can take long with many keys,
     /// and lasts until the next step or event.
     fn on_step(&mut self, _name: &str) {}
+
+    /// Whether it passes on the live latencies of every repetition, so that the run must measure them as the plan says.
+    fn exports_speed(&self) -> bool {
+        false
+    }
 }
 
 /// An observer that ignores all events.

@@ -2,15 +2,58 @@
 
 use super::key_statistics::FORESEEN_MAX;
 use crate::model::command_table::{Command, Flag};
-use crate::model::plan::{Argument, ArgumentPart, Effect, Load, Operation, TraceFormat};
+use crate::model::plan::metric::{AnyMetric, Part, PhaseMeasure};
+use crate::model::plan::{Argument, ArgumentPart, Effect, Load, Operation, Plan, TraceFormat};
 use crate::model::recording::records::{Ideal, PhaseRecord, Sample};
 use crate::model::stats::format;
 use crate::requests::traffic::belady::Use;
-use crate::requests::traffic::optimum::{Requests, Step};
+use crate::requests::traffic::optimum::{Budget, Requests, Step};
 
 /// The measured hit ratio may exceed the computed optimum by this much, because with several connections the requests
 /// arrive in a slightly different order than computed here.
 const ORDER: f64 = 0.01;
+
+/// Why a phase has no optimal hit ratio.
+pub(super) enum NoOptimum {
+    Unknown(String),
+    Bounded { at_most: f64, budget: Budget },
+}
+
+impl From<&str> for NoOptimum {
+    fn from(why: &str) -> Self {
+        Self::Unknown(why.to_owned())
+    }
+}
+
+impl NoOptimum {
+    pub(super) fn sentence(&self, phase: &str) -> String {
+        match self {
+            Self::Unknown(why) => format!("the optimum is unknown, because {why}"),
+            Self::Bounded { at_most, budget } => {
+                let advice = match budget {
+                    Budget::Detail => format!(
+                        " (to allow a few seconds for it, name `{phase}.ideal_hit_ratio` in `answer`)"
+                    ),
+                    Budget::Asked => String::new(),
+                };
+                format!(
+                    "the optimal hit ratio is at most {}; the exact value takes too long to find, because not every miss is \
+                     followed by a write{advice}",
+                    format::percent(*at_most)
+                )
+            }
+        }
+    }
+}
+
+/// The work that the optimum of the phase with this index may take.
+pub(super) fn budget(plan: &Plan, phase: usize) -> Budget {
+    let optimum = AnyMetric::Phase(phase, Part::Whole, PhaseMeasure::IdealHitRatio);
+    match plan.named_metrics().any(|metric| metric == optimum) {
+        true => Budget::Asked,
+        false => Budget::Detail,
+    }
+}
 
 /// Follows the keys through the phases of a repetition, because each phase finds those of earlier ones.
 pub(super) struct Optimum {
@@ -121,7 +164,8 @@ impl Optimum {
         record: &PhaseRecord,
         keys: u64,
         samples: &[Sample],
-    ) -> Result<Ideal, &str> {
+        budget: Budget,
+    ) -> Result<Ideal, NoOptimum> {
         let measured = record.hits as f64 / (record.hits + record.misses) as f64;
         let Some(room_keys) = self.room else {
             // No cache can do better than to keep every key.
@@ -130,31 +174,39 @@ impl Optimum {
                 hit_ratio: measured,
             });
         };
-        let requests = self.requests.as_mut().map_err(|why| why.as_str())?;
+        let requests = self
+            .requests
+            .as_mut()
+            .map_err(|why| NoOptimum::from(why.as_str()))?;
         let mut followers = load
             .operations
             .iter()
             .filter_map(|one| load.operations.get(one.follow?.operation));
         if self.is_parallel {
-            return Err("parallel phases share the cache in an unknown order");
+            return Err("parallel phases share the cache in an unknown order".into());
         } else if followers.any(|one| one.effect.may_miss()) {
-            return Err("some reads are sent after another operation (`on_miss` or `then`)");
+            return Err("some reads are sent after another operation (`on_miss` or `then`)".into());
         } else if requests.reads() != record.hits + record.misses {
-            return Err("not every lookup belongs to one read that was sent");
+            return Err("not every lookup belongs to one read that was sent".into());
         }
         // Samples miss short peaks, so only a clearly lower number shows that the values were larger in this phase.
         let room_keys = room_during(record, samples)
             .filter(|own| *own < room_keys - room_keys / 10)
             .unwrap_or(room_keys);
         let end = requests.end_batch();
-        let best = requests.hits(usize::try_from(room_keys).unwrap_or(usize::MAX), &[end]);
+        let best = requests.hits(
+            usize::try_from(room_keys).unwrap_or(usize::MAX),
+            &[end],
+            budget,
+        );
         let hit_ratio = best.until.iter().sum::<u64>() as f64 / requests.reads() as f64;
-        if !best.is_reachable {
-            Err("without a write after each miss it takes too long to find for so many requests")
-        } else if measured > hit_ratio + ORDER {
-            Err(
-                "the server had other keys, or got the requests in another order, than the workload shows",
-            )
+        if measured > hit_ratio + ORDER {
+            Err("the server had other keys, or got the requests in another order, than the workload shows".into())
+        } else if !best.is_reachable {
+            Err(NoOptimum::Bounded {
+                at_most: hit_ratio.max(measured),
+                budget,
+            })
         } else {
             Ok(Ideal {
                 room_keys,

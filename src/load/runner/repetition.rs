@@ -2,6 +2,7 @@
 
 mod afterwards;
 mod checks;
+pub(super) mod concurrent;
 mod guarded;
 mod in_parts;
 pub(super) mod initial_keys;
@@ -18,7 +19,7 @@ use std::time::Instant;
 use afterwards::room;
 use checks::{info_if_evicting, unix_s};
 use jobs::job;
-use phases::record_slot_load;
+use phases::{extent, record_slot_load};
 pub(super) use state::RepetitionState;
 
 use super::key_names;
@@ -32,7 +33,7 @@ use crate::load::loadgen::{KeyHistory, LoadError};
 use crate::load::targets::calibrate_maxmemory::directives;
 use crate::load::targets::{Info, Removals, RunningTarget, Watch};
 use crate::model::plan::{Directive, Load, Plan};
-use crate::model::recording::records::Repetition;
+use crate::model::recording::records::{PhaseRecord, Repetition};
 use crate::model::recording::warning::Kind;
 use crate::requests::phase::phase_traffic::PhaseTraffic;
 use crate::requests::traffic::rng::derive;
@@ -40,6 +41,9 @@ use crate::verdicts::survival::last_access::AccessTimes;
 
 /// Makes the seed of the embedded server differ from that of the load, so that their random choices are independent.
 const SERVER_DRAWS: u64 = 0x5e_7e_d1;
+
+/// Repetitions that overlap may use the machine's memory divided by this number, which leaves room for errors of the estimate.
+const MEMORY_PARTS: u64 = 4;
 
 /// The result of a repetition, and the reason if the whole run must end after it.
 pub(super) struct End {
@@ -158,7 +162,7 @@ impl Run<'_> {
             .map_err(|error| self.stop(error))?;
         let maxmemory_bytes = server.maxmemory().map_err(|error| self.stop(error))?;
         let had_keys = server.may_have_keys();
-        if self.server.is_none() {
+        if self.server.is_none() && self.describes_server {
             let mut described = server
                 .identify(&self.plan.target)
                 .map_err(|error| self.stop(error))?;
@@ -204,6 +208,20 @@ impl Run<'_> {
         });
     }
 
+    /// Tells the observer of a repetition whose phases it has not seen run.
+    fn announce_finished(&mut self, variant: usize, repetition: u32, records: &[PhaseRecord]) {
+        self.announce(variant, repetition);
+        for (phase, (planned, record)) in self.plan.phases.chunks(1).zip(records).enumerate() {
+            let (name, extent) = (&record.name, extent(planned));
+            self.observer.on(Event::PhaseBegan {
+                phase,
+                name,
+                extent,
+            });
+            self.observer.on(Event::PhaseEnded { phase, record });
+        }
+    }
+
     /// Returns the state at the start of a repetition on a server without keys.
     fn state(
         &self,
@@ -240,6 +258,7 @@ impl Run<'_> {
             had_keys: false,
             workers: parts.map_or_else(|| threads(self.plan), |parts| parts.workers()),
             own_workers: parts.map(|parts| parts.own_workers()),
+            spare_cores: Vec::new(),
             start: None,
             subscribers: None,
             slot_load: map.map(|map| SlotLoad::new(map, origin)),

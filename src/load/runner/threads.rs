@@ -15,12 +15,13 @@ pub(crate) fn threads(plan: &Plan) -> u64 {
 }
 
 /// Whether only one request at a time is under way to a server with a virtual clock. The server and the load generator then never work
-/// at once, and waking a second core for each message would take longer than all their work.
-pub(super) fn needs_one_core(plan: &Plan) -> bool {
+/// at once, and waking a second core for each message would take longer than all their work. Phases that replay a trace count only
+/// `with_traces`.
+pub(super) fn needs_one_core(plan: &Plan, with_traces: bool) -> bool {
     let takes_turns = |load: &Load| {
         (load.clients, load.pipeline) == (1, 1)
             && !load.is_open_loop()
-            && load.recorded.is_none()
+            && (with_traces || load.recorded.is_none())
             && load.fan_out.is_none()
     };
     plan.target.has_virtual_clock()

@@ -17,10 +17,15 @@ const LOOK: Duration = Duration::from_millis(20);
 impl Run<'_> {
     /// Runs the first variant once, up to [`LENGTH`], if there are several variants. A cluster is not warmed up, because it
     /// would take longer to start than the warm-up lasts, and neither is an application, which is limited by its
-    /// database.
+    /// database. On a virtual clock it changes only the speed, so it is skipped unless that is judged.
     pub(super) fn warm_up(&mut self) -> Result<(), RunEnd> {
         let has_application = self.plan.application.is_some();
-        if self.plan.variants.len() < 2 || self.plan.target.is_cluster() || has_application {
+        let is_needless = !self.judges_speed && self.plan.target.has_virtual_clock();
+        if is_needless
+            || self.plan.variants.len() < 2
+            || self.plan.target.is_cluster()
+            || has_application
+        {
             return Ok(());
         }
         let plan = Plan {

@@ -70,6 +70,17 @@ impl SharedCore {
         (system::allowed_cores() == [core]).then_some(shared)
     }
 
+    /// The cores that the process may use besides this one.
+    pub(crate) fn others(&self) -> Vec<usize> {
+        let own = system::current_core();
+        Vec::from_iter(
+            self.allowed
+                .iter()
+                .copied()
+                .filter(|core| Some(*core) != own),
+        )
+    }
+
     /// The time in seconds for which the server has waited for this core.
     pub(crate) fn server_delayed_s(&self) -> f64 {
         delay(&self.server)

@@ -22,6 +22,7 @@ pub(crate) mod metric;
 pub(crate) mod modes;
 mod operation;
 mod phase_options;
+mod question;
 mod scaling;
 pub(crate) mod search;
 pub(crate) mod servers;

@@ -11,8 +11,6 @@ impl Plan {
             .iter()
             .flat_map(|one| &one.directives)
             .chain(&self.directives);
-        let steers_eviction =
-            |one: &Directive| one.name.starts_with("maxmemory") || one.name.starts_with("lfu-");
         let is_lasting = |load: &Load| {
             load.recorded.is_none()
                 && load.options.space_ttls.is_empty()
@@ -27,7 +25,7 @@ impl Plan {
             && !self.is_on_memcached()
             && has_pauses
             && is_alone
-            && directives.all(steers_eviction)
+            && directives.all(|directive| Directive::steers_eviction(&directive.name))
             && self.loads().all(is_lasting)
     }
 }

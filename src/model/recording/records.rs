@@ -253,6 +253,10 @@ impl Recording {
         self.any_phase(|one| one.shared_core)
     }
 
+    pub(crate) fn is_batched(&self) -> bool {
+        self.any_phase(|phase| phase.batched)
+    }
+
     /// Whether `holds` is true of a phase in any repetition.
     pub(crate) fn any_phase(&self, holds: fn(&PhaseRecord) -> bool) -> bool {
         let repetitions = self.variants.iter().flat_map(|one| &one.repetitions);
@@ -519,6 +523,13 @@ pub(crate) struct PhaseRecord {
     /// Whether the phase ran while the servers of other repetitions were idle in their `settle`.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub(crate) staggered: bool,
+    /// Whether other repetitions ran at the same time, each on its own core.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub(crate) concurrent: bool,
+    /// Whether the commands of a log were sent in batches although `pipeline` is 1. The hits are the same, but a latency is that of a
+    /// whole batch.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub(crate) batched: bool,
     /// Whether an idle load generator was allowed to wait for further replies of a pipeline, which its latencies include.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub(crate) coalesced: bool,

@@ -65,6 +65,16 @@ pub(super) fn section(recording: &Recording, is_page: bool) -> Section {
 
 /// What was special about the measurement of latencies.
 fn method(recording: &Recording) -> Option<&'static str> {
+    if recording.is_batched() {
+        return Some(
+            "of whole batches of the log's commands; to measure single commands, name a latency in `answer` or `expect`",
+        );
+    }
+    if recording.any_phase(|phase| phase.concurrent) {
+        return Some(
+            "over TCP, with several repetitions running at once, each with its server and load generator on one core",
+        );
+    }
     if recording.shares_core() {
         return Some("over TCP, with the server and the load generator on one core");
     }

@@ -298,7 +298,12 @@ impl Executor {
         let named = steps.named.get(step.named.clone()).unwrap_or_default();
         let keys = &steps.keys;
         let is_exact = steps.sampling.is_exact();
-        let unknown = (self.store).note_uses(|database, name| keys.find(database, name), is_exact);
+        let only_key = named
+            .first()
+            .filter(|_| is_exact && named.len() == 1 && !step.command.uses_unnamed_keys());
+        let number =
+            |database, name: &[u8]| only_key.copied().or_else(|| keys.find(database, name));
+        let unknown = self.store.note_uses(number, is_exact);
         self.store.note_changes(keys);
         self.has_unknown_keys |= is_exact && unknown.changes > 0;
         let reply = self.store.reply();

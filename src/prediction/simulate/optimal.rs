@@ -3,7 +3,7 @@
 use super::counts::Counts;
 use super::request::{Kind, Request};
 use crate::requests::traffic::belady::Use;
-use crate::requests::traffic::optimum::{Requests, Step};
+use crate::requests::traffic::optimum::{Budget, Requests, Step};
 
 /// Collects the requests of all phases, because the optimal choice depends on the future.
 pub(super) struct OptimalCaches {
@@ -65,13 +65,24 @@ impl OptimalCaches {
     /// Returns for each cache its counts at the end of each phase, and a warning if they are only a bound.
     pub(super) fn counts(&self) -> impl Iterator<Item = (Vec<Counts>, Option<String>)> {
         let positions: Vec<usize> = self.ends.iter().map(|(position, _)| *position).collect();
+        let warning = "the hit ratio of belady is only an upper bound: without a write after each miss, the best choice for so many \
+                       requests takes too long to find; simulate fewer with `limit` or --sample, or use `on_miss: set`";
         self.sizes.iter().map(move |room| {
-let best = self.requests.hits(*room, &positions);
-let counts = self.ends.iter().zip(best.until).map(|((_, end), hits)| Counts { hits, misses: end.misses - hits, ..*end });
-let warning = "the hit ratio of belady is only an upper bound: without a write after each miss, the best choice for so many \
-                           requests takes too long to find; simulate fewer with `limit` or --sample, or use `on_miss: set`";
-(counts.collect(), (!best.is_reachable).then(|| warning.to_owned()))
-})
+            let best = self.requests.hits(*room, &positions, Budget::Asked);
+            let counts = self
+                .ends
+                .iter()
+                .zip(best.until)
+                .map(|((_, end), hits)| Counts {
+                    hits,
+                    misses: end.misses - hits,
+                    ..*end
+                });
+            (
+                counts.collect(),
+                (!best.is_reachable).then(|| warning.to_owned()),
+            )
+        })
     }
 }
 

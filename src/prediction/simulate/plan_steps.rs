@@ -1,7 +1,9 @@
 //! Generates or reads the steps of a plan, phase by phase.
 
 use std::collections::HashSet;
+use std::sync::Arc;
 
+use super::command_shape::Translation;
 use super::error::SimulateError;
 use super::generated_steps::GeneratedSteps;
 use super::key_sampling::KeySampling;
@@ -12,7 +14,7 @@ use super::steps::{SharedKeys, Steps};
 use super::timing::{GeneratedClock, Progress, ReplayClock, closed_loop_rate};
 use super::turns::{self, Turns};
 use super::value_sizes::ValueSizes;
-use crate::model::plan::Plan;
+use crate::model::plan::{PhaseEnd, Plan};
 use crate::requests::phase::phase_traffic::PhaseTraffic;
 use crate::requests::reactions::Script;
 use crate::requests::trace::replayed::{Commands, Coverage};
@@ -110,14 +112,18 @@ impl<'a> PlanSteps<'a> {
                     &traffic, clock,
                 ))));
             };
+            let reactions = traces::reactions(load).map_err(SimulateError::Trace)?;
+            // A phase that ends early must count the records up to its end.
+            let needs_file =
+                reactions.coverage_in_memory().is_none() || load.until != PhaseEnd::Count(u64::MAX);
             Ok(Source::Recorded(Box::new(RecordedSteps {
-                trace: read_ahead::open(recorded).map_err(SimulateError::Trace)?,
+                trace: needs_file
+                    .then(|| read_ahead::open(recorded))
+                    .transpose()
+                    .map_err(SimulateError::Trace)?,
+                translation: Translation::new(Arc::clone(&reactions)),
                 commands: Commands::default(),
-                script: Script::new(
-                    traces::reactions(load).map_err(SimulateError::Trace)?,
-                    load,
-                    self.defaults.values.clone(),
-                ),
+                script: Script::new(reactions, load, self.defaults.values.clone()),
                 is_loading: self.has_initial_keys && plan.starts_empty(index),
                 phase: index,
                 clock: ReplayClock::new(plan, load, recorded, began_ms),
@@ -126,8 +132,7 @@ impl<'a> PlanSteps<'a> {
         });
         for (index, source) in self.turns.ended.drain(..) {
             if let Source::Recorded(source) = source {
-                self.coverage
-                    .push((index, source.commands.coverage().clone()));
+                self.coverage.push((index, source.coverage().clone()));
             }
         }
         phase

@@ -234,6 +234,27 @@ impl Steps {
         is_added
     }
 
+    /// Adds a command that uses only `key`.
+    #[inline]
+    pub(super) fn push_command_for(
+        &mut self,
+        (progress, key): (&Progress, u32),
+        command: Executable,
+        words: &[Vec<u8>],
+        role: Role,
+    ) {
+        self.named.push(key);
+        self.list.push(Step::Command(CommandStep {
+            at_ms: progress.now_ms,
+            batch: progress.batch(),
+            database: self.keys.database(key),
+            command,
+            words: self.words.push(words),
+            named: self.named.len() - 1..self.named.len(),
+            role,
+        }));
+    }
+
     /// Makes the steps that `add` adds depend on the reply to the last command.
     pub(super) fn follow_up(
         &mut self,

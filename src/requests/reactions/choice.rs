@@ -57,16 +57,17 @@ impl Reactions {
         let table = &self.tables[one.kind as usize];
 
         let instead = table.instead(log, lookup, state);
-        let example = instead
-            .filter(|shape| *shape != Shape::Nothing)
-            .and_then(|shape| table.example(log, lookup, key, (state, shape)));
-        let learned = Choice {
-            keeps: instead.is_none(),
-            adds: example.map(Source::Reaction),
+        let learned = || {
+            let shape = instead.filter(|shape| *shape != Shape::Nothing);
+            let example = shape.and_then(|shape| table.example(log, lookup, key, (state, shape)));
+            Choice {
+                keeps: instead.is_none(),
+                adds: example.map(Source::Reaction),
+            }
         };
         let refills = instead.unwrap_or(one.shape) == Shape::Refill;
         if state != State::Missing || (refills || one.overlaps) && table.refills() {
-            return learned;
+            return learned();
         }
         let is_lost = match (mode, one.state) {
             (Mode::Set, State::Missing) => !log.has_replies,
@@ -75,7 +76,7 @@ impl Reactions {
             _ => !one.is_stored || !table.has_misses(),
         };
         if !is_lost || log.kind(lookup).value_type().is_none() {
-            return learned;
+            return learned();
         }
         // A reply tells more about a collection than the write of another key does.
         let of_other = || {

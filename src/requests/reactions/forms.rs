@@ -17,7 +17,8 @@ const KEY: u32 = u32::MAX;
 #[derive(Debug, Default)]
 pub(super) struct Forms {
     numbers: KeyNumbers,
-    forms: Vec<(&'static Command, Range<usize>)>,
+    /// For each form its command, its place in `bytes`, and the length of the string that it stores.
+    forms: Vec<(&'static Command, Range<usize>, Option<u32>)>,
     /// For each word its length, the number of bytes that are kept, and those.
     bytes: Vec<u8>,
 }
@@ -63,14 +64,24 @@ impl Forms {
         }
         let number = self.numbers.of(xxh3_64(&self.bytes[start..]));
         match number as usize == self.forms.len() {
-            true => self.forms.push((one.command, start..self.bytes.len())),
+            true => self.forms.push((
+                one.command,
+                start..self.bytes.len(),
+                one.whole_value(key).map(|value| value.len() as u32),
+            )),
             false => self.bytes.truncate(start),
         }
         number
     }
 
+    #[inline]
     pub(super) fn command(&self, form: u32) -> &'static Command {
         self.forms[form as usize].0
+    }
+
+    #[inline]
+    pub(super) fn value_length(&self, form: u32) -> Option<u32> {
+        self.forms[form as usize].2
     }
 
     pub(super) fn bytes(&self) -> usize {

@@ -151,7 +151,7 @@ impl<'a> Analysis<'a> {
                     key.hit = place;
                 }
                 key.last_hit = place;
-            } else if is_miss && !one.is_known && !names_fields(log, place) {
+            } else if is_miss && !one.is_known && !log.kind(place).names_fields() {
                 key.miss = key.miss.min(place);
             } else if is_miss && one.is_stored && !one.lacks_field && !one.overlaps {
                 let idle_ns = some(key.last).map_or(u64::MAX, |last| log.delay_ns(last, place));
@@ -184,8 +184,9 @@ impl<'a> Analysis<'a> {
         let mut seen = foldhash::HashSet::default();
         for lookup in log.places().filter(|place| is_early_hit(&log[*place])) {
             let (one, key) = (&log[lookup], &self.histories[log[lookup].key as usize]);
-            let adds_fields =
-                names_fields(log, lookup) && lookup < key.miss && seen.insert((one.key, one.form));
+            let adds_fields = log.kind(lookup).names_fields()
+                && lookup < key.miss
+                && seen.insert((one.key, one.form));
             if lookup == key.hit || adds_fields {
                 let alike = &self.writes[log[key.first].kind as usize];
                 let write = some(key.write).or_else(|| drawn(alike, one.key));
@@ -198,7 +199,7 @@ impl<'a> Analysis<'a> {
                 });
             }
         }
-        keys.sort_by_key(|key| self.histories[log[key.lookup].key as usize].last);
+        keys.sort_by_cached_key(|key| self.histories[log[key.lookup].key as usize].last);
         keys
     }
 
@@ -234,11 +235,6 @@ impl<'a> Analysis<'a> {
             Some(Doubt::Assumed { is_present })
         }
     }
-}
-
-fn names_fields(log: &Log, lookup: u32) -> bool {
-    let lookup = log.kind(lookup).command.lookup(&[b""]);
-    lookup.is_some_and(|lookup| lookup.no_field.is_some())
 }
 
 /// The TTL that the group of writes from `first` on sets.

@@ -21,8 +21,10 @@ pub(super) const REACH: usize = 128;
 pub(super) fn own_keys(log: &mut Log) {
     group_writes(log);
     mark_whole_groups(log);
-    let lookups = log.places().filter(|one| log[*one].reads());
-    let readers: HashSet<_> = lookups.map(|one| reader(log, one)).collect();
+    let mut readers = HashSet::default();
+    for lookup in log.places().filter(|one| log[*one].reads()) {
+        readers.insert(reader(log, lookup));
+    }
     let mut is_answered = vec![false; log.uses.len()];
     let (own, others): (Vec<u32>, Vec<u32>) = (log.places())
         .filter(|one| {
@@ -44,7 +46,10 @@ pub(super) fn own_keys(log: &mut Log) {
     release_bulk_writes(log);
     log.link();
     find_kinds_by_field(log);
-    for _ in 0..2 {
+    let revision = log.revision;
+    join_repeats(log);
+    // A third read repeats the first only once the second is known to.
+    if log.revision != revision {
         join_repeats(log);
     }
 }
@@ -66,22 +71,34 @@ fn reader(log: &Log, place: u32) -> (u32, usize) {
     (log[place].connection, log.kind(place).pattern)
 }
 
+/// A group of writes that the next write of its key may continue.
+#[derive(Clone, Copy)]
+struct OpenGroup {
+    began_ns: u64,
+    connection: u32,
+    last: u32,
+    /// Whether one of the writes can create the key.
+    stores: bool,
+}
+
 /// Links the writes that change a key in one go, as DEL, RPUSH and EXPIRE do.
 fn group_writes(log: &mut Log) {
-    // For each key, the first and the last write of its open groups, and whether they store something.
-    let mut open: Vec<Vec<(u32, u32, bool)>> = log.for_keys(Vec::new());
+    let mut open: Vec<Vec<OpenGroup>> = log.for_keys(Vec::new());
     for place in log.places() {
+        let groups = &mut open[log[place].key as usize];
+        if groups.is_empty() && log[place].reads() {
+            continue;
+        }
         let (one, command) = (log[place], log.kind(place).command);
-        let groups = &mut open[one.key as usize];
-        groups.retain(|(first, ..)| log.delay_ns(*first, place) <= AT_ONCE_NS);
+        groups.retain(|group| one.at_ns.saturating_sub(group.began_ns) <= AT_ONCE_NS);
         let own = groups
             .iter()
-            .position(|(first, ..)| log[*first].connection == one.connection);
+            .position(|group| group.connection == one.connection);
         // A pool can send the EXPIRE on another connection.
         let sets_ttl = one.act == Act::Change && command.in_ms.is_some();
         let other = || {
-            groups.iter().rposition(|(_, last, _)| {
-                sets_ttl && log[*last].act == Act::Store && !read_last(log, place)
+            groups.iter().rposition(|group| {
+                sets_ttl && log[group.last].act == Act::Store && !read_last(log, place)
             })
         };
         let group = own.or_else(other).map(|group| groups.remove(group));
@@ -90,15 +107,20 @@ fn group_writes(log: &mut Log) {
         }
         let goes_on =
             |stores: bool| one.act != Act::Delete && !(stores && command.has(Flag::WholeValue));
-        let (first, last, stores) = group
-            .filter(|(.., stores)| goes_on(*stores))
-            .unwrap_or((place, NONE, false));
-        match some(last) {
-            Some(last) => log[last].group = place,
+        let group = group.filter(|group| goes_on(group.stores));
+        match group {
+            Some(group) => log[group.last].group = place,
             None => log[place].begins_group = true,
         }
         groups.truncate(REACH);
-        groups.push((first, place, stores || one.act == Act::Store));
+        // Most keys never have a second open group.
+        groups.reserve_exact(groups.is_empty().into());
+        groups.push(OpenGroup {
+            began_ns: group.map_or(one.at_ns, |group| group.began_ns),
+            connection: group.map_or(one.connection, |group| group.connection),
+            last: place,
+            stores: one.act == Act::Store || group.is_some_and(|group| group.stores),
+        });
     }
 }
 
@@ -136,28 +158,44 @@ fn mark_whole_groups(log: &mut Log) {
     }
 }
 
+/// The latest uses of a key. Their times are copied, because the uses themselves lie anywhere in memory.
+#[derive(Clone, Copy)]
+struct Latest {
+    lookup: u32,
+    group: u32,
+    /// Until then, a write can answer one of its lookups, and one that has likely missed.
+    awaited_until_ns: u64,
+    missed_until_ns: u64,
+}
+
 /// Gives each of the `groups` the lookup that it most likely answers, if there is one.
 fn answer(log: &mut Log, groups: &[u32], is_answered: &mut [bool]) {
-    let (mut of_key, mut of_reader) = (log.for_keys(NONE), HashMap::default());
+    let mut of_key = log.for_keys(Latest {
+        lookup: NONE,
+        group: 0,
+        awaited_until_ns: 0,
+        missed_until_ns: 0,
+    });
+    let mut of_reader = HashMap::default();
     // For each lookup, the previous one of its key.
-    let mut previous = Vec::new();
-    let mut last_groups = log.for_keys(0);
+    let mut previous = Vec::with_capacity(groups.last().map_or(0, |last| *last as usize));
     for &write in groups {
         for place in previous.len() as u32..write {
-            previous.push(of_key[log[place].key as usize]);
+            let latest = &mut of_key[log[place].key as usize];
+            previous.push(latest.lookup);
             if log[place].reads() {
-                of_key[log[place].key as usize] = place;
+                (latest.lookup, latest.awaited_until_ns) =
+                    (place, log[place].at_ns.saturating_add(WAIT_NS));
+                if log[place].is_likely_miss() {
+                    latest.missed_until_ns = latest.awaited_until_ns;
+                }
                 of_reader.insert(reader(log, place), place);
             }
         }
         let key = log[write].key;
+        let latest = of_key[key as usize];
+        of_key[key as usize].group = write;
         let is_open = |one: &u32| !is_answered[*one as usize];
-        // A lookup that an earlier write has served long ago waits for no other.
-        let last = std::mem::replace(&mut last_groups[key as usize], write);
-        let may_wait = |one: &u32| {
-            *one >= last
-                || log.delay_ns(last, write) / 4 <= log.delay_ns(*one, last).max(AT_ONCE_NS)
-        };
         let awaited = of_reader.get(&reader(log, write)).copied().filter(|one| {
             let wait_ns = if log[*one].is_likely_miss() {
                 LONG_WAIT_NS
@@ -166,42 +204,59 @@ fn answer(log: &mut Log, groups: &[u32], is_answered: &mut [bool]) {
             };
             log[*one].key == key && is_open(one) && log.delay_ns(*one, write) <= wait_ns
         });
-        let recent = successors(some(of_key[key as usize]), |one| {
-            some(previous[*one as usize])
-        })
-        .take(REACH)
-        .take_while(|one| log.delay_ns(*one, write) <= WAIT_NS);
-        // Of several misses, the first has asked the database first.
-        let likelihood = |one: &u32| {
-            let (is_miss, is_own) = (
-                log[*one].is_likely_miss(),
-                log[*one].connection == log[write].connection,
-            );
-            let is_near = is_miss || log.delay_ns(*one, write) <= AT_ONCE_NS;
-            (
-                is_miss,
-                is_own && is_near,
-                if log[*one].is_sure_miss() {
-                    !*one
-                } else {
-                    *one
-                },
-            )
-        };
-        if let Some(lookup) = awaited.or_else(|| {
-            recent
-                .filter(is_open)
-                .filter(may_wait)
-                .max_by_key(likelihood)
-        }) {
+        let newest = some(latest.lookup).filter(|_| log[write].at_ns <= latest.awaited_until_ns);
+        let recent = successors(newest, |one| some(previous[*one as usize]))
+            .take(REACH)
+            .take_while(|one| log.delay_ns(*one, write) <= WAIT_NS);
+        if let Some(lookup) =
+            awaited.or_else(|| most_likely(log, write, latest, recent.filter(is_open)))
+        {
             is_answered[lookup as usize] = true;
             log.attach(write, lookup);
         }
     }
 }
 
+/// Chooses the lookup that a `write` answers among the `open` ones of its key, of which the newest comes first.
+fn most_likely(
+    log: &Log,
+    write: u32,
+    latest: Latest,
+    open: impl Iterator<Item = u32>,
+) -> Option<u32> {
+    // A lookup that an earlier write has served long ago waits for no other.
+    let may_wait = |lookup: &u32| {
+        *lookup >= latest.group
+            || log.delay_ns(latest.group, write) / 4
+                <= log.delay_ns(*lookup, latest.group).max(AT_ONCE_NS)
+    };
+    let (has_misses, mut best) = (log[write].at_ns <= latest.missed_until_ns, None);
+    for lookup in open.filter(may_wait) {
+        let (is_miss, is_own) = (
+            log[lookup].is_likely_miss(),
+            log[lookup].connection == log[write].connection,
+        );
+        let is_near = is_miss || log.delay_ns(lookup, write) <= AT_ONCE_NS;
+        // Of several misses, the first has asked the database first.
+        let rank = if log[lookup].is_sure_miss() {
+            !lookup
+        } else {
+            lookup
+        };
+        best = best.max(Some((is_miss, is_own && is_near, rank, lookup)));
+        // No older hit can be more likely.
+        if !has_misses && (is_own || !is_near) {
+            break;
+        }
+    }
+    best.map(|(.., lookup)| lookup)
+}
+
 fn find_kinds_by_field(log: &mut Log) {
-    for (kind, lookups) in log.lookups().into_iter().enumerate() {
+    for (kind, lookups) in log.lookups().iter().enumerate() {
+        if !log.kinds[kind].names_fields() {
+            continue;
+        }
         let stores = |lacks_field: bool| {
             let found = lookups.iter().filter(|one| {
                 let one = &log[**one];
@@ -213,7 +268,7 @@ fn find_kinds_by_field(log: &mut Log) {
         if is_by_field {
             log.refill_by_field(kind);
         }
-        for place in lookups {
+        for &place in lookups {
             let one = &mut log[place];
             match (std::mem::take(&mut one.lacks_field), is_by_field) {
                 (true, true) => {
@@ -251,9 +306,9 @@ fn join_repeats(log: &mut Log) {
         (is_near && log[first].key == log[again].key && log.reaction(again).next().is_none())
             .then_some(again)
     };
-    for lookups in log.lookups() {
+    for lookups in log.lookups().iter() {
         let (refilled, others): (Vec<u32>, Vec<u32>) =
-            lookups.into_iter().partition(|one| log[*one].refills());
+            lookups.iter().copied().partition(|one| log[*one].refills());
         let read_again =
             |all: &[u32]| Share::of(all.iter().map(|one| next_read(log, *one).is_some()));
         // A key that every request reads is read again after hits too.
@@ -279,9 +334,10 @@ fn join_repeats(log: &mut Log) {
 /// Frees the writes that only happen to follow a hit: those that come much later than the refills after misses do, or unlike them on
 /// another connection.
 pub(super) fn release_coincidences(log: &mut Log) {
-    for lookups in log.lookups() {
+    for lookups in log.lookups().iter() {
         let refilled = lookups
-            .into_iter()
+            .iter()
+            .copied()
             .filter_map(|one| Some((one, log.refill(one)?)));
         let (sure, others): (Vec<_>, Vec<_>) = refilled
             .filter(|(one, _)| log[*one].state != State::Stale)

@@ -8,12 +8,14 @@
 //! 3. [`states`] finds what each lookup has found, also without replies. [`recorded`] counts that as a server does, for reports and gates.
 //! 4. [`table`] counts the reactions in each state, and chooses one for a state that was not recorded.
 //! 5. [`Script`] turns the log into commands with conditions, and the [`Outcomes`] of each cache decide which of them it gets.
-//!    It begins with the keys that [`initial`] finds to have existed before the log.
+//!    It begins with the keys that [`initial`] finds to have existed before the log. A simulation gets the commands
+//!    [from memory](from_memory), so the file is parsed only once.
 //! 6. For a plan, [`touches`] divides the log into the traffic that is the same for any cache, and what follows from it.
 //!    A [`Sample`] of the server settles the lookups that the log leaves open.
 
 mod choice;
 mod forms;
+mod from_memory;
 mod initial;
 mod join;
 mod other_keys;
@@ -35,7 +37,7 @@ mod uses;
 pub(crate) use outcomes::{Cue, Look, Outcomes, Verdict};
 pub(crate) use recorded::Recorded;
 pub(crate) use sample::Sample;
-pub(crate) use script::Script;
+pub(crate) use script::{Interned, Script, Sink};
 pub(crate) use touches::{Role, Touches};
 
 use std::sync::OnceLock;
@@ -101,12 +103,14 @@ impl Reactions {
         let mut log = Log::read(trace, commands, bytes_max);
         join::own_keys(&mut log);
         // Which commands depend on a miss shows only once the misses are roughly known.
-        states::infer(&mut log);
+        let (mut inferred, revision) = (states::infer(&mut log), log.revision);
         join::release_coincidences(&mut log);
         other_keys::after_misses(&mut log);
         other_keys::after_hits(&mut log);
         other_keys::after_lists(&mut log);
-        let inferred = states::infer(&mut log);
+        if log.revision != revision {
+            inferred = states::infer(&mut log);
+        }
         let tables = Table::all(&log);
         Self {
             initial: Initial::of(&log, &tables, &inferred),

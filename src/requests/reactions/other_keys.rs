@@ -7,6 +7,7 @@ use super::State;
 use super::join::{AT_ONCE_NS, REACH, WAIT_NS};
 use super::shares::{ENOUGH, Share, longest_usual};
 use super::uses::{Act, Log, some};
+use crate::model::command_table::KeyType;
 
 /// So many lookups of a kind are examined, evenly spread over the log.
 const EXAMINED_MAX: usize = 2000;
@@ -36,9 +37,14 @@ fn shares<T: Ord>(lookups: &[u32], follows: impl Fn(u32) -> Vec<T>) -> BTreeMap<
 
 /// The refilled lookups and the plain hits of each kind that has enough of both.
 fn contrasts(log: &Log) -> Vec<[Vec<u32>; 2]> {
-    let divided = log.lookups().into_iter().map(|all| {
-        [is_refilled, is_plain_hit]
-            .map(|is| Vec::from_iter(all.iter().copied().filter(|one| is(log, *one))))
+    let lookups = log.lookups();
+    let divided = lookups.iter().map(|all| {
+        let (mut refilled, mut hits) = (Vec::new(), Vec::new());
+        for &lookup in all {
+            refilled.extend(is_refilled(log, lookup).then_some(lookup));
+            hits.extend(is_plain_hit(log, lookup).then_some(lookup));
+        }
+        [refilled, hits]
     });
     divided
         .filter(|both| both.iter().all(|one| one.len() >= ENOUGH as usize))
@@ -153,7 +159,13 @@ pub(super) fn after_lists(log: &mut Log) {
             .take_while(|one| Some(log[*one].kind) == kind)
             .collect()
     };
-    for mut lookups in log.lookups() {
+    for (kind, lookups) in log.lookups().iter().enumerate() {
+        if matches!(
+            log.kinds[kind].value_type(),
+            Some(KeyType::String | KeyType::Hash)
+        ) {
+            continue;
+        }
         // A collection that is refilled has its members after a miss too.
         if Share::of(
             lookups
@@ -165,9 +177,10 @@ pub(super) fn after_lists(log: &mut Log) {
         {
             continue;
         }
-        lookups.retain(|one| log[*one].members > 0);
         let runs: Vec<_> = lookups
-            .into_iter()
+            .iter()
+            .copied()
+            .filter(|one| log[*one].members > 0)
             .map(|one| (one, reads(log, one)))
             .collect();
         // For each kind, the share of its reads after a list that are in a run with the length of its list.
@@ -183,6 +196,7 @@ pub(super) fn after_lists(log: &mut Log) {
                 .first()
                 .is_some_and(|one| listed.contains_key(&log[*one].kind));
             log[lookup].replied.get_or_insert(is_read);
+            log.revision += 1;
             run.into_iter()
                 .filter(|_| is_read)
                 .for_each(|one| log.attach(one, lookup));

@@ -1,16 +1,21 @@
 //! Turns the commands of a log into those that any cache can get, each with the condition under which it is sent.
 
+mod due;
 mod initial_keys;
+mod sink;
 
-use std::collections::BTreeMap;
+pub(crate) use sink::{Interned, Sink};
+
+use std::ops::Range;
 use std::sync::Arc;
 
 use super::choice::{Mode, Source};
 use super::forms;
+use super::from_memory::Rebuilt;
 use super::initial::Doubt;
 use super::outcomes::{Cue, Look, Origin};
 use super::renaming::{rename_fields, renamed};
-use super::uses::{Act, some};
+use super::uses::{Act, Use, some};
 use super::{Reactions, State};
 use crate::model::command_table::{Command, Flag};
 use crate::model::plan::{Load, TraceFormat, Ttl};
@@ -18,19 +23,18 @@ use crate::requests::key_uses::number;
 use crate::requests::trace::Exchange;
 use crate::requests::trace::replayed::Replayed;
 use crate::requests::traffic::ValueGenerator;
+use due::Due;
 
 /// An added lookup has added reactions itself, up to this depth.
 const DEPTH_MAX: u8 = 3;
 /// The memory for a use is requested so many uses earlier.
 const PREFETCH_DISTANCE: u32 = 8;
 
-/// Receives a command, its cue, and the first key of the unconditional command from which it follows.
-type Send<'a> = dyn FnMut(&Replayed<'_>, Cue, Option<&[u8]>) + 'a;
-
 #[derive(Debug)]
 pub(crate) struct Script {
     reactions: Arc<Reactions>,
     position: Position,
+    rebuilt: Rebuilt,
     settings: Settings,
 }
 
@@ -52,11 +56,10 @@ struct Settings {
 struct Position {
     /// How many of the keys from before the log were passed on.
     initial_keys: usize,
-    /// The place of the first use that was not passed on yet.
-    next: u32,
+    /// The number of the next command from memory.
+    next: u64,
     now_ns: u64,
-    /// The added commands by their time and their order.
-    due: BTreeMap<(u64, u64), Added>,
+    due: Due,
     /// Counts what is added. Lookups of the log have even numbers, and the others odd ones.
     added: u64,
     words: Vec<Vec<u8>>,
@@ -76,7 +79,7 @@ struct Asked {
     like: u32,
     key: u32,
     number: u64,
-    /// The key that [`Send`] gets.
+    /// The key that [`Sink::command`] gets.
     leader: u32,
     /// 0 for a lookup in its recorded place.
     depth: u8,
@@ -117,17 +120,36 @@ impl Script {
             reactions,
             settings,
             position: Position::default(),
+            rebuilt: Rebuilt::default(),
         }
     }
 
     /// Passes on the next command of the log, and the added ones up to its time.
-    pub(crate) fn accept(&mut self, one: &Replayed<'_>, send: &mut Send<'_>) {
+    pub(crate) fn accept(&mut self, one: &Replayed<'_>, send: &mut dyn Sink) {
         self.playing().accept(one, send);
     }
 
+    /// Like [`Self::accept`], for a log that is [in memory](Reactions::coverage_in_memory). Returns false after its last command.
+    pub(crate) fn next_from_memory(&mut self, send: &mut dyn Sink) -> bool {
+        let (log, number) = (&self.reactions.log, self.position.next);
+        self.position.next += 1;
+        let mut playing = Playing {
+            reactions: &self.reactions,
+            settings: &self.settings,
+            position: &mut self.position,
+        };
+        let uses = log.of_command(number);
+        if uses.len() == 1 {
+            playing.accept_interned(uses.start, &mut self.rebuilt, send);
+        } else if let Some(command) = self.rebuilt.command(log, number) {
+            playing.accept(&command, send);
+        }
+        number < log.commands
+    }
+
     /// Passes on the commands that are added after the end of the log, at the time of that end.
-    pub(crate) fn finish(&mut self, send: &mut Send<'_>) {
-        while let Some((_, added)) = self.position.due.pop_first() {
+    pub(crate) fn finish(&mut self, send: &mut dyn Sink) {
+        while let Some((_, added)) = self.position.due.pop(u64::MAX) {
             self.playing().send_added(added, send);
         }
     }
@@ -142,19 +164,13 @@ impl Script {
 }
 
 impl Playing<'_> {
-    fn accept(&mut self, one: &Replayed<'_>, send: &mut Send<'_>) {
+    fn accept(&mut self, one: &Replayed<'_>, send: &mut dyn Sink) {
         self.send_due(one.at_ns, send);
         self.position.now_ns = one.at_ns;
         let log = &self.reactions.log;
-        let from = |start: u32, number: u64| {
-            (start..log.places().end)
-                .find(|place| u64::from(log[*place].command) >= number)
-                .unwrap_or(log.places().end)
-        };
-        let first = from(self.position.next, one.number);
-        self.position.next = from(first, one.number + 1);
+        let uses = log.of_command(one.number);
+        let first = uses.start;
         log.prefetch(first + PREFETCH_DISTANCE);
-        let uses = first..self.position.next;
         if one.command.split.is_some()
             && uses
                 .clone()
@@ -184,26 +200,43 @@ impl Playing<'_> {
         self.send_due(one.at_ns, send);
     }
 
-    fn send_due(&mut self, until_ns: u64, send: &mut Send<'_>) {
-        while let Some(first) = self
-            .position
-            .due
-            .first_entry()
-            .filter(|first| first.key().0 <= until_ns)
+    /// Passes on a command that has only the use at `place`. It is rebuilt only if its words are needed.
+    fn accept_interned(&mut self, place: u32, rebuilt: &mut Rebuilt, send: &mut dyn Sink) {
+        let log = &self.reactions.log;
+        let Use {
+            at_ns,
+            key,
+            form,
+            command,
+            ..
+        } = log[place];
+        self.send_due(at_ns, send);
+        self.position.now_ns = at_ns;
+        log.prefetch(place + PREFETCH_DISTANCE);
+        let (cue, fills) = self.cue(place..place + 1, true);
+        let refused = send.interned(Interned { at_ns, key, form }, cue).err();
+        if (refused.is_some() || !fills.is_empty())
+            && let Some(command) = rebuilt.command(log, command.into())
         {
-            self.position.now_ns = first.key().0;
-            let added = first.remove();
+            let leader = Some(log.keys.name(self.leader(place)));
+            if let Some(cue) = refused {
+                self.send_sized(&command, cue, leader, send);
+            }
+            self.send_fills(&command, &fills, leader, send);
+        }
+        self.send_due(at_ns, send);
+    }
+
+    #[inline]
+    fn send_due(&mut self, until_ns: u64, send: &mut dyn Sink) {
+        while let Some((at_ns, added)) = self.position.due.pop(until_ns) {
+            self.position.now_ns = at_ns;
             self.send_added(added, send);
         }
     }
 
-    fn send_recorded(
-        &mut self,
-        one: &Replayed<'_>,
-        uses: std::ops::Range<u32>,
-        is_counted: bool,
-        send: &mut Send<'_>,
-    ) {
+    /// Returns the cue of the command with these `uses`, and the fills of its lookups. Schedules their other added commands.
+    fn cue(&mut self, uses: Range<u32>, is_counted: bool) -> (Cue, Vec<(u64, usize)>) {
         let log = &self.reactions.log;
         let (mut cue, mut fills) = (
             Cue {
@@ -243,6 +276,19 @@ impl Playing<'_> {
                 cue.looks.extend(matters.then_some(look));
             }
         }
+        (cue, fills)
+    }
+
+    fn send_recorded(
+        &mut self,
+        one: &Replayed<'_>,
+        uses: Range<u32>,
+        is_counted: bool,
+        send: &mut dyn Sink,
+    ) {
+        let log = &self.reactions.log;
+        let leader = (!uses.is_empty()).then(|| self.leader(uses.start));
+        let (mut cue, mut fills) = self.cue(uses, is_counted);
         if one.number >= log.commands && self.settings.mode != Mode::Nothing {
             for index in (0..one.looked_up().count()).filter(|index| one.fill(*index).is_some()) {
                 let number = self.next_number();
@@ -277,10 +323,7 @@ impl Playing<'_> {
     fn leader(&self, mut place: u32) -> u32 {
         let log = &self.reactions.log;
         while let Some(cause) = some(log[place].cause) {
-            let same_command = (0..=cause)
-                .rev()
-                .take_while(|one| log[*one].command == log[cause].command);
-            place = same_command.last().unwrap_or(cause);
+            place = log.of_command(log[cause].command.into()).start;
         }
         log[place].key
     }
@@ -323,19 +366,15 @@ impl Playing<'_> {
                 let mut schedule =
                     |like: u32, example: u32, delay_ns: u64, refill: Option<Origin>| {
                         self.position.added += 1;
-                        self.position.due.insert(
-                            (
-                                self.position.now_ns.saturating_add(delay_ns),
-                                self.position.added,
-                            ),
-                            Added {
-                                asked,
-                                state,
-                                like,
-                                example,
-                                refill,
-                            },
-                        );
+                        let now = (self.position.now_ns, self.position.added);
+                        let added = Added {
+                            asked,
+                            state,
+                            like,
+                            example,
+                            refill,
+                        };
+                        self.position.due.push(now, delay_ns, added);
                     };
                 match source {
                     Source::Fill => fills.push((asked.number, index)),
@@ -368,21 +407,28 @@ impl Playing<'_> {
         look
     }
 
-    fn send_added(&mut self, added: Added, send: &mut Send<'_>) {
+    fn send_added(&mut self, added: Added, send: &mut dyn Sink) {
         let (log, Added { asked, like, .. }) = (&self.reactions.log, added);
+        if self.changes_only_key(added) {
+            let command = Interned {
+                at_ns: self.position.now_ns,
+                key: asked.key,
+                form: log[like].form,
+            };
+            if send
+                .interned(command, self.added_cue(added, Some(asked.key)))
+                .is_ok()
+            {
+                return;
+            }
+        }
         let (mut words, mut keys, mut fills) = (
             std::mem::take(&mut self.position.words),
             Vec::new(),
             Vec::new(),
         );
         let key = self.imitate(added, &mut words, &mut keys);
-        let mut cue = Cue {
-            is_added: true,
-            when: Some((asked.number, added.state.bit())),
-            refill: added.refill,
-            renews: Vec::from_iter(key.and_then(|key| self.renewal(like, key))),
-            ..Cue::default()
-        };
+        let mut cue = self.added_cue(added, key);
         if let Some(key) = key.filter(|_| log[like].act == Act::Lookup && asked.depth < DEPTH_MAX) {
             let asked = Asked {
                 like,
@@ -406,6 +452,41 @@ impl Playing<'_> {
         self.send_sized(&one, cue, leader, send);
         self.send_fills(&one, &fills, leader, send);
         self.position.words = words;
+    }
+
+    fn added_cue(&self, added: Added, key: Option<u32>) -> Cue {
+        let mut cue = Cue {
+            is_added: true,
+            when: Some((added.asked.number, added.state.bit())),
+            refill: added.refill,
+            ..Cue::default()
+        };
+        cue.renews
+            .extend(key.and_then(|key| self.renewal(added.like, key)));
+        cue
+    }
+
+    /// Whether an added write is a recorded one with the key of its lookup, so that [`Self::imitate`] has nothing else to change.
+    fn changes_only_key(
+        &self,
+        Added {
+            asked,
+            like,
+            example,
+            ..
+        }: Added,
+    ) -> bool {
+        let log = &self.reactions.log;
+        let keeps_size = |size| {
+            log.forms
+                .value_length(log[like].form)
+                .is_none_or(|length| length == size)
+        };
+        log[like].key == log[example].key
+            && log[like].act != Act::Lookup
+            && !log.kind(asked.like).is_by_field
+            && !self.settings.is_table
+            && some(log[asked.like].size).is_none_or(keeps_size)
     }
 
     /// Writes an added command into `words`, and the places of its keys into `keys`. Returns its key, unless the log lacks that.
@@ -478,16 +559,16 @@ impl Playing<'_> {
         key
     }
 
-    fn send_sized(&self, one: &Replayed<'_>, cue: Cue, leader: Option<&[u8]>, send: &mut Send<'_>) {
+    fn send_sized(&self, one: &Replayed<'_>, cue: Cue, leader: Option<&[u8]>, send: &mut dyn Sink) {
         if !self.settings.is_table || one.whole_value(1) != Some(b"") {
-            return send(one, cue, leader);
+            return send.command(one, cue, leader);
         }
         let mut words = one.words.to_vec();
         forms::resize(
             &mut words[2],
             self.settings.values.length(number(&one.words[1])),
         );
-        send(
+        send.command(
             &Replayed {
                 words: &words,
                 ..*one
@@ -505,7 +586,7 @@ impl Playing<'_> {
         one: &Replayed<'_>,
         fills: &[(u64, usize)],
         leader: Option<&[u8]>,
-        send: &mut Send<'_>,
+        send: &mut dyn Sink,
     ) {
         if fills.is_empty() {
             return;
@@ -540,7 +621,7 @@ impl Playing<'_> {
                         ..Cue::default()
                     };
                     if let Some(command) = Command::of(&words) {
-                        send(
+                        send.command(
                             &Replayed {
                                 words: &words,
                                 command,

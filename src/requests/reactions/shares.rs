@@ -23,15 +23,18 @@ impl Share {
         share
     }
 
+    #[inline]
     pub(super) fn add(&mut self, holds: bool) {
         self.some += u32::from(holds);
         self.all += 1;
     }
 
+    #[inline]
     pub(super) fn value(self) -> f64 {
         f64::from(self.some) / f64::from(self.all.max(1))
     }
 
+    #[inline]
     pub(super) fn is_most(self) -> bool {
         self.value() > 0.5
     }
@@ -44,6 +47,7 @@ impl Share {
         self.value() >= 1.0 - 1.0 / CLEARLY
     }
 
+    #[inline]
     pub(super) fn is_clearly_above(self, other: Self) -> bool {
         let (own, other) = (self.value(), other.value());
         own - other > 0.5 || own > CLEARLY * other
@@ -73,19 +77,25 @@ impl Rise {
         if all.some == 0 {
             return None;
         }
-        let mut cases: Vec<_> = cases.collect();
-        cases.sort_unstable();
-        let (mut low, mut best) = (Share::default(), None::<Self>);
-        for (&(value, holds), &(next, _)) in cases.iter().zip(&cases[1..]) {
+        // As single numbers they sort several times faster. Among equal values, those that hold come first.
+        let mut sorted = Vec::with_capacity(all.all as usize);
+        sorted.extend(cases.map(|(value, holds)| u64::from(value) << 1 | u64::from(!holds)));
+        sorted.sort_unstable();
+        let cases = sorted
+            .iter()
+            .map(|case| ((case >> 1) as u32, case & 1 == 0));
+        let (mut low, mut best, undivided) = (Share::default(), None::<Self>, all.log_likelihood());
+        for ((value, holds), (next, next_holds)) in cases.clone().zip(cases.skip(1)) {
             low.add(holds);
             let high = Share {
                 some: all.some - low.some,
                 all: all.all - low.all,
             };
-            if next == value || high.value() <= low.value() {
+            // A value for which it never holds fits the low side better.
+            if next == value || !next_holds || high.value() <= low.value() {
                 continue;
             }
-            let gain = low.log_likelihood() + high.log_likelihood() - all.log_likelihood();
+            let gain = low.log_likelihood() + high.log_likelihood() - undivided;
             if gain > best.map_or(GAIN_MIN, |best| best.gain) {
                 best = Some(Self {
                     above: value.midpoint(next),
@@ -116,6 +126,7 @@ pub(super) enum Draw {
 
 impl Draw {
     /// A number from 0 to below 1. It depends only on the place in the log, so that all caches meet the same application.
+    #[inline]
     pub(super) fn at(self, place: u32) -> f64 {
         (mix(u64::from(place) << 3 | self as u64) >> 11) as f64 / (1_u64 << 53) as f64
     }

@@ -58,20 +58,19 @@ struct Evidence {
 }
 
 pub(super) fn infer(log: &mut Log) -> Inferred {
-    let pasts = pasts(log);
-    let evidence = Evidence::all(log, &pasts);
+    let (pasts, evidence) = observe(log);
+    let mut pasts = pasts.into_iter();
     let (had_keys, are_counters) = (had_keys(log, &evidence), are_counters(log));
-    let is_written = log.written_keys();
-    let has_writes = is_written.contains(&true);
+    let has_writes = log.is_written.contains(&true);
     // An empty collection is no key, so its absence is an ordinary answer.
     let is_value = |asked| matches!(asked, KeyType::String | KeyType::Hash) || !has_writes;
     let mut assumed_hits = vec![Share::default(); evidence.len()];
     let mut last_states = log.for_keys(State::Fresh);
     for place in log.places() {
-        let (one, past) = (log[place], pasts[place as usize]);
-        if one.act != Act::Lookup {
+        if log[place].act != Act::Lookup {
             continue;
         }
+        let (one, past) = (log[place], pasts.next().unwrap_or_default());
         let own = &evidence[one.kind as usize];
         let pattern = log.kind(place).pattern;
         let is_stale = one.is_stored && own.stale_ms.is_some_and(|stale_ms| past.age_ms > stale_ms);
@@ -91,7 +90,7 @@ pub(super) fn infer(log: &mut Log) -> Inferred {
             }
             None if log.has_replies => false,
             None if own.refills() && tells(own.first) => {
-                if had_keys[pattern] && !is_written[one.key as usize] {
+                if had_keys[pattern] && !log.is_written[one.key as usize] {
                     assumed_hits[one.kind as usize].add(true);
                 }
                 had_keys[pattern] && !is_excess(own.first)
@@ -123,14 +122,6 @@ pub(super) fn infer(log: &mut Log) -> Inferred {
     }
 }
 
-fn lookup_counts(log: &Log) -> Vec<u8> {
-    let mut counts = log.for_keys(0_u8);
-    for lookup in log.uses.iter().filter(|one| one.act == Act::Lookup) {
-        counts[lookup.key as usize] = counts[lookup.key as usize].saturating_add(1);
-    }
-    counts
-}
-
 /// For each pattern, whether the server had keys of it when the log began. If so, a first lookup without a refill is a hit; if not, it
 /// asks for an id that does not exist. A pattern without evidence of its own had keys, unless all patterns with evidence had none.
 fn had_keys(log: &Log, evidence: &[Evidence]) -> Vec<bool> {
@@ -145,62 +136,105 @@ fn had_keys(log: &Log, evidence: &[Evidence]) -> Vec<bool> {
 /// For each pattern, whether only increments create its keys. A missing counter stands for 0, so nobody writes it after a miss.
 fn are_counters(log: &Log) -> Vec<bool> {
     let mut increments = vec![Share::default(); log.patterns.len()];
-    for write in log.places().filter(|one| log[*one].act == Act::Store) {
-        let kind = log.kind(write);
+    for kind in log.kinds.iter().filter(|kind| kind.stores > 0) {
         increments[kind.pattern].add(matches!(kind.command.write, Some(Write::Increment)));
     }
     increments.into_iter().map(Share::is_all).collect()
 }
 
-/// Also marks the lookups that overlap a refill.
-fn pasts(log: &mut Log) -> Vec<Past> {
-    // For each key, its last use, its last write, and the refill that is under way.
-    let (mut keys, places) = (log.for_keys([NONE; 3]), log.places());
-    let past = |place: u32| {
-        let [used, stored, refill] = &mut keys[log[place].key as usize];
-        let age_ns = some(*stored).map_or(0, |stored| log.delay_ns(stored, place));
-        let past = Past {
-            idle: some(*used).map_or(NONE, |used| place - used),
-            age_ms: u32::try_from(age_ns / 1_000_000).unwrap_or(u32::MAX),
-        };
-        *used = place;
-        log[place].overlaps = *refill != NONE && place < *refill && !log.kind(place).is_by_field;
-        if log[place].act == Act::Store {
-            (*stored, *refill) = (place, NONE);
-        } else if log[place].refills() {
-            *refill = log.refill(place).unwrap_or(NONE);
-        }
-        past
+/// What has happened to a key so far.
+#[derive(Clone, Copy)]
+struct KeySoFar {
+    /// The time of its last write; `u64::MAX` before the first.
+    stored_ns: u64,
+    /// Its last use, and the refill that is under way.
+    used: u32,
+    refill: u32,
+    lookups: u8,
+}
+
+/// The lookups of one kind that overlap no refill, each with whether it is refilled.
+#[derive(Clone, Default)]
+struct Observations {
+    missed: Share,
+    stored: Vec<(Past, bool)>,
+    first: Vec<(u32, bool)>,
+}
+
+/// Returns the past of each lookup and the evidence of each kind. Also marks the lookups that overlap a refill.
+fn observe(log: &mut Log) -> (Vec<Past>, Vec<Evidence>) {
+    let mut keys = log.for_keys(KeySoFar {
+        stored_ns: u64::MAX,
+        used: NONE,
+        refill: NONE,
+        lookups: 0,
+    });
+    let mut pasts = Vec::with_capacity(log.uses.len());
+    let of_kind = |lookups: &Vec<u32>| Observations {
+        stored: Vec::with_capacity(lookups.len()),
+        ..Observations::default()
     };
-    places.map(past).collect()
+    let mut kinds = Vec::from_iter(log.lookups().iter().map(of_kind));
+    for place in log.places() {
+        let (key, is_by_field) = (
+            &mut keys[log[place].key as usize],
+            log.kind(place).is_by_field,
+        );
+        log[place].overlaps = key.refill != NONE && place < key.refill && !is_by_field;
+        let one = &log[place];
+        if one.act == Act::Lookup {
+            let past = Past {
+                idle: some(key.used).map_or(NONE, |used| place - used),
+                age_ms: u32::try_from(one.at_ns.saturating_sub(key.stored_ns) / 1_000_000)
+                    .unwrap_or(u32::MAX),
+            };
+            pasts.push(past);
+            key.lookups = key.lookups.saturating_add(1);
+            if !one.overlaps {
+                kinds[one.kind as usize].add((place, one), past, is_by_field);
+            }
+        }
+        key.used = place;
+        if one.act == Act::Store {
+            (key.stored_ns, key.refill) = (one.at_ns, NONE);
+        } else if one.refills() {
+            key.refill = log.refill(place).unwrap_or(NONE);
+        }
+    }
+    let evidence = kinds
+        .into_iter()
+        .map(|observations| Evidence::of(log, observations, &keys));
+    (pasts, evidence.collect())
+}
+
+impl Observations {
+    fn add(&mut self, (place, lookup): (u32, &Use), past: Past, is_by_field: bool) {
+        if lookup.is_sure_miss() {
+            self.missed.add(lookup.refills());
+        } else if lookup.is_stored {
+            let idle = if lookup.replied.is_some() {
+                0
+            } else {
+                past.idle
+            };
+            self.stored.push((Past { idle, ..past }, lookup.refills()));
+        }
+        if lookup.replied.is_none() && !lookup.is_known && (past.idle == NONE || is_by_field) {
+            self.first.push((place, lookup.refills()));
+        }
+    }
 }
 
 impl Evidence {
-    fn all(log: &Log, pasts: &[Past]) -> Vec<Self> {
-        let counts = lookup_counts(log);
-        log.lookups()
-            .iter()
-            .map(|own| Self::of(log, own, pasts, &counts))
-            .collect()
-    }
-
-    fn of(log: &Log, lookups: &[u32], pasts: &[Past], counts: &[u8]) -> Self {
-        let (mut stored, mut first, mut missed) = (Vec::new(), Vec::new(), Share::default());
-        for &place in lookups.iter().filter(|one| !log[**one].overlaps) {
-            let (one, past) = (&log[place], pasts[place as usize]);
-            if one.is_sure_miss() {
-                missed.add(one.refills());
-            } else if one.is_stored {
-                let idle = if one.replied.is_some() { 0 } else { past.idle };
-                stored.push((Past { idle, ..past }, one.refills()));
-            }
-            if one.replied.is_none()
-                && !one.is_known
-                && (past.idle == NONE || log.kind(place).is_by_field)
-            {
-                first.push((place, one.refills()));
-            }
-        }
+    fn of(
+        log: &Log,
+        Observations {
+            missed,
+            stored,
+            first,
+        }: Observations,
+        keys: &[KeySoFar],
+    ) -> Self {
         let (idle_max, stale_ms) = limits(&stored);
         let refills = |is_idle: bool| {
             let own = stored.iter().filter(|(past, _)| {
@@ -210,7 +244,7 @@ impl Evidence {
         };
         let popular = first
             .iter()
-            .filter(|(place, _)| counts[log[*place].key as usize] >= POPULAR_LOOKUPS);
+            .filter(|(place, _)| keys[log[*place].key as usize].lookups >= POPULAR_LOOKUPS);
         Self {
             popular: Share::of(popular.map(|(_, refills)| *refills)),
             idle_max,

@@ -4,7 +4,7 @@ use std::cmp::Reverse;
 
 use super::choice::{Mode, Source};
 use super::shares::ENOUGH;
-use super::uses::{Act, NONE, USES_MAX};
+use super::uses::{Act, NONE};
 use super::{Reactions, Shape, State};
 use crate::model::plan::Load;
 use crate::model::reactions::{Learned, Reaction};
@@ -16,10 +16,9 @@ const ASSUMED_MAX: f64 = 0.015;
 impl Reactions {
     /// A row for each pattern and each command that looks it up, those with the most lookups first.
     pub(crate) fn learned(&self) -> Vec<Learned> {
-        let all = self
-            .log
-            .lookups()
-            .into_iter()
+        let lookups = self.log.lookups();
+        let all = lookups
+            .iter()
             .enumerate()
             .filter(|(_, lookups)| !lookups.is_empty());
         let rows = all.map(|(kind, lookups)| Learned {
@@ -95,6 +94,7 @@ impl Reactions {
         !log.has_replies
             && lookups.any(|one| {
                 log[one].size == NONE
+                    && log[one].group == NONE
                     && self.choose((one, log[one].key), State::Missing, mode).adds
                         == Some(Source::Fill)
             })
@@ -105,14 +105,14 @@ impl Reactions {
         let log = &self.log;
         let mut all = Vec::from_iter(log.is_cut.then(|| {
             format!(
-                "reactions are learned from at most {} uses of keys, which are the first {} commands. Later writes are sent whatever \
+                "to limit memory, reactions are learned from only {} uses of keys, which are the first {} commands. Later writes are sent whatever \
                  their reads find, so the results can be wrong; replay only that part, with `head` or with `limit` in a workload",
-                format::count(USES_MAX as u64),
+                format::count(log.uses.len() as u64),
                 format::count(log.commands)
             )
         }));
-        let count = |act| log.uses.iter().filter(|one| one.act == act).count();
-        if Mode::of(load) != Mode::Learn || count(Act::Store) == 0 {
+        let lookups: usize = log.lookups().iter().map(Vec::len).sum();
+        if Mode::of(load) != Mode::Learn || !log.is_written.contains(&true) {
             return all;
         }
         for (is_hit, taken) in [
@@ -127,7 +127,7 @@ impl Reactions {
                 .assumed_hits
                 .iter()
                 .map(|one| if is_hit { one.some } else { one.all - one.some });
-            let share = f64::from(counts.clone().sum::<u32>()) / count(Act::Lookup).max(1) as f64;
+            let share = f64::from(counts.clone().sum::<u32>()) / lookups.max(1) as f64;
             if let Some((_, kind)) = counts
                 .zip(&log.kinds)
                 .max_by_key(|(count, _)| *count)

@@ -1,5 +1,7 @@
 //! How often each shape of a reaction follows in each state, and which reaction a lookup gets in a state that was not recorded.
 
+use std::ops::Range;
+
 use super::shares::{Draw, ENOUGH, Share};
 use super::uses::{Log, some};
 use super::{Shape, State};
@@ -11,6 +13,8 @@ pub(super) struct Table {
     pub(super) seen: [[Vec<u32>; 3]; 3],
     /// The lookups with a reaction, sorted.
     examples: Vec<Example>,
+    /// Where the examples of each key are.
+    of_keys: foldhash::HashMap<u32, Range<u32>>,
     /// Groups that have written whole keys which these lookups ask for.
     writes: Vec<u32>,
 }
@@ -35,14 +39,10 @@ pub(super) fn drawn(all: &[u32], key: u32) -> Option<u32> {
 
 impl Table {
     pub(super) fn all(log: &Log) -> Vec<Self> {
-        let is_written = log.written_keys();
-        log.lookups()
-            .iter()
-            .map(|own| Self::of(log, own, &is_written))
-            .collect()
+        log.lookups().iter().map(|own| Self::of(log, own)).collect()
     }
 
-    fn of(log: &Log, lookups: &[u32], is_written: &[bool]) -> Self {
+    fn of(log: &Log, lookups: &[u32]) -> Self {
         let mut table = Self::default();
         // Another cache misses keys that have existed. The misses of new keys stand in for too few of those, and the misses of keys
         // that never exist only if there are no others.
@@ -60,7 +60,9 @@ impl Table {
             }
             match one.state {
                 State::Missing if some(one.group).is_some() => misses[0].push(place),
-                State::Missing => misses[2 - usize::from(is_written[one.key as usize])].push(place),
+                State::Missing => {
+                    misses[2 - usize::from(log.is_written[one.key as usize])].push(place)
+                }
                 state => table.seen[state as usize][one.shape as usize].push(place),
             }
         }
@@ -72,6 +74,9 @@ impl Table {
             table.seen[State::Missing as usize][log[place].shape as usize].push(place);
         }
         table.examples.sort_unstable();
+        for (index, ((key, ..), _)) in (0..).zip(&table.examples) {
+            table.of_keys.entry(*key).or_insert(index..index).end += 1;
+        }
         table.writes.sort_unstable();
         table.writes.dedup();
         table.writes.shrink_to_fit();
@@ -138,8 +143,10 @@ impl Table {
         (state, shape): (State, Shape),
     ) -> Option<u32> {
         let wanted = example(log, lookup, key, (state, shape));
-        let next = self.examples.partition_point(|one| *one < wanted);
-        let mut near = self.examples.iter().skip(next.saturating_sub(1)).take(2);
+        let range = self.of_keys.get(&key).cloned().unwrap_or_default();
+        let examples = &self.examples[range.start as usize..range.end as usize];
+        let next = examples.partition_point(|one| *one < wanted);
+        let mut near = examples.iter().skip(next.saturating_sub(1)).take(2);
         let own = near
             .find(|(what, _)| *what == wanted.0)
             .map(|(_, place)| *place);

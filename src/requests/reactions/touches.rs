@@ -1,12 +1,13 @@
 //! Divides a log into [`Touch`]es, and says which of them ask the database.
 
-use std::collections::HashMap;
+use foldhash::HashMap;
 
 use super::join::{AT_ONCE_NS, REACH, WAIT_NS};
 use super::shares::{ENOUGH, Share};
 use super::uses::{Act, Log, Use, some};
 use super::{Reactions, Sample, Shape, State, second_reads};
 use crate::model::command_table::{Flag, Write};
+use crate::model::plan::Effect;
 use crate::model::reactions::{Found, Touch};
 
 /// Keys that are written after more than this share of their fresh hits are the application's own state, as sessions are. Rarer
@@ -61,24 +62,27 @@ impl Reactions {
         let log = &self.log;
         let mut locks = vec![Share::default(); log.patterns.len()];
         let mut dependent = locks.clone();
+        let mut has_deletions = vec![false; log.patterns.len()];
+        for kind in &log.kinds {
+            has_deletions[kind.pattern] |= kind.command.effect == Some(Effect::Delete);
+        }
         for place in log.places() {
             let (one, pattern) = (&log[place], log.kind(place).pattern);
             if one.act == Act::Store && !one.is_stored {
-                locks[pattern].add(is_released(log, place));
+                locks[pattern].add(has_deletions[pattern] && is_released(log, place));
             } else if one.act == Act::Lookup {
                 dependent[pattern]
                     .add(some(one.cause).is_some_and(|cause| log[cause].state != State::Missing));
             }
         }
-        let (lookups, pairs) = (
-            log.lookups().into_iter().enumerate(),
-            second_reads::pairs(log),
-        );
+        let (lookups, pairs) = (log.lookups(), second_reads::pairs(log));
         let dependent = dependent.into_iter().zip(are_refilled_unread(log));
         Touches {
             log,
             habits: lookups
-                .map(|(kind, own)| self.habit(kind, &own, &pairs))
+                .iter()
+                .enumerate()
+                .map(|(kind, own)| self.habit(kind, own, &pairs))
                 .collect(),
             are_locks: locks.into_iter().map(Share::is_nearly_all).collect(),
             are_dependent: dependent

@@ -207,6 +207,7 @@ pub struct Trace {
     file: String,
     records: Records,
     read: u64,
+    surveyed_commands: u64,
     remark: Option<String>,
     /// If the rows were sorted, the number of other lines that this has dropped.
     dropped_lines: Option<u64>,
@@ -231,6 +232,7 @@ impl Trace {
             file: file.to_owned(),
             records,
             read: 0,
+            surveyed_commands: 0,
             dropped_lines: None,
             spelled: None,
             remark: remark.map(|remark| format!("{file}: {remark}")),
@@ -256,6 +258,7 @@ impl Trace {
             file: file.to_owned(),
             records: Records::Monitor(monitor::Records::new(logs)),
             read: 0,
+            surveyed_commands: 0,
             dropped_lines: None,
             spelled: None,
             remark: None,
@@ -270,6 +273,7 @@ impl Trace {
 
     /// Adds what is known about one of the files as a whole.
     pub(crate) fn note(&mut self, survey: &survey::Survey) {
+        self.surveyed_commands += survey.commands;
         if survey.sorted.is_some() {
             *self.dropped_lines.get_or_insert(0) += survey.dropped_lines;
         }
@@ -298,6 +302,15 @@ impl Trace {
         own.into_iter()
             .chain(order)
             .reduce(|own, order| format!("{own}, {order}"))
+    }
+
+    /// About how many commands a log of MONITOR has; 0 if unknown.
+    pub(crate) fn surveyed_commands(&self) -> u64 {
+        self.surveyed_commands
+    }
+
+    pub(crate) fn is_monitor_log(&self) -> bool {
+        matches!(self.records, Records::Monitor(_))
     }
 
     /// Whether `cachebench record` has written the trace.

@@ -318,8 +318,8 @@ fn command(
 }
 
 /// Returns the parts of `text` that are logs of their own, because they were joined with `cat`. Returns `None` if its lines must
-/// be sorted instead. The last part includes all that cannot be read, so that its reader reports it.
-pub(super) fn logs_in(text: Text) -> Option<Vec<Range<u64>>> {
+/// be sorted instead. The last part includes all that cannot be read, so that its reader reports it. Also counts the `commands`.
+pub(super) fn logs_in(text: Text, commands: &mut u64) -> Option<Vec<Range<u64>>> {
     let (mut steps, mut first_ns, mut has_own_starts) = (Steps::default(), None, true);
     let (clock, bytes) = Clock::of(text.bytes).ok()?;
     let (mut lines, mut starts) = (Lines::new(bytes), vec![0]);
@@ -332,6 +332,7 @@ pub(super) fn logs_in(text: Text) -> Option<Vec<Range<u64>>> {
                 Err(_) => break,
             }
         };
+        *commands += 1;
         steps.add(head.time_ns.cast_signed());
         let covered_ns = u128::saturating_sub(latest_ns, *first_ns.get_or_insert(head.time_ns));
         let allowed_ns = if follows_message {

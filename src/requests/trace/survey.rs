@@ -19,6 +19,8 @@ const WHOLE: Range<u64> = 0..u64::MAX;
 pub(crate) struct Survey {
     /// The parts that are logs of their own, to be merged by time. Most files have one.
     pub(crate) parts: Vec<Range<u64>>,
+    /// Number of commands in a log of MONITOR; 0 if unknown.
+    pub(super) commands: u64,
     /// The text to read in place of the file.
     pub(crate) sorted: Option<Arc<[u8]>>,
     /// Number of lines without a request that `sorted` lacks.
@@ -91,7 +93,7 @@ impl Survey {
             if steps.down == 0 {
                 return Ok(());
             }
-        } else if let Some(parts) = monitor::logs_in(text(bytes)?) {
+        } else if let Some(parts) = monitor::logs_in(text(bytes)?, &mut self.commands) {
             self.parts = parts;
             return Ok(());
         }

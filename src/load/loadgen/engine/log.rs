@@ -3,8 +3,9 @@
 //! Many replies do not show whether a key exists: HGET returns nil for a missing key and for a missing field. After such a reply, a probe
 //! asks the server. Probes are no requests of the phase, so they are in no count and no latency.
 
-use std::collections::HashMap;
 use std::ops::Range;
+
+use foldhash::HashMap;
 
 use super::{Engine, RECORDED_KEY};
 use crate::load::loadgen::connection::{Connection, Sent, UNCOUNTED};
@@ -88,6 +89,7 @@ impl Engine {
             connection.number = self.log.connections;
         }
         let may_queue = self.schedule.is_open_loop();
+        let batching = self.schedule.replay().and_then(|replay| replay.batching);
         let mut count = 0;
         loop {
             let next = self.schedule.replay().and_then(|one| one.next_logged());
@@ -97,7 +99,11 @@ impl Engine {
             if verdict == Verdict::Wait {
                 // Each hit has a refill for the case of a miss. If later commands waited for it, only one lookup would be in flight.
                 let has_to_wait = !logged.cue.is_added || logged.lookup.is_some() || count >= limit;
-                if has_to_wait || self.park(now_ns).is_none() {
+                let keeps_hits = batching.is_none_or(|batching| {
+                    let last = self.log.active.get(&self.log.commands);
+                    last.is_some_and(|last| batching.may_pass(logged, &last.logged))
+                });
+                if has_to_wait || !keeps_hits || self.park(now_ns).is_none() {
                     self.log.is_waiting = true;
                     return;
                 }
@@ -111,6 +117,7 @@ impl Engine {
                 may_follow: logged.may_follow(),
                 is_barrier: logged.is_barrier || moves_clock && logged.may_expire,
             };
+            let holder = batching.map_or(holder, |batching| batching.holder(logged, holder));
             let turn = self.log.order.turn(&logged.locks, holder);
             self.log.is_waiting |= turn == Turn::Wait;
             let is_allowed = match turn {
@@ -365,10 +372,16 @@ impl Engine {
         }
     }
 
+    pub(in crate::load::loadgen) fn is_batched(&mut self) -> bool {
+        self.schedule
+            .replay()
+            .is_some_and(|replay| replay.batching.is_some())
+    }
+
     fn release(&mut self, active: &Active) {
         self.log.order.release(&active.logged.locks, active.holder);
         // The commands behind the one that has waited can be sent on idle connections, which get no reply to wake them.
-        self.has_room |= std::mem::take(&mut self.log.is_waiting);
+        self.has_room |= std::mem::take(&mut self.log.is_waiting) && !self.is_batched();
     }
 
     /// Lets later commands pass those on a connection that was lost.

@@ -1,6 +1,8 @@
 //! Rewrites the commands of a log for the target server: key prefixes, databases and FLUSHDB.
 
-use std::collections::HashMap;
+use std::borrow::Cow;
+
+use foldhash::HashMap;
 
 use super::order::Lock;
 use crate::model::command_table::{Flag, Lookup, Miss};
@@ -52,9 +54,16 @@ pub(in crate::load::loadgen) struct LookedUp {
 impl Logged {
     /// Whether the reply can be followed by probes or writes of its keys.
     pub(in crate::load::loadgen) fn may_follow(&self) -> bool {
-        let mut keys = self.looked_up.iter();
-        self.cue.looks.iter().any(|look| look.adds)
-            || keys.any(|key| key.may_be_collection)
+        self.cue.looks.iter().any(|look| look.adds) || self.has_unclear_reply()
+    }
+
+    /// Whether the reply can be followed by probes. Reactions need to know which of several keys were found.
+    pub(super) fn may_need_probe(&self) -> bool {
+        self.has_unclear_reply() || self.looked_up.len() > 1 && !self.cue.looks.is_empty()
+    }
+
+    fn has_unclear_reply(&self) -> bool {
+        self.looked_up.iter().any(|key| key.may_be_collection)
             || self.lookup.is_some_and(Lookup::may_be_unclear)
     }
 }
@@ -150,14 +159,17 @@ impl Sending {
             return self.without_keys(one, databases, out);
         }
         let home = databases.home(one.database);
-        let mut words = one.words.to_vec();
+        // Most commands are sent as they were recorded.
+        let mut words = Cow::Borrowed(one.words);
         let mut keys: Vec<(usize, u32)> = one.keys.iter().map(|place| (*place, home)).collect();
         let mut logged = Logged {
             cue,
             database: self.database(home),
             ..self.lookups(one, home, databases)
         };
-        if let Some(target) = take_database(one.command.name, &mut words)? {
+        if matches!(one.command.name, "move" | "copy")
+            && let Some(target) = take_database(one.command.name, words.to_mut())?
+        {
             let target = databases.home(target);
             keys = vec![(1, home), (2, target)];
             logged.may_fail = one.command.name == "move";
@@ -168,7 +180,7 @@ impl Sending {
             writes || self.awaits_fills && logged.cue.looks.iter().any(|look| look.adds);
         let target = keys.last().map_or(0, |(_, home)| self.database(*home));
         for (place, home) in keys {
-            let Some(word) = words.get_mut(place) else {
+            let Some(word) = words.get(place) else {
                 continue;
             };
             match one.command.effect {
@@ -181,15 +193,17 @@ impl Sending {
                 _ if writes => databases.add(home, word, !one.command.has(Flag::WholeValue)),
                 _ => {}
             }
-            *word = self.name(home, word);
-            let key = number(word);
+            if !self.prefix.is_empty() || self.database(home) != home {
+                words.to_mut()[place] = self.name(home, word);
+            }
+            let key = number(&words[place]);
             logged.locks.push(Lock { key, is_exclusive });
         }
         if target != logged.database {
-            give_database(one.command.name, &mut words, target)?;
+            give_database(one.command.name, words.to_mut(), target)?;
         }
         if self.speedup != 1.0 {
-            shorten_ttls(&mut words, |ttl_ms| self.shortened_ttl(ttl_ms));
+            shorten_ttls(words.to_mut(), |ttl_ms| self.shortened_ttl(ttl_ms));
         }
         append(&words, out);
         Ok(logged)

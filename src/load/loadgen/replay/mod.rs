@@ -3,6 +3,7 @@
 //! One thread reads the trace ([`reader`]) and distributes the requests to the workers in chunks. All requests for a
 //! key go to the same worker. Chunks are reused, so memory use does not depend on the length of the trace.
 
+mod batching;
 mod chunk;
 mod logged;
 mod order;
@@ -20,6 +21,7 @@ use crate::requests::trace::replayed::COUNTER_DIGITS;
 use crate::requests::traffic::ValueGenerator;
 use chunk::{Chunk, Condition, End, Recorded};
 
+pub(crate) use batching::Batching;
 pub(crate) use logged::Databases;
 pub(super) use logged::{Logged, LookedUp};
 pub(super) use order::{Holder, Order, Turn};
@@ -65,6 +67,7 @@ pub(super) struct Replay {
     fills: bool,
     /// Whether the trace is a log of commands.
     is_log: bool,
+    pub(super) batching: Option<Batching>,
     pub(super) outcomes: Outcomes,
     asked: Asked,
 }

@@ -3,7 +3,7 @@
 //! A command is sent only when all earlier commands that write its keys, or that read the keys which it writes, are finished or are
 //! before it on the same connection.
 
-use std::collections::HashMap;
+use foldhash::HashMap;
 
 /// The use of a key by a command in flight.
 #[derive(Debug, Clone, Copy)]

@@ -8,7 +8,7 @@ use std::sync::{Arc, Mutex, OnceLock, PoisonError};
 
 use super::chunk::{Chunk, Condition, End, Recorded};
 use super::logged::{Databases, Sending};
-use super::{Asked, DELETE, INCREMENT, READ, READ_ALIVE, Replay, WRITE, place_of};
+use super::{Asked, Batching, DELETE, INCREMENT, READ, READ_ALIVE, Replay, WRITE, place_of};
 use crate::load::loadgen::job::Job;
 use crate::model::plan::{Effect, Load, RecordedTrace, Speed, Ttl};
 use crate::requests::phase::encode::append_command;
@@ -17,6 +17,7 @@ use crate::requests::trace::replayed::{Commands, Coverage, Reason, Replayed, rec
 use crate::requests::trace::timestamps::spread;
 use crate::requests::trace::{Access, Action, Format, Key, Kind, Trace};
 use crate::requests::traffic::{NumberedText, ValueGenerator};
+use crate::support::system;
 
 /// Maximum number of chunks of requests that are read in advance for each worker.
 const CHUNKS: usize = 3;
@@ -32,6 +33,7 @@ pub struct TraceReplay {
     coverage: Mutex<Coverage>,
     /// The warning about commands that `cachebench record` could not store.
     gaps: OnceLock<String>,
+    cores: OnceLock<Vec<usize>>,
     clock: Clock,
     /// Whether keys got TTLs that are too long for the speed of the replay.
     has_unscaled_ttls: AtomicBool,
@@ -168,6 +170,7 @@ impl TraceReplay {
             workers: Mutex::new(workers),
             coverage: Mutex::default(),
             gaps: OnceLock::new(),
+            cores: OnceLock::new(),
             clock,
             has_unscaled_ttls: AtomicBool::new(false),
         }
@@ -178,6 +181,21 @@ impl TraceReplay {
         let mut reader = self.reader.lock().unwrap_or_else(PoisonError::into_inner);
         if let Some(reader) = reader.as_mut() {
             reader.databases = Arc::clone(databases);
+        }
+    }
+
+    /// Has no effect unless the trace is a log of commands.
+    pub(crate) fn send_in_batches(&self, batching: Batching) {
+        let mut workers = self.workers.lock().unwrap_or_else(PoisonError::into_inner);
+        for worker in workers.iter_mut().flatten().filter(|worker| worker.is_log) {
+            worker.batching = Some(batching);
+        }
+    }
+
+    /// Moves the thread that reads the trace to these cores, if there are any.
+    pub(crate) fn read_on(&self, cores: &[usize]) {
+        if !cores.is_empty() {
+            self.cores.get_or_init(|| cores.to_vec());
         }
     }
 
@@ -255,6 +273,7 @@ impl TraceReplay {
 
     /// Reads requests and distributes them to the workers, until the trace ends or all workers have ended.
     pub(in crate::load::loadgen) fn read(&self) {
+        self.cores.get().inspect(|cores| system::run_on(cores));
         let reader = self
             .reader
             .lock()
@@ -330,6 +349,7 @@ fn worker(
         values,
         fills: load.fills(),
         is_log: recording.is_log(),
+        batching: None,
         outcomes: Outcomes::default(),
         asked: Asked {
             request: Recorded {
@@ -391,7 +411,9 @@ impl Reader {
             // Here they are the requests themselves, and follow no others.
             if !self
                 .script
-                .next_initial_key(&mut |one, _, leader| send(one, Cue::default(), leader))
+                .next_initial_key(&mut |one: &Replayed<'_>, _, leader: Option<&[u8]>| {
+                    send(one, Cue::default(), leader)
+                })
             {
                 return Some(End::Reached);
             }

@@ -75,7 +75,7 @@ pub(crate) fn for_each_write(
     let mut script = Script::new(reactions, traffic.load, writes.values.clone());
     let mut has_more = true;
     while has_more && flow.is_continue() {
-        has_more = script.next_initial_key(&mut |one, cue, _| {
+        has_more = script.next_initial_key(&mut |one: &Replayed<'_>, cue, _: Option<&[u8]>| {
             if flow.is_continue() {
                 flow = writes.of_command((one, cue), databases, tell);
             }

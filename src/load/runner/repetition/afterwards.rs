@@ -11,6 +11,7 @@ use crate::load::read_back::lost_writes;
 use crate::load::read_back::possible::Circumstances;
 use crate::load::runner::evictions;
 use crate::load::runner::key_statistics::{RequestAnalysis, UNKNOWN_KEYS, has_other_keys};
+use crate::load::runner::optimum::{self, NoOptimum};
 use crate::load::runner::{Event, Run, RunEnd, warnings};
 use crate::load::targets::TargetError;
 use crate::model::plan::{Action, Capacity, Client, CountingKey, KeySpace, Operation, Phase, Plan};
@@ -222,18 +223,17 @@ impl Run<'_> {
                 && record.hits + record.misses > 0
                 && record.application.is_none()
             {
-                let ideal = only_evicts(&state.repetition, record).and_then(|()| {
-                    analysis.optimum.end_phase(
-                        load,
-                        record,
-                        analysis.keys,
-                        &state.repetition.samples,
-                    )
-                });
+                let (samples, budget) =
+                    (&state.repetition.samples, optimum::budget(self.plan, index));
+                let ideal = only_evicts(&state.repetition, record)
+                    .map_err(NoOptimum::from)
+                    .and_then(|()| {
+                        analysis
+                            .optimum
+                            .end_phase(load, record, analysis.keys, samples, budget)
+                    });
+                drawn.left_out = ideal.as_ref().err().map(|why| why.sentence(&phase.name));
                 drawn.ideal = ideal.ok();
-                drawn.left_out = ideal
-                    .err()
-                    .map(|why| format!("the optimum is unknown, because {why}"));
             }
             if let Some(key) = analysis.hottest {
                 add_hottest_key(&mut state.repetition, &self.plan.keys, index, key);

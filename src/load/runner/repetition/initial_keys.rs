@@ -3,6 +3,7 @@
 use super::jobs::{job, replaying};
 use super::state::RepetitionState;
 use crate::load::loadgen::{KeyHistory, LoadError, Share, StopFlag, run_share};
+use crate::load::runner::threads::needs_one_core;
 use crate::model::plan::{PhaseEnd, Plan};
 use crate::requests::traces;
 
@@ -26,7 +27,7 @@ pub(in crate::load::runner) fn load(
         let Some(replay) = replaying(&job(plan, state, index, &endless))? else {
             continue;
         };
-        replay.share(&state.databases);
+        state.prepare(&replay, needs_one_core(plan, true));
         replay.keep_only_initial_keys();
         let mut job = job(plan, state, index, &endless);
         job.replay = Some(&replay);

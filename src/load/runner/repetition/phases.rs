@@ -152,6 +152,7 @@ impl Run<'_> {
         state.has_uncounted = true;
         let nodes = NodeFigures::begin(self.plan, index, phases, &state.server, self.is_first());
         let core = self.share_core(&state.server);
+        state.spare_cores = core.as_ref().map(SharedCore::others).unwrap_or_default();
         let mut driven = self
             .drive(state, index, phases)
             .map_err(|fault| self.fault(state, &format!("phase `{}`", first.name), &fault))?;
@@ -191,12 +192,14 @@ impl Run<'_> {
         end.and(self.hand_in(state))
     }
 
-    /// All variants are measured alike, so the plan of each must allow it.
+    /// See [`needs_one_core`]. All variants are measured alike, so the plan of each must allow it.
+    fn takes_turns(&self) -> bool {
+        let mut plans = self.all_plans().into_iter();
+        plans.all(|plan| needs_one_core(plan, !self.judges_speed))
+    }
+
     fn share_core(&self, server: &RunningTarget) -> Option<SharedCore> {
-        self.all_plans()
-            .into_iter()
-            .all(needs_one_core)
-            .then_some(())?;
+        self.takes_turns().then_some(())?;
         SharedCore::with(server.server_switch()?)
     }
 
@@ -214,6 +217,8 @@ impl Run<'_> {
         };
         let mut record = to_recording::phase(&phase.name, load, &self.plan.keys, &driven, seen);
         record.left_out = state.left_out.pop_front().flatten().map(Portion::of);
+        record.batched =
+            self.takes_turns() && load.recorded.as_ref().is_some_and(|trace| trace.is_log());
         let reactions = traces::starting_reactions(self.plan, index).unwrap_or_default();
         let open = driven.measured.totals.open_lookups;
         record.warm_start = reactions.and_then(|reactions| reactions.warm_start(open));
@@ -261,7 +266,9 @@ impl Run<'_> {
         let (known, mut slot_load) = (std::mem::take(&mut state.known), state.slot_load.take());
         let mut jobs = jobs(self.plan, state, index, phases);
         let replays = jobs.iter().map(replaying).collect::<Result<Vec<_>, _>>()?;
-        (replays.iter().flatten()).for_each(|replay| replay.share(&state.databases));
+        for replay in replays.iter().flatten() {
+            state.prepare(replay, self.takes_turns());
+        }
         let mut untimed = read_traces(&mut jobs, &replays, self.plan.nominal_rate);
         let data = OwnData::of(self.plan).map_err(LoadError::Trace)?;
         jobs.iter_mut().for_each(|job| job.data.clone_from(&data));

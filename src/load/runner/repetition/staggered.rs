@@ -7,17 +7,14 @@
 use std::collections::VecDeque;
 use std::time::{Duration, Instant};
 
-use super::phases::extent;
-use super::{End, RepetitionState, Sampling};
-use crate::load::runner::{Event, Run, RunEnd};
+use super::{End, MEMORY_PARTS, RepetitionState, Sampling};
+use crate::load::runner::{Run, RunEnd};
 use crate::model::recording::warning::Warning;
 use crate::support::system::memory_limit;
 use crate::support::words::counted;
 
 /// The time between the starts of two repetitions, as a multiple of the longest step.
 const DISTANCE: f64 = 1.2;
-/// The servers of a group may use the machine's memory divided by this number.
-const MEMORY_PARTS: u64 = 4;
 
 /// A repetition between two of its phases.
 struct Waiting {
@@ -158,22 +155,7 @@ impl Run<'_> {
     fn end_waiting(&mut self, one: Waiting, result: Result<(), RunEnd>) -> Result<u64, RunEnd> {
         let (variant, mut state) = (one.state.variant, one.state);
         if !one.is_announced {
-            self.announce(variant, state.number);
-            for (phase, (planned, record)) in self
-                .plan
-                .phases
-                .chunks(1)
-                .zip(&state.repetition.phases)
-                .enumerate()
-            {
-                let (name, extent) = (&record.name, extent(planned));
-                self.observer.on(Event::PhaseBegan {
-                    phase,
-                    name,
-                    extent,
-                });
-                self.observer.on(Event::PhaseEnded { phase, record });
-            }
+            self.announce_finished(variant, state.number, &state.repetition.phases);
         }
         let result = self.end_sampling(&mut state, one.sampling, result);
         let bytes = state

@@ -5,7 +5,7 @@ use std::sync::{Arc, Mutex};
 use std::time::Instant;
 
 use crate::load::application::Application;
-use crate::load::loadgen::replay::Databases;
+use crate::load::loadgen::replay::{Batching, Databases, TraceReplay};
 use crate::load::loadgen::{KeyHistory, Share, SubscriberShare};
 use crate::load::runner::events::MissedEvent;
 use crate::load::runner::slot_load::SlotLoad;
@@ -42,6 +42,8 @@ pub(in crate::load::runner) struct RepetitionState {
     pub(in crate::load::runner) workers: u64,
     /// The numbers of the workers in this process; `None` for all of them.
     pub(super) own_workers: Option<Vec<u64>>,
+    /// The other cores, while the load generator shares one with the server.
+    pub(super) spare_cores: Vec<usize>,
     /// The common start of the current phase in all parts; `None` without other parts.
     pub(super) start: Option<Instant>,
     /// Which pub/sub subscribers of the current phase connect from this process; `None` if all do.
@@ -56,6 +58,17 @@ pub(in crate::load::runner) struct RepetitionState {
 }
 
 impl RepetitionState {
+    /// Tells a replay what it must know about this repetition.
+    pub(super) fn prepare(&self, replay: &TraceReplay, is_batched: bool) {
+        replay.share(&self.databases);
+        replay.read_on(&self.spare_cores);
+        if is_batched {
+            replay.send_in_batches(Batching {
+                may_evict: self.may_evict,
+            });
+        }
+    }
+
     /// Returns which workers of a phase run in this process, and when the phase starts in all parts of the run.
     pub(super) fn share(&self) -> Share<'_> {
         Share {

@@ -95,7 +95,7 @@ fn add_phase(mine: &mut PhaseRecord, theirs: &PhaseRecord) -> Result<(), Damaged
         started_s, elapsed_s, operations, operations_by_kind, latency_by_kind, connect, tls_handshake, errors, unspecific_error, due,
         in_flight, hits, misses, reads_by_space, bytes, value_bytes, transactions, missing_fields, left_out, refills, moved_keys, replica_lag,
         verified, fan_out, applied, latency, service_time, lateness, queued, client_threads, client_cpu_s, client_spin_s,
-        client_delayed_s, client_stall_ns, reconnects, cluster, shared_core, staggered, coalesced, warm_start,
+        client_delayed_s, client_stall_ns, reconnects, cluster, shared_core, staggered, concurrent, batched, coalesced, warm_start,
         // These follow from the sums.
         throughput: _, offered_rate: _,
         // The first part of a run has these for all. For separate runs, `leave_out` removes them.
@@ -143,6 +143,8 @@ fn add_phase(mine: &mut PhaseRecord, theirs: &PhaseRecord) -> Result<(), Damaged
     mine.client_stall_ns = mine.client_stall_ns.max(*client_stall_ns);
     mine.shared_core |= shared_core;
     mine.staggered |= staggered;
+    mine.concurrent |= concurrent;
+    mine.batched |= batched;
     mine.coalesced |= coalesced;
     mine.throughput = per_second(mine.operations, mine.elapsed_s);
     mine.latency = sum(&mine.latency, latency)?;

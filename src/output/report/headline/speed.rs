@@ -100,6 +100,9 @@ fn cite_phases(run: &Run<'_>, draft: &mut Draft) {
 
 /// Adds the speed of a phase to an answer about something else, unless the machine spoilt it.
 pub(super) fn add_to(run: &Run<'_>, name: Option<&str>, draft: &mut Draft) {
+    if run.recording.is_batched() {
+        return;
+    }
     cite_phases(run, draft);
     let mut phases = run.plan.phases.iter();
     let phase = phases.find(|phase| Some(phase.name.as_str()) == name);

@@ -4,7 +4,7 @@ use super::model::Topic;
 use super::run::Run;
 use super::{balance, faults, objective, outage, phases, ranking, resize, survival};
 use crate::model::plan::metric::PhaseMeasure;
-use crate::model::plan::{Load, Phase, Unit, compared::Dimension};
+use crate::model::plan::{Directive, Load, Phase, Unit, compared::Dimension};
 
 pub(super) fn choose(run: &Run<'_>) -> Topic {
     let measured = phases::measured(run.plan);
@@ -57,11 +57,6 @@ fn of_keys(run: &Run<'_>) -> Option<Topic> {
 }
 
 fn of_variants(run: &Run<'_>) -> Topic {
-    let is_of_eviction = |name: &str| {
-        ["maxmemory", "lfu-", "lru-"]
-            .iter()
-            .any(|start| name.starts_with(start))
-    };
     let is_of_encoding = |name: &str| {
         ["listpack", "ziplist", "intset", "compress-depth"]
             .iter()
@@ -77,8 +72,9 @@ fn of_variants(run: &Run<'_>) -> Topic {
         .variants
         .iter()
         .any(|one| one.figures.evicted_keys.is_some_and(|keys| keys.mean > 0.0));
-    let varies_eviction =
-        run.is_simulated() || run.varies(is_of_eviction) || run.matrix.varies(Dimension::CAPACITY);
+    let varies_eviction = run.is_simulated()
+        || run.varies(Directive::steers_eviction)
+        || run.matrix.varies(Dimension::CAPACITY);
     if let Some(topic) = expected(run).filter(|_| !varies_eviction) {
         return topic;
     }
@@ -104,10 +100,11 @@ fn of_single(run: &Run<'_>) -> Topic {
     if let Some(topic) = expected(run) {
         return topic;
     }
+    let has_speed = !run.is_simulated() && !run.recording.is_batched();
     match of_keys(run) {
-        Some(Topic::HitRatio) if !has_misses && !run.is_simulated() => Topic::Speed,
+        Some(Topic::HitRatio) if !has_misses && has_speed => Topic::Speed,
         Some(topic) => topic,
-        None if run.is_simulated() => Topic::Errors,
+        None if !has_speed => Topic::Errors,
         None => Topic::Speed,
     }
 }

@@ -1,6 +1,6 @@
 //! The commands that create the keys with which a replay starts.
 
-use super::{Added, Asked, Playing, Script, Send};
+use super::{Added, Asked, Playing, Script, Sink};
 use crate::model::command_table::Command;
 use crate::requests::key_uses::number;
 use crate::requests::reactions::initial::InitialKey;
@@ -13,7 +13,7 @@ type Words = Vec<Vec<u8>>;
 
 impl Script {
     /// Passes on the writes of the next key that existed before the log. Returns false if none is left.
-    pub(crate) fn next_initial_key(&mut self, send: &mut Send<'_>) -> bool {
+    pub(crate) fn next_initial_key(&mut self, send: &mut dyn Sink) -> bool {
         let Some(&key) = self.reactions.initial.keys.get(self.position.initial_keys) else {
             return false;
         };
@@ -26,7 +26,7 @@ impl Script {
 }
 
 impl Playing<'_> {
-    fn send_initial(&self, key: InitialKey, send: &mut Send<'_>) {
+    fn send_initial(&self, key: InitialKey, send: &mut dyn Sink) {
         let log = &self.reactions.log;
         let (commands, has_default_size) = match self.imitated(key) {
             Some(commands) => (commands, false),

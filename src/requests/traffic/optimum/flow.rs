@@ -3,9 +3,6 @@
 use std::cmp::Reverse;
 use std::collections::BinaryHeap;
 
-/// Maximum number of edges that are looked at, which takes a few seconds.
-const VISITS_MAX: usize = 400_000_000;
-
 #[derive(Clone, Copy)]
 struct Edge {
     to: usize,
@@ -19,15 +16,18 @@ pub(super) struct Network {
     /// The indices of an edge and its reverse differ in the lowest bit.
     edges: Vec<Edge>,
     leaving: Vec<Vec<usize>>,
+    /// How many edges were looked at so far, and how many may be.
     visits: usize,
+    visits_max: usize,
 }
 
 impl Network {
-    pub(super) fn new(nodes: usize) -> Self {
+    pub(super) fn new(nodes: usize, visits_max: usize) -> Self {
         Self {
             edges: Vec::new(),
             leaving: vec![Vec::new(); nodes],
             visits: 0,
+            visits_max,
         }
     }
 
@@ -56,7 +56,7 @@ impl Network {
                 0 => self.search(sink),
                 sent => units -= sent,
             }
-            if self.visits > VISITS_MAX {
+            if self.visits > self.visits_max {
                 return None;
             }
         }
@@ -94,7 +94,7 @@ impl Network {
         let (mut tried, mut is_on_path) =
             (vec![0; self.leaving.len()], vec![false; self.leaving.len()]);
         let (mut path, mut sent) = (Vec::<usize>::new(), 0);
-        while sent < units && self.visits <= VISITS_MAX {
+        while sent < units && self.visits <= self.visits_max {
             self.visits += 1;
             let node = path.last().map_or(0, |index| self.edges[*index].to);
             is_on_path[node] = true;

@@ -56,6 +56,25 @@ pub(crate) struct Requests {
     reads: u64,
 }
 
+/// How much work the exact result may take where Belady's algorithm gives only an upper bound. It is counted in steps and not in time, so
+/// that every machine gets the same result.
+#[derive(Debug, Clone, Copy)]
+pub(crate) enum Budget {
+    /// The optimum is one of a report's details, and gets a few hundredths of a second.
+    Detail,
+    /// The user has asked for the optimum, which gets a few seconds.
+    Asked,
+}
+
+impl Budget {
+    fn visits(self) -> usize {
+        match self {
+            Self::Detail => 4_000_000,
+            Self::Asked => 400_000_000,
+        }
+    }
+}
+
 /// The result for one size.
 pub(crate) struct Hits {
     /// Number of hits before each of the given positions.
@@ -135,11 +154,11 @@ impl Requests {
     }
 
     /// Returns the hits of the best cache with `room` for so many keys. The `positions` rise.
-    pub(crate) fn hits(&self, room: usize, positions: &[usize]) -> Hits {
+    pub(crate) fn hits(&self, room: usize, positions: &[usize], budget: Budget) -> Hits {
         let bound = self.by_belady(room);
         let (hits, is_reachable) = match self.is_reachable(&bound) {
             true => (bound, true),
-            false => stays::best(&self.list, self.latest.len(), room)
+            false => stays::best(&self.list, self.latest.len(), room, budget)
                 .map_or((bound, false), |hits| (hits, true)),
         };
         let mut each = self
@@ -232,6 +251,30 @@ mod tests {
         prop::collection::vec((0..KEYS, step), 0..80)
     }
 
+    #[test]
+    fn beyond_the_budget_the_hits_are_an_upper_bound() {
+        // In each round, one of two keys can stay, and has two hits. Belady lets the second come back with its first read.
+        let mut requests = Requests::new(0);
+        for _ in 0..2000 {
+            for (key, step) in [
+                (0, Step::Write),
+                (1, Step::Write),
+                (0, Step::Read),
+                (0, Step::Read),
+                (1, Step::Read),
+                (1, Step::Read),
+            ] {
+                requests.push(key, step);
+            }
+        }
+        let end = requests.end_batch();
+        let hits = [Budget::Detail, Budget::Asked].map(|budget| requests.hits(1, &[end], budget));
+        assert_eq!(
+            hits.map(|hits| (hits.until[0], hits.is_reachable)),
+            [(6000, false), (4000, true)]
+        );
+    }
+
     proptest! {
         #[test]
         fn the_best_of_all_caches_has_these_hits(steps in steps(), room in 1_u32..4) {
@@ -241,7 +284,7 @@ mod tests {
                 requests.push(*key, *step);
             }
             let end = requests.end_batch();
-            let hits = requests.hits(room as usize, &[end]);
+            let hits = requests.hits(room as usize, &[end], Budget::Detail);
             prop_assert_eq!((hits.until, hits.is_reachable), (vec![by_trying(&steps, room)], true));
         }
     }

@@ -6,10 +6,10 @@
 use std::cmp::Reverse;
 
 use super::flow::Network;
-use super::{Entry, ExistingKeys, Step};
+use super::{Budget, Entry, ExistingKeys, Step};
 
-/// Limit for the number of choices times the expected number of searches. This takes one or two seconds.
-const EFFORT_MAX: usize = 30_000_000;
+/// For each choice and each expected search, a flow visits about so many edges.
+const VISITS_PER_CHOICE: usize = 13;
 
 /// A value that is read at least once. Time counts only the changes from writing to reading, because only writes need room.
 struct Value {
@@ -28,11 +28,12 @@ struct Stay {
     hits: i64,
 }
 
-/// Returns for each entry whether it is a hit, or `None` if that would take too long.
-pub(super) fn best(list: &[Entry], keys: usize, room: usize) -> Option<Vec<bool>> {
+/// Returns for each entry whether it is a hit, or `None` if that would exceed the budget.
+pub(super) fn best(list: &[Entry], keys: usize, room: usize, budget: Budget) -> Option<Vec<bool>> {
     // Each search finds paths with fewer hits than the one before, and all hits together are at most the reads.
     let searches = room.min(list.len().isqrt()).max(100);
-    let (mut values, reads_until) = values(list, keys, EFFORT_MAX / searches)?;
+    let (mut values, reads_until) =
+        values(list, keys, budget.visits() / VISITS_PER_CHOICE / searches)?;
     let mut chosen: Vec<(usize, usize)> = match reads_until.len() {
         // All values are written before the first read.
         ..=2 => {
@@ -43,7 +44,7 @@ pub(super) fn best(list: &[Entry], keys: usize, room: usize) -> Option<Vec<bool>
                 .filter_map(|value| Some((value.written, value.stays.last()?.until)))
                 .collect()
         }
-        _ => by_flow(&values, &reads_until, room)?,
+        _ => by_flow(&values, &reads_until, room, budget)?,
     };
     chosen.sort_unstable();
     let (mut chosen, mut held_until) = (chosen.into_iter().peekable(), vec![0; keys]);
@@ -106,9 +107,17 @@ fn values(list: &[Entry], keys: usize, stays_max: usize) -> Option<(Vec<Value>, 
 }
 
 /// Returns the first and the last entry of each stay in the best cache.
-fn by_flow(values: &[Value], reads_until: &[i64], room: usize) -> Option<Vec<(usize, usize)>> {
+fn by_flow(
+    values: &[Value],
+    reads_until: &[i64],
+    room: usize,
+    budget: Budget,
+) -> Option<Vec<(usize, usize)>> {
     let times = reads_until.len();
-    let (mut network, mut choices) = (Network::new(times + values.len()), Vec::new());
+    let (mut network, mut choices) = (
+        Network::new(times + values.len(), budget.visits()),
+        Vec::new(),
+    );
     for (node, value) in (times..).zip(values) {
         network.connect((value.time, node), 1, 0);
         for stay in &value.stays {

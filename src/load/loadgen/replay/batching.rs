@@ -1,0 +1,50 @@
+//! Lets a single client send the commands of a log in batches, with the same hits as if it waited for each reply.
+//!
+//! The server executes a batch in its order and at its recorded times. So a batch must end only where the next command depends on a reply,
+//! as a refill does. If no key can be evicted or expire, commands for different keys cannot affect each other. Then the batch goes on, and
+//! only commands for the same key wait for the refill.
+
+use super::Logged;
+use super::order::Holder;
+
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct Batching {
+    /// Whether the server has a memory limit.
+    pub(crate) may_evict: bool,
+}
+
+impl Batching {
+    /// With so many commands in a batch, the system calls cost less than the commands.
+    pub(in crate::load::loadgen) const COMMANDS_MAX: usize = 64;
+
+    fn keeps_order(self, logged: &Logged) -> bool {
+        self.may_evict || logged.may_expire
+    }
+
+    /// What a command waits for, and what it holds up. `usual` is that for a replay with several clients.
+    pub(in crate::load::loadgen) fn holder(self, logged: &Logged, usual: Holder) -> Holder {
+        let keeps_order = self.keeps_order(logged);
+        Holder {
+            connection: usual.connection,
+            may_follow: logged.may_need_probe() || usual.may_follow && !keeps_order,
+            is_barrier: usual.is_barrier || keeps_order,
+        }
+    }
+
+    /// Whether later commands may pass a `reaction` that waits for a reply. The command that was sent `last` must be its lookup, and
+    /// must hold up all commands for its keys.
+    pub(in crate::load::loadgen) fn may_pass(self, reaction: &Logged, last: &Logged) -> bool {
+        let is_held = |key| {
+            last.locks
+                .iter()
+                .any(|lock| lock.key == key && lock.is_exclusive)
+        };
+        !self.keeps_order(reaction)
+            && last
+                .cue
+                .looks
+                .iter()
+                .any(|look| Some(look.number) == reaction.cue.lookup())
+            && reaction.locks.iter().all(|lock| is_held(lock.key))
+    }
+}

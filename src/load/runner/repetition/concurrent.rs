@@ -1,0 +1,311 @@
+//! Runs independent repetitions at the same time, each on its own core.
+//!
+//! Each core takes the next repetition when it is free. The observer still hears of one repetition after the other: the events of a later
+//! one wait until the earlier ones have ended. So the order of results and warnings never depends on timing.
+
+use std::sync::mpsc::{Receiver, Sender, channel};
+use std::sync::{Mutex, PoisonError};
+use std::thread::{self, available_parallelism};
+use std::time::Instant;
+
+use super::{End, MEMORY_PARTS};
+use crate::load::loadgen::StopFlag;
+use crate::load::runner::needs::Needs;
+use crate::load::runner::threads::needs_one_core;
+use crate::load::runner::{Event, Observer, Run, RunEnd, RunError};
+use crate::model::plan::compared::Dimension;
+use crate::model::plan::{Directive, Plan};
+use crate::model::recording::records::Server;
+use crate::model::recording::warning::Warning;
+use crate::support::system;
+
+/// How many repetitions of `plan` run at the same time on this machine.
+pub(crate) fn concurrency(plan: &Plan) -> usize {
+    let cores = available_parallelism().map_or(1, usize::from);
+    concurrency_on(plan, cores, system::memory_limit().unwrap_or(0))
+}
+
+fn concurrency_on(plan: &Plan, cores: usize, memory_bytes: u64) -> usize {
+    let uses_files = |directive: &Directive| {
+        matches!(
+            &*directive.name,
+            "dir" | "dbfilename" | "save" | "appendonly"
+        )
+    };
+    let is_independent = |own: &Plan| {
+        let compared = own.variants.iter().flat_map(|variant| &variant.directives);
+        // A trace needs a second core for reading.
+        needs_one_core(own, false) && !compared.chain(&own.directives).any(uses_files)
+    };
+    if plan.judges_speed()
+        || plan.matrix().varies(Dimension::TARGET)
+        || !plan.own_plans().iter().all(is_independent)
+    {
+        return 1;
+    }
+    let needs = Needs::of(plan);
+    let fitting = needs.server_bytes.map_or(1, |_| {
+        memory_bytes / MEMORY_PARTS / needs.memory_bytes.max(1)
+    });
+    let repetitions = plan.variants.len() * plan.repeat as usize;
+    cores.min(repetitions).min(fitting as usize).max(1)
+}
+
+/// What a thread needs to run a repetition.
+struct Task<'a> {
+    plan: &'a Plan,
+    variant: usize,
+    number: u32,
+    /// The number of repetitions before it.
+    position: u64,
+    maxmemory_bytes: Option<u64>,
+    relay: Relay,
+}
+
+/// An event that owns its data.
+type Deferred = Box<dyn FnOnce(&mut dyn Observer) + Send>;
+
+enum Message {
+    Event(Deferred),
+    /// Only the first repetition describes its server.
+    Ended(Box<(End, Vec<Warning>, Option<Server>)>),
+}
+
+impl Run<'_> {
+    /// Runs the repetitions in `order`, each of which is a variant and a number. If one fails, the later ones are dropped.
+    pub(in crate::load::runner) fn run_concurrently(
+        &mut self,
+        order: impl Iterator<Item = (usize, u32)>,
+    ) -> Result<(), RunEnd> {
+        let (mut tasks, mut inboxes) = (Vec::new(), Vec::new());
+        for (position, (variant, number)) in (0..).zip(order) {
+            self.use_plan_of(variant);
+            let ((sender, inbox), maxmemory_bytes) =
+                (channel(), self.maxmemory_bytes.get(&variant).copied());
+            tasks.push(Task {
+                plan: self.plan,
+                variant,
+                number,
+                position,
+                maxmemory_bytes,
+                relay: Relay(sender),
+            });
+            inboxes.push((variant, inbox));
+        }
+        let (tasks, began, stop) = (
+            &Mutex::new(tasks.into_iter()),
+            self.began,
+            &self.interrupt.for_one_run(),
+        );
+        let next = move || tasks.lock().unwrap_or_else(PoisonError::into_inner).next();
+        let mut cores = system::allowed_cores();
+        // The scheduler has chosen a free core for this thread. Starting there keeps several runs on a large machine apart.
+        let own = system::current_core().and_then(|core| cores.binary_search(&core).ok());
+        cores.rotate_left(own.unwrap_or(0));
+        thread::scope(|scope| {
+            let started = (0..self.concurrency).try_for_each(|index| {
+                let core = cores.get(index..=index);
+                let work = move || {
+                    core.inspect(|core| system::run_on(core));
+                    std::iter::from_fn(next).for_each(|task| task.run(began, stop));
+                };
+                thread::Builder::new().spawn_scoped(scope, work).map(drop)
+            });
+            let outcome = match started {
+                Ok(()) => inboxes
+                    .iter()
+                    .try_for_each(|(variant, inbox)| self.follow(*variant, inbox)),
+                Err(error) => Err(RunEnd::Failed(RunError::Target(format!(
+                    "cannot start a thread: {error}; raise the limit of threads (`ulimit -u`)"
+                )))),
+            };
+            stop.end_run();
+            outcome
+        })
+    }
+
+    /// Passes on the events of a repetition until it has ended, and adds it to the recording.
+    fn follow(&mut self, variant: usize, inbox: &Receiver<Message>) -> Result<(), RunEnd> {
+        self.use_plan_of(variant);
+        self.begun += 1;
+        let (
+            End {
+                mut repetition,
+                stop,
+            },
+            warnings,
+            server,
+        ) = loop {
+            // The channel closes early only after a panic, which the end of the threads' scope passes on.
+            match inbox.recv().map_err(|_| RunEnd::Interrupted)? {
+                Message::Event(event) => event(self.observer.observer),
+                Message::Ended(ended) => break *ended,
+            }
+        };
+        for phase in repetition
+            .iter_mut()
+            .flat_map(|repetition| &mut repetition.phases)
+        {
+            phase.concurrent = true;
+        }
+        self.server = self.server.take().or(server);
+        self.warn(warnings);
+        self.keep(variant, repetition);
+        stop.map_or(Ok(()), Err)
+    }
+}
+
+impl Task<'_> {
+    fn run(mut self, began: Instant, stop: &StopFlag) {
+        let mut run = Run::new(self.plan, &mut self.relay, stop);
+        (run.began, run.begun, run.describes_server) = (began, self.position, self.position == 0);
+        run.maxmemory_bytes
+            .extend(self.maxmemory_bytes.map(|bytes| (self.variant, bytes)));
+        let end = run.repetition(self.variant, self.number);
+        let ended = Box::new((end, std::mem::take(&mut run.warnings), run.server.take()));
+        drop(run);
+        self.relay.send(Message::Ended(ended));
+    }
+}
+
+/// Sends the events of a repetition to the thread of the run's observer.
+struct Relay(Sender<Message>);
+
+impl Relay {
+    fn send(&self, message: Message) {
+        // The receivers outlive the threads.
+        let _ = self.0.send(message);
+    }
+
+    fn defer<T: Send + 'static>(
+        &self,
+        data: T,
+        event: impl FnOnce(&T) -> Event<'_> + Send + 'static,
+    ) {
+        self.send(Message::Event(Box::new(move |observer| {
+            observer.on(event(&data))
+        })));
+    }
+}
+
+impl Observer for Relay {
+    fn on(&mut self, event: Event<'_>) {
+        match event {
+            Event::Connected { server } => {
+                self.defer(server.clone(), |server| Event::Connected { server })
+            }
+            Event::RepetitionBegan {
+                variant,
+                label,
+                repetition,
+                repetitions,
+            } => {
+                self.defer(label.to_owned(), move |label| Event::RepetitionBegan {
+                    variant,
+                    label,
+                    repetition,
+                    repetitions,
+                });
+            }
+            Event::PhaseBegan {
+                phase,
+                name,
+                extent,
+            } => self.defer(name.to_owned(), move |name| Event::PhaseBegan {
+                phase,
+                name,
+                extent,
+            }),
+            Event::Progress(progress) => {
+                self.defer(progress.clone(), |progress| Event::Progress(progress))
+            }
+            Event::PhaseEnded { phase, record } => self.defer(record.clone(), move |record| {
+                Event::PhaseEnded { phase, record }
+            }),
+            Event::Probed {
+                variant,
+                repetition,
+                survival,
+            } => {
+                self.defer(survival.clone(), move |survival| Event::Probed {
+                    variant,
+                    repetition,
+                    survival,
+                });
+            }
+            // Warnings come with the result, and the other events precede all repetitions.
+            Event::Warning(_)
+            | Event::Calibrating { .. }
+            | Event::Calibrated { .. }
+            | Event::StartingDatabase
+            | Event::DatabaseReady { .. } => {}
+        }
+    }
+
+    fn on_step(&mut self, name: &str) {
+        let name = name.to_owned();
+        self.send(Message::Event(Box::new(move |observer| {
+            observer.on_step(&name)
+        })));
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::load::runner::NoObserver;
+    use crate::requests::workload::parse;
+
+    const WORKLOAD: &str = "keys: 600\nvalues: 500b\ncapacity: 100kb\nrepeat: 2\nsurvival: { groups: { all: 0..600 } }\nphases: [ save, read ]\n";
+    const POLICIES: &str = "compare: { policy: [allkeys-lru, allkeys-random, allkeys-lfu] }\n";
+
+    #[test]
+    fn cores_repetitions_and_memory_limit_the_concurrency() {
+        let plan = parse(&format!("{WORKLOAD}{POLICIES}")).unwrap();
+        let each = Needs::of(&plan).memory_bytes * MEMORY_PARTS;
+        let machines = [(2, 99 * each), (64, 99 * each), (64, 3 * each), (64, 0)];
+        assert_eq!(
+            machines.map(|(cores, bytes)| concurrency_on(&plan, cores, bytes)),
+            [2, 6, 3, 1]
+        );
+    }
+
+    #[test]
+    fn repetitions_run_alone_if_their_speed_matters_or_they_share_files() {
+        for rest in [
+            format!("{POLICIES}answer: read.throughput"),
+            format!("{POLICIES}expect: [ read.latency.p99 < 1ms ]"),
+            format!("{POLICIES}target: {{ embedded: {{ clock: real }} }}"),
+            format!("{POLICIES}target: {{ embedded: {{ appendonly: yes, dir: data }} }}"),
+            "compare: { values: [10b, 1kb] }".to_owned(),
+            String::new(),
+        ] {
+            let plan = parse(&format!("{WORKLOAD}{rest}")).unwrap();
+            assert_eq!(concurrency_on(&plan, 8, u64::MAX), 1, "{rest}");
+        }
+    }
+
+    #[test]
+    fn the_same_keys_survive_as_in_consecutive_repetitions() {
+        let plan = parse(&format!("{WORKLOAD}{POLICIES}")).unwrap();
+        let survivors = |concurrency| {
+            let (mut silent, stop) = (NoObserver, StopFlag::new());
+            let mut run = Run {
+                concurrency,
+                ..Run::new(&plan, &mut silent, &stop)
+            };
+            run.run_all_variants().unwrap();
+            let repetitions = run
+                .variants
+                .into_iter()
+                .flat_map(|variant| variant.repetitions);
+            Vec::from_iter(repetitions.map(|repetition| {
+                assert_eq!(repetition.phases[0].concurrent, concurrency > 1);
+                let survival = repetition.survival.unwrap();
+                assert!((1..600).contains(&survival.present));
+                survival.present_bits
+            }))
+        };
+        assert_eq!(survivors(4), survivors(1));
+    }
+}

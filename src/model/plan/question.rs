@@ -1,0 +1,47 @@
+//! What a workload asks about, as far as that is known before it runs.
+
+use super::compared::Dimension;
+use super::metric::{AnyMetric, FigureKind};
+use super::{Directive, Expectation, Load, Plan};
+
+impl Directive {
+    /// Whether the directive with this name decides which keys a full server keeps.
+    pub(crate) fn steers_eviction(name: &str) -> bool {
+        ["maxmemory", "lfu-", "lru-"]
+            .iter()
+            .any(|start| name.starts_with(start))
+    }
+}
+
+impl Plan {
+    /// The metrics in `answer` and `expect`. The objectives of a gate are among the expectations.
+    pub(crate) fn named_metrics(&self) -> impl Iterator<Item = AnyMetric> {
+        self.answer_metrics()
+            .chain(self.expect.iter().flat_map(Expectation::metrics))
+    }
+
+    /// Whether the answer or an expectation may depend on latency or throughput. If not, a run may take shortcuts that change only these.
+    pub(crate) fn judges_speed(&self) -> bool {
+        let is_speed = |metric: AnyMetric| metric.definition().kind == FigureKind::Speed;
+        self.named_metrics().any(is_speed)
+            || self.searches().next().is_some()
+            || self.answer.is_empty() && !self.asks_about_keys()
+    }
+
+    /// Whether a report without an `answer` is certain to be about hits or survivors.
+    fn asks_about_keys(&self) -> bool {
+        if self.variants.len() == 1 {
+            return self.loads().any(Load::reacts);
+        }
+        let differs = |directive: &Directive| {
+            Directive::steers_eviction(&directive.name)
+                && self
+                    .variants
+                    .iter()
+                    .any(|variant| !variant.directives.contains(directive))
+        };
+        let mut directives = self.variants.iter().flat_map(|variant| &variant.directives);
+        (directives.any(differs) || self.matrix().varies(Dimension::CAPACITY))
+            && (self.loads().any(Load::reads) || !self.survival.groups.is_empty())
+    }
+}

@@ -1,0 +1,30 @@
+//! The receiver of the commands of a [`Script`](super::Script).
+
+use crate::requests::reactions::Cue;
+use crate::requests::trace::replayed::Replayed;
+
+/// A command for one key, given by numbers instead of words.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct Interned {
+    pub(crate) at_ns: u64,
+    pub(crate) key: u32,
+    /// Commands that differ only in their keys, or in the bytes of a long string, have the same form.
+    pub(crate) form: u32,
+}
+
+pub(crate) trait Sink {
+    /// `leader` is the first key of the unconditional command from which this one follows.
+    fn command(&mut self, command: &Replayed<'_>, cue: Cue, leader: Option<&[u8]>);
+
+    /// Takes a command without its words, which is much faster. A sink that needs them returns the cue, and is then given the
+    /// [`command`](Self::command). It must do so for a form that names further keys.
+    fn interned(&mut self, _: Interned, cue: Cue) -> Result<(), Cue> {
+        Err(cue)
+    }
+}
+
+impl<F: FnMut(&Replayed<'_>, Cue, Option<&[u8]>)> Sink for F {
+    fn command(&mut self, command: &Replayed<'_>, cue: Cue, leader: Option<&[u8]>) {
+        self(command, cue, leader);
+    }
+}
