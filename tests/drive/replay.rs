@@ -580,7 +580,8 @@ fn a_log_in_batches_has_the_hits_of_single_commands() {
             let recording = run(&load(&file, &yaml, &Overrides::default()).unwrap(), |_| ()).unwrap();
             let phase = only(&recording);
             assert!(phase.hits > 100 && phase.misses > 10, "{yaml}");
-            (phase.hits, phase.misses, phase.operations_by_kind.clone())
+            let drawn = phase.drawn.as_ref().map(|drawn| drawn.requests);
+(phase.hits, phase.misses, phase.operations_by_kind.clone(), drawn)
         });
         assert_eq!(batched, single, "{options} {limit}");
     }

@@ -421,7 +421,7 @@ impl State {
         }
         let engine = &mut self.engine;
         let end_ns = now_ns.min(engine.schedule.end_ns());
-        let (mut in_flight, taken) = (0, engine.schedule.taken());
+        let (mut in_flight, taken) = (0, engine.schedule.taken() + engine.log.passed_in_batches);
         let mut tally = std::mem::replace(
             &mut engine.tally,
             WorkerCounters::new(&[], false, now_ns).map_err(|_| LoadError::Panicked)?,

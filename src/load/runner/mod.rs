@@ -131,10 +131,8 @@ pub(crate) fn run_part(
     let started_at = jiff::Timestamp::now().to_string();
     let mut run = Run::new(plan, observer, interrupt);
     run.own_plans = OwnPlans::new(plan.matrix().clone(), plan.own_plans());
-    if parts.is_none() && !run.observer.observer.exports_speed() {
-        (run.concurrency, run.judges_speed) = (concurrency(plan), plan.judges_speed());
-    }
     run.parts = parts;
+    run.choose_shortcuts();
     run.warn(look.warnings());
     run.warn(scaled.iter().map(|text| Warning::remark(text)));
     let outcome = run.run_all_variants();
@@ -264,6 +262,14 @@ impl<'a> Run<'a> {
             variants: variants.collect(),
             warnings: Vec::new(),
             pages: pages::PageLog::default(),
+        }
+    }
+
+    /// Allows what changes only latency and throughput, if nothing depends on them.
+    fn choose_shortcuts(&mut self) {
+        if self.parts.is_none() && !self.observer.observer.exports_speed() {
+            self.concurrency = concurrency(self.plan);
+            self.judges_speed = self.plan.judges_speed();
         }
     }
 

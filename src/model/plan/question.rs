@@ -24,6 +24,8 @@ impl Plan {
     pub(crate) fn judges_speed(&self) -> bool {
         let is_speed = |metric: AnyMetric| metric.definition().kind == FigureKind::Speed;
         self.named_metrics().any(is_speed)
+            // In a fixed time, the speed decides how many requests are sent.
+            || self.loads().any(|load| load.until.elapsed().is_some())
             || self.searches().next().is_some()
             || self.answer.is_empty() && !self.asks_about_keys()
     }

@@ -253,6 +253,11 @@ impl Recording {
         self.any_phase(|one| one.shared_core)
     }
 
+    /// Whether both runs have measured single requests in the same way.
+    pub(crate) fn has_speed_like(&self, other: &Self) -> bool {
+        self.shares_core() == other.shares_core() && !self.is_batched() && !other.is_batched()
+    }
+
     pub(crate) fn is_batched(&self) -> bool {
         self.any_phase(|phase| phase.batched)
     }

@@ -66,9 +66,7 @@ pub(super) fn section(recording: &Recording, is_page: bool) -> Section {
 /// What was special about the measurement of latencies.
 fn method(recording: &Recording) -> Option<&'static str> {
     if recording.is_batched() {
-        return Some(
-            "of whole batches of the log's commands; to measure single commands, name a latency in `answer` or `expect`",
-        );
+        return Some("of whole batches of the log's commands");
     }
     if recording.any_phase(|phase| phase.concurrent) {
         return Some(

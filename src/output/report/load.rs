@@ -3,6 +3,7 @@
 use super::cells::{count, mean, range_note, with_latency, with_range};
 use super::document::{Cell, Column, RowStyle, Section, TableOf, either};
 use super::figures::{KindFigures, LoadFigures, SpaceFigures, VariantFigures};
+use crate::model::recording::records::Recording;
 use crate::model::stats::format;
 
 struct Row<'a> {
@@ -19,15 +20,27 @@ enum Requests<'a> {
     Space(&'a SpaceFigures),
 }
 
+/// Says so if the latencies of a run are not those of single commands.
+pub(super) fn batch_note(recording: &Recording) -> Option<&'static str> {
+    recording.is_batched().then_some(BATCHED)
+}
+
+pub(super) const BATCHED: &str = "The log was sent in batches, so latency and throughput are not those of single commands. To measure \
+                                  those, name a latency in `answer` or `expect`.";
+
 /// The terminal compares several variants by all of their phases together. Pages compare them in the `measured` phases, and fold
 /// the rest. If the variants have different loads, which `has_loads` says, the terminal also leaves out the phases that prepare them.
 pub(super) fn section(
     variants: &[VariantFigures],
     measured: &[String],
     has_loads: bool,
+    batch_note: Option<&str>,
 ) -> Section {
     let section = Section::new("Load").caption(format!(
-        "Latency percentiles cover all repetitions.{}",
+        "Latency percentiles cover all repetitions.{}{}",
+        batch_note
+            .map(|note| format!(" {note}"))
+            .unwrap_or_default(),
         range_note(variants)
     ));
     let phases = variants.iter().flat_map(|variant| {

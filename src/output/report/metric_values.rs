@@ -29,6 +29,9 @@ pub(crate) struct WithMetrics {
     /// Whose bytes the sizes in bytes are, and how to get those of a real server; absent if they are a real server's.
     #[serde(skip_serializing_if = "Option::is_none")]
     memory_note: Option<&'static str>,
+    /// Present if latency and throughput are those of batches, and not of single commands.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    latency_note: Option<&'static str>,
     /// The table by key pattern of each trace or log of MONITOR that was replayed.
     pub(crate) key_patterns: Vec<KeyTable>,
 }
@@ -42,6 +45,7 @@ impl WithMetrics {
             metrics: metrics.collect(),
             highest_rates: recording.variants.iter().flat_map(Found::all).collect(),
             memory_note: super::whose_bytes::note(recording),
+            latency_note: super::load::batch_note(recording),
             key_patterns: Vec::new(),
         }
     }

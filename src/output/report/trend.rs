@@ -469,7 +469,12 @@ fn warnings(
     let variant = variant.map_or("", |variant| variant.label.as_str());
     let about = one.warnings_about(variant, phase, question.metric.definition().kind);
     let texts = about.iter().filter_map(|index| one.warnings.get(*index));
-    texts.map(|warning| warning.told()).collect()
+    let batched = super::load::batch_note(one)
+        .filter(|_| question.metric.definition().kind == FigureKind::Speed);
+    texts
+        .map(|warning| warning.told())
+        .chain(batched.map(str::to_owned))
+        .collect()
 }
 
 /// Formats the trend for the terminal in lines of at most `columns` characters.

@@ -2,10 +2,8 @@
 //!
 //! Long values come back with their length but other bytes, so a server gets its commands from the file instead.
 
-use super::Reactions;
 use super::uses::Log;
 use crate::model::command_table::Command;
-use crate::requests::numbered_keys::Keys;
 use crate::requests::trace::Exchange;
 use crate::requests::trace::replayed::{Coverage, Replayed};
 
@@ -18,7 +16,7 @@ pub(super) struct Remainder {
     /// The commands that use no key, such as SCAN and FLUSHDB, by their numbers: each with its time, its database and its words.
     commands: foldhash::HashMap<u64, (u64, u32, Vec<Vec<u8>>)>,
     bytes: usize,
-    coverage: Coverage,
+    pub(super) coverage: Coverage,
 }
 
 impl Remainder {
@@ -79,27 +77,9 @@ impl Rebuilt {
     }
 }
 
-impl Reactions {
-    /// What was done with the records of the log, if all its commands can be rebuilt.
-    pub(crate) fn coverage_in_memory(&self) -> Option<&Coverage> {
-        Some(&self.log.remainder.as_ref()?.coverage)
-    }
-
-    /// The keys to which [`Interned::key`](super::Interned::key) refers.
-    #[inline]
-    pub(crate) fn keys(&self) -> &Keys {
-        &self.log.keys
-    }
-
-    /// Replaces `words` by the command of an [`Interned::form`](super::Interned::form) for the key `name`.
-    #[inline]
-    pub(crate) fn write_command(&self, form: u32, name: &[u8], words: &mut Vec<Vec<u8>>) {
-        self.log.forms.write(form, name, words);
-    }
-}
-
 #[cfg(test)]
 mod tests {
+    use super::super::Reactions;
     use super::super::test_log::TestLog;
     use super::*;
 

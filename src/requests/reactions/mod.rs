@@ -14,6 +14,7 @@
 //!    A [`Sample`] of the server settles the lookups that the log leaves open.
 
 mod choice;
+mod classes;
 mod forms;
 mod from_memory;
 mod initial;
@@ -42,44 +43,14 @@ pub(crate) use touches::{Role, Touches};
 
 use std::sync::OnceLock;
 
+use super::numbered_keys::Keys;
 use super::trace::Trace;
+use super::trace::replayed::Coverage;
+use classes::{Shape, State};
 use initial::Initial;
 use states::Inferred;
 use table::Table;
 use uses::Log;
-
-/// What a lookup finds.
-#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord)]
-enum State {
-    Missing,
-    #[default]
-    Fresh,
-    /// The key is there, but older than the application accepts.
-    Stale,
-}
-
-impl State {
-    const ALL: [Self; 3] = [Self::Missing, Self::Fresh, Self::Stale];
-
-    fn bit(self) -> u8 {
-        1 << self as u8
-    }
-}
-
-/// What a reaction amounts to.
-#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord)]
-enum Shape {
-    #[default]
-    Nothing,
-    /// It renews the TTL, changes a part of the key, or reads on.
-    Other,
-    /// It writes the whole key.
-    Refill,
-}
-
-impl Shape {
-    const ALL: [Self; 3] = [Self::Nothing, Self::Other, Self::Refill];
-}
 
 /// All that a log shows about the reactions of its application.
 #[derive(Debug, Default)]
@@ -119,5 +90,22 @@ impl Reactions {
             recorded: OnceLock::new(),
             log,
         }
+    }
+
+    /// What was done with the records of the log, if all its commands can be rebuilt.
+    pub(crate) fn coverage_in_memory(&self) -> Option<&Coverage> {
+        Some(&self.log.remainder.as_ref()?.coverage)
+    }
+
+    /// The keys to which [`Interned::key`] refers.
+    #[inline]
+    pub(crate) fn keys(&self) -> &Keys {
+        &self.log.keys
+    }
+
+    /// Replaces `words` by the command of an [`Interned::form`] for the key `name`.
+    #[inline]
+    pub(crate) fn write_command(&self, form: u32, name: &[u8], words: &mut Vec<Vec<u8>>) {
+        self.log.forms.write(form, name, words);
     }
 }

@@ -8,9 +8,9 @@ use std::sync::{Arc, OnceLock};
 
 use eviction::prefetch::prefetch;
 
+use super::classes::{Shape, State};
 use super::forms::Forms;
 use super::from_memory::Remainder;
-use super::{Shape, State};
 use crate::model::command_table::{Command, KeyType};
 use crate::requests::numbered_keys::Keys;
 use crate::requests::trace::replayed::Fill;

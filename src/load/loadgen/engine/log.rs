@@ -28,6 +28,8 @@ pub(in crate::load::loadgen) struct LogInFlight {
     active: HashMap<u64, Active>,
     /// The added commands that are due, by the lookup for whose reply they wait. Each has its operation and its bytes.
     parked: HashMap<u64, Vec<(Logged, u16, Vec<u8>)>>,
+    /// How many of those were sent in a replay with batches. Without batches, they would have been taken from the schedule.
+    pub(in crate::load::loadgen) passed_in_batches: u64,
     commands: u64,
     connections: u64,
     /// The recorded time of the last command in milliseconds.
@@ -364,6 +366,7 @@ impl Engine {
                 }
                 replay.outcomes.note(&logged.cue, true);
                 self.follow_ups += 1;
+                self.log.passed_in_batches += u64::from(replay.batching.is_some());
                 self.tally.sent(sender.now_ns, None, sender.now_ns);
                 sender.select(logged.database, out);
                 out.extend_from_slice(&bytes);

@@ -266,9 +266,7 @@ impl Run<'_> {
         let (known, mut slot_load) = (std::mem::take(&mut state.known), state.slot_load.take());
         let mut jobs = jobs(self.plan, state, index, phases);
         let replays = jobs.iter().map(replaying).collect::<Result<Vec<_>, _>>()?;
-        for replay in replays.iter().flatten() {
-            state.prepare(replay, self.takes_turns());
-        }
+        (replays.iter().flatten()).for_each(|replay| state.prepare(replay, self.takes_turns()));
         let mut untimed = read_traces(&mut jobs, &replays, self.plan.nominal_rate);
         let data = OwnData::of(self.plan).map_err(LoadError::Trace)?;
         jobs.iter_mut().for_each(|job| job.data.clone_from(&data));

@@ -95,7 +95,9 @@ fn add_phase(mine: &mut PhaseRecord, theirs: &PhaseRecord) -> Result<(), Damaged
         started_s, elapsed_s, operations, operations_by_kind, latency_by_kind, connect, tls_handshake, errors, unspecific_error, due,
         in_flight, hits, misses, reads_by_space, bytes, value_bytes, transactions, missing_fields, left_out, refills, moved_keys, replica_lag,
         verified, fan_out, applied, latency, service_time, lateness, queued, client_threads, client_cpu_s, client_spin_s,
-        client_delayed_s, client_stall_ns, reconnects, cluster, shared_core, staggered, concurrent, batched, coalesced, warm_start,
+        client_delayed_s, client_stall_ns, reconnects, cluster, warm_start,
+        // See `add_methods`.
+        shared_core: _, staggered: _, concurrent: _, batched: _, coalesced: _,
         // These follow from the sums.
         throughput: _, offered_rate: _,
         // The first part of a run has these for all. For separate runs, `leave_out` removes them.
@@ -141,11 +143,7 @@ fn add_phase(mine: &mut PhaseRecord, theirs: &PhaseRecord) -> Result<(), Damaged
     mine.client_spin_s += client_spin_s;
     mine.client_delayed_s += client_delayed_s;
     mine.client_stall_ns = mine.client_stall_ns.max(*client_stall_ns);
-    mine.shared_core |= shared_core;
-    mine.staggered |= staggered;
-    mine.concurrent |= concurrent;
-    mine.batched |= batched;
-    mine.coalesced |= coalesced;
+    add_methods(mine, theirs);
     mine.throughput = per_second(mine.operations, mine.elapsed_s);
     mine.latency = sum(&mine.latency, latency)?;
     mine.service_time = sum_if_any(mine.service_time.take(), service_time.as_ref())?;
@@ -159,6 +157,15 @@ fn add_phase(mine: &mut PhaseRecord, theirs: &PhaseRecord) -> Result<(), Damaged
         add_deliveries(mine, theirs)?;
     }
     Ok(())
+}
+
+/// What was special about the measurement of one part holds for the sum.
+fn add_methods(mine: &mut PhaseRecord, theirs: &PhaseRecord) {
+    mine.shared_core |= theirs.shared_core;
+    mine.staggered |= theirs.staggered;
+    mine.concurrent |= theirs.concurrent;
+    mine.batched |= theirs.batched;
+    mine.coalesced |= theirs.coalesced;
 }
 
 /// Adds published messages and their deliveries. The subscribers in one part also received the messages of the others, so missing

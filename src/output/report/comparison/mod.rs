@@ -306,8 +306,7 @@ fn rows(recordings: &[(String, Recording)]) -> Vec<Row> {
                 for (((_, other), theirs), change) in theirs {
                     let is_open = is_starved(first, variant)
                         || theirs.is_some_and(|one| is_starved(other, one))
-                        || spec.kind() == FigureKind::Speed
-                            && first.shares_core() != other.shares_core();
+                        || spec.kind() == FigureKind::Speed && !first.has_speed_like(other);
                     change
                         .iter_mut()
                         .filter(|one| is_open && one.is_clear())

@@ -11,6 +11,7 @@ use crate::model::recording::starved::suffers;
 use crate::model::stats::format;
 use crate::output::report::headline::phases::measured;
 use crate::output::report::headline::subject::Subject;
+use crate::output::report::load::BATCHED;
 use crate::verdicts::gate::comparable::matching_variants;
 
 /// Equal servers that are measured one after the other differ by about 15% in speed, however often each run repeats.
@@ -33,6 +34,7 @@ struct Findings {
     is_starved: bool,
     /// Whether only one side had its server on the core of the load generator.
     has_other_cores: bool,
+    is_batched: bool,
     /// Whether a speed differs, but the runs do not say enough about it.
     has_open_speed: bool,
     is_doubted: bool,
@@ -89,6 +91,7 @@ pub(super) fn verdict(recordings: &[(String, Recording)]) -> String {
             "Speed is inconclusive, because the machine was too busy.",
         ),
         (any(|one| one.has_other_cores), OTHER_CORES),
+        (any(|one| one.is_batched), BATCHED),
         (
             any(|one| one.has_open_speed) && !any(|one| one.is_starved),
             match any(|one| one.all.iter().any(|one| one.is_speed)) {
@@ -211,6 +214,10 @@ impl Findings {
         let either = |is: &dyn Fn(&Recording, &VariantRecord) -> bool| {
             sides.iter().any(|(run, variant)| is(run, variant))
         };
+        if subject.is_speed() && either(&|run, _| run.is_batched()) {
+            self.is_batched = true;
+            return None;
+        }
         if subject.is_speed() && sides[0].0.shares_core() != sides[1].0.shares_core() {
             self.has_other_cores = true;
             return None;
