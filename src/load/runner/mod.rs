@@ -5,6 +5,7 @@
 
 pub(crate) mod ab_test;
 mod application;
+mod concurrency;
 mod detect_cluster;
 mod events;
 mod evictions;
@@ -47,9 +48,9 @@ use std::time::Instant;
 
 pub(crate) use crate::load::loadgen::latency_buckets::LatencyBuckets;
 pub(crate) use crate::load::loadgen::{PhaseProgress, StopFlag};
+pub(crate) use concurrency::concurrency;
 pub(crate) use observer::{Event, NoObserver, Observer};
 pub use observer::{PhaseLength, Progress};
-pub(crate) use repetition::concurrent::concurrency;
 pub(crate) use threads::threads;
 
 use crate::load::origin::Origin;

@@ -2,7 +2,7 @@
 
 mod afterwards;
 mod checks;
-pub(super) mod concurrent;
+mod concurrent;
 mod guarded;
 mod in_parts;
 pub(super) mod initial_keys;
@@ -41,9 +41,6 @@ use crate::verdicts::survival::last_access::AccessTimes;
 
 /// Makes the seed of the embedded server differ from that of the load, so that their random choices are independent.
 const SERVER_DRAWS: u64 = 0x5e_7e_d1;
-
-/// Repetitions that overlap may use the machine's memory divided by this number, which leaves room for errors of the estimate.
-const MEMORY_PARTS: u64 = 4;
 
 /// The result of a repetition, and the reason if the whole run must end after it.
 pub(super) struct End {

@@ -29,13 +29,13 @@ pub(super) const BATCHED: &str = "The log was sent in batches, so latency and th
                                   those, name a latency in `answer` or `expect`.";
 
 /// The terminal compares several variants by all of their phases together. Pages compare them in the `measured` phases, and fold
-/// the rest. If the variants have different loads, which `has_loads` says, the terminal also leaves out the phases that prepare them.
+/// the rest. If the variants have different loads, the terminal also leaves out the phases that prepare them.
 pub(super) fn section(
+    recording: &Recording,
     variants: &[VariantFigures],
     measured: &[String],
-    has_loads: bool,
-    batch_note: Option<&str>,
 ) -> Section {
+    let (has_loads, batch_note) = (recording.plan.has_own_plans(), batch_note(recording));
     let section = Section::new("Load").caption(format!(
         "Latency percentiles cover all repetitions.{}{}",
         batch_note

@@ -102,13 +102,7 @@ pub(crate) fn describe(
         application::section(variants),
         clients::section(recording),
         survival::section(recording, variants).folded_if(!is_about(&[Topic::Survival])),
-        load::section(
-            variants,
-            &headline.phases,
-            recording.plan.has_own_plans(),
-            load::batch_note(recording),
-        )
-        .folded_if(!is_load),
+        load::section(recording, variants, &headline.phases).folded_if(!is_load),
         totals::transactions(recording),
         totals::connections(recording),
         totals::bytes(recording, &headline),

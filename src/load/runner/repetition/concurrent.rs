@@ -5,51 +5,16 @@
 
 use std::sync::mpsc::{Receiver, Sender, channel};
 use std::sync::{Mutex, PoisonError};
-use std::thread::{self, available_parallelism};
+use std::thread;
 use std::time::Instant;
 
-use super::{End, MEMORY_PARTS};
+use super::End;
 use crate::load::loadgen::StopFlag;
-use crate::load::runner::needs::Needs;
-use crate::load::runner::threads::needs_one_core;
 use crate::load::runner::{Event, Observer, Run, RunEnd, RunError};
-use crate::model::plan::compared::Dimension;
-use crate::model::plan::{Directive, Plan};
+use crate::model::plan::Plan;
 use crate::model::recording::records::Server;
 use crate::model::recording::warning::Warning;
 use crate::support::system;
-
-/// How many repetitions of `plan` run at the same time on this machine.
-pub(crate) fn concurrency(plan: &Plan) -> usize {
-    let cores = available_parallelism().map_or(1, usize::from);
-    concurrency_on(plan, cores, system::memory_limit().unwrap_or(0))
-}
-
-fn concurrency_on(plan: &Plan, cores: usize, memory_bytes: u64) -> usize {
-    let uses_files = |directive: &Directive| {
-        matches!(
-            &*directive.name,
-            "dir" | "dbfilename" | "save" | "appendonly"
-        )
-    };
-    let is_independent = |own: &Plan| {
-        let compared = own.variants.iter().flat_map(|variant| &variant.directives);
-        // A trace needs a second core for reading.
-        needs_one_core(own, false) && !compared.chain(&own.directives).any(uses_files)
-    };
-    if plan.judges_speed()
-        || plan.matrix().varies(Dimension::TARGET)
-        || !plan.own_plans().iter().all(is_independent)
-    {
-        return 1;
-    }
-    let needs = Needs::of(plan);
-    let fitting = needs.server_bytes.map_or(1, |_| {
-        memory_bytes / MEMORY_PARTS / needs.memory_bytes.max(1)
-    });
-    let repetitions = plan.variants.len() * plan.repeat as usize;
-    cores.min(repetitions).min(fitting as usize).max(1)
-}
 
 /// What a thread needs to run a repetition.
 struct Task<'a> {
@@ -256,38 +221,17 @@ mod tests {
     use crate::load::runner::NoObserver;
     use crate::requests::workload::parse;
 
-    const WORKLOAD: &str = "keys: 600\nvalues: 500b\ncapacity: 100kb\nrepeat: 2\nsurvival: { groups: { all: 0..600 } }\nphases: [ save, read ]\n";
-    const POLICIES: &str = "compare: { policy: [allkeys-lru, allkeys-random, allkeys-lfu] }\n";
-
-    #[test]
-    fn cores_repetitions_and_memory_limit_the_concurrency() {
-        let plan = parse(&format!("{WORKLOAD}{POLICIES}")).unwrap();
-        let each = Needs::of(&plan).memory_bytes * MEMORY_PARTS;
-        let machines = [(2, 99 * each), (64, 99 * each), (64, 3 * each), (64, 0)];
-        assert_eq!(
-            machines.map(|(cores, bytes)| concurrency_on(&plan, cores, bytes)),
-            [2, 6, 3, 1]
-        );
-    }
-
-    #[test]
-    fn repetitions_run_alone_if_their_speed_matters_or_they_share_files() {
-        for rest in [
-            format!("{POLICIES}answer: read.throughput"),
-            format!("{POLICIES}expect: [ read.latency.p99 < 1ms ]"),
-            format!("{POLICIES}target: {{ embedded: {{ clock: real }} }}"),
-            format!("{POLICIES}target: {{ embedded: {{ appendonly: yes, dir: data }} }}"),
-            "compare: { values: [10b, 1kb] }".to_owned(),
-            String::new(),
-        ] {
-            let plan = parse(&format!("{WORKLOAD}{rest}")).unwrap();
-            assert_eq!(concurrency_on(&plan, 8, u64::MAX), 1, "{rest}");
-        }
-    }
+    const WORKLOAD: &str = "keys: 600
+values: 500b
+capacity: 100kb
+phases: [ save, read ]
+survival: { groups: { all: 0..600 } }
+compare: { policy: [allkeys-lru, allkeys-random, allkeys-lfu] }
+repeat: 2";
 
     #[test]
     fn the_same_keys_survive_as_in_consecutive_repetitions() {
-        let plan = parse(&format!("{WORKLOAD}{POLICIES}")).unwrap();
+        let plan = parse(WORKLOAD).unwrap();
         let survivors = |concurrency| {
             let (mut silent, stop) = (NoObserver, StopFlag::new());
             let mut run = Run {

@@ -7,7 +7,8 @@
 use std::collections::VecDeque;
 use std::time::{Duration, Instant};
 
-use super::{End, MEMORY_PARTS, RepetitionState, Sampling};
+use super::{End, RepetitionState, Sampling};
+use crate::load::runner::concurrency::MEMORY_PARTS;
 use crate::load::runner::{Run, RunEnd};
 use crate::model::recording::warning::Warning;
 use crate::support::system::memory_limit;
