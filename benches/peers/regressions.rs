@@ -5,6 +5,7 @@ use std::path::Path;
 use std::process::{Command, Stdio};
 
 use crate::client::cpu_of_children;
+use crate::common::wait::limit_blocking;
 use crate::common::{Kind, Server};
 use crate::ratio::{Spread, in_turn};
 use crate::release::{RELEASE, ROOT, program};
@@ -13,6 +14,8 @@ use crate::release::{RELEASE, ROOT, program};
 const RATIO_MAX: f64 = 1.2;
 /// The system counts CPU time in steps of 10 ms, so shorter times are rounded up to this.
 const CPU_MIN_S: f64 = 0.1;
+/// The longest example takes about a minute, but a planned sale runs in real time.
+const TIME_LIMIT: &str = "3m";
 
 /// A cache-aside application, which stands for the user's traffic and test suite.
 const APPLICATION: &str = "name: shop
@@ -24,6 +27,7 @@ const TEST_SUITE: &str = r#"sh -c '"$CB" run application.yaml --target "$REDIS_U
 
 /// Prints the ratios for all commands that contain the text `only`.
 pub(crate) fn measure(rounds: usize, only: &str) {
+    let programs = [false, true].map(program);
     let options = ["--maxmemory", "1gb", "--maxmemory-policy", "allkeys-lru"];
     let Some(server) = Server::start_behind(&[], Kind::Redis, &options) else {
         return;
@@ -32,7 +36,9 @@ pub(crate) fn measure(rounds: usize, only: &str) {
         tempfile::tempdir().expect("a temporary folder"),
         format!("127.0.0.1:{}", server.port),
     );
-    let run = |line: &str, is_ours| run(line, &program(is_ours), folder.path(), &host);
+    let run = |line: &str, is_ours: bool| {
+        run(line, &programs[usize::from(is_ours)], folder.path(), &host)
+    };
     fs::write(folder.path().join("application.yaml"), APPLICATION).expect("room for the workload");
     let inputs = "cachebench record --out main.trace -- pytest && cp main.trace new.trace && cp main.trace traffic.trace && \
         { cachebench run application.yaml --target redis://HOST --out suite & sleep 2; \
@@ -55,7 +61,7 @@ pub(crate) fn measure(rounds: usize, only: &str) {
         let has_failed = |times: &[f64]| times.iter().any(|time| time.is_nan());
         if has_failed(&ours) || has_failed(&theirs) {
             println!(
-                "not measured, because it fails {}: {line}",
+                "not measured, because it fails or takes over {TIME_LIMIT} {}: {line}",
                 if has_failed(&ours) {
                     "now"
                 } else {
@@ -110,11 +116,12 @@ fn run(line: &str, program: &Path, folder: &Path, host: &str) -> f64 {
         .replace("pytest", TEST_SUITE)
         .replace("NEW_HOST", host)
         .replace("HOST", host);
-    let mut shell = Command::new("sh");
+    let mut shell = Command::new("timeout");
     shell
-        .args(["-c", &line])
+        .args([TIME_LIMIT, "sh", "-c", &line])
         .env("CB", program)
         .current_dir(folder);
+    limit_blocking();
     let before = cpu_of_children();
     let status = shell
         .stdout(Stdio::null())

@@ -13,7 +13,7 @@ use crate::requests::trace::{Outcome, Trace};
 use crate::support::system::memory_limit;
 
 /// The peak memory of the analysis for each use, measured with 60 million commands.
-const BYTES_PER_USE: u64 = 110;
+const BYTES_PER_USE: u64 = 100;
 /// The analysis ends when its uses take half of the machine's memory, but always within this range.
 const USES_MAX: std::ops::Range<u64> = 20_000_000..500_000_000;
 /// It also ends at so many bytes of different commands.
