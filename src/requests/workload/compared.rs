@@ -87,7 +87,7 @@ impl Compared {
             .iter()
             .find(|entry| entry.name == Dimension::PIPELINE);
         if let Some(first) = pipelines.and_then(|entry| entry.items.first()) {
-            problems.report(first.node.span, "an `application` ignores `pipeline`, so its values cannot be compared; remove it from `compare`");
+            problems.report(first.node.span, "`pipeline` cannot be compared with an `application`, which ignores it; remove it from `compare`");
         }
     }
 
