@@ -84,7 +84,7 @@ pub(crate) fn measure(rounds: usize, only: &str) {
     );
 }
 
-/// The README's commands, and one for each other example.
+/// The README's commands, and `cachebench run` for each example that the README does not run.
 fn lines() -> Vec<String> {
     let readme = fs::read_to_string(Path::new(ROOT).join("README.md")).expect("the README");
     let commands = readme

@@ -91,7 +91,7 @@ impl Rise {
                 some: all.some - low.some,
                 all: all.all - low.all,
             };
-            // A value for which it never holds fits the low side better.
+            // The best split is always just below a value with a positive case, so other splits need no likelihood.
             if next == value || !next_holds || high.value() <= low.value() {
                 continue;
             }

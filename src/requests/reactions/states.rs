@@ -161,7 +161,8 @@ struct Observations {
     first: Vec<(u32, bool)>,
 }
 
-/// Returns the past of each lookup and the evidence of each kind. Also marks the lookups that overlap a refill.
+/// Returns the key's idle time and age at each lookup, and how often refills follow for each pattern and command. Also marks the
+/// lookups that came while their key was being refilled.
 fn observe(log: &mut Log) -> (Vec<Past>, Vec<Evidence>) {
     let mut keys = log.for_keys(KeySoFar {
         stored_ns: u64::MAX,

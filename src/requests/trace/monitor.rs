@@ -318,7 +318,7 @@ fn command(
 }
 
 /// Returns the parts of `text` that are logs of their own, because they were joined with `cat`. Returns `None` if its lines must
-/// be sorted instead. The last part includes all that cannot be read, so that its reader reports it. Also counts the `commands`.
+/// be sorted instead. Unreadable text stays in the last part, whose reader reports the error. Adds the number of commands to `commands`.
 pub(super) fn logs_in(text: Text, commands: &mut u64) -> Option<Vec<Range<u64>>> {
     let (mut steps, mut first_ns, mut has_own_starts) = (Steps::default(), None, true);
     let (clock, bytes) = Clock::of(text.bytes).ok()?;

@@ -31,8 +31,8 @@ impl Batching {
         }
     }
 
-    /// Whether later commands may pass a `reaction` that waits for a reply. The command that was sent `last` must be its lookup, and
-    /// must hold up all commands for its keys.
+    /// Whether later commands may be sent before `reaction`, such as a refill whose GET has no reply yet. That is safe only if this GET
+    /// was sent `last` and has locked all keys of the reaction.
     pub(in crate::load::loadgen) fn may_pass(self, reaction: &Logged, last: &Logged) -> bool {
         let is_held = |key| {
             last.locks

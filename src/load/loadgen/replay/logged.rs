@@ -159,7 +159,7 @@ impl Sending {
             return self.without_keys(one, databases, out);
         }
         let home = databases.home(one.database);
-        // Most commands are sent as they were recorded.
+        // The arguments are copied only if a key name, a database or a TTL must be rewritten.
         let mut words = Cow::Borrowed(one.words);
         let mut keys: Vec<(usize, u32)> = one.keys.iter().map(|place| (*place, home)).collect();
         let mut logged = Logged {

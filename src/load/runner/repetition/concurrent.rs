@@ -1,7 +1,7 @@
 //! Runs independent repetitions at the same time, each on its own core.
 //!
-//! Each core takes the next repetition when it is free. The observer still hears of one repetition after the other: the events of a later
-//! one wait until the earlier ones have ended. So the order of results and warnings never depends on timing.
+//! Each core takes the next repetition when it is free. Progress, results and warnings are buffered and reported in the planned order,
+//! so that order never depends on timing.
 
 use std::sync::mpsc::{Receiver, Sender, channel};
 use std::sync::{Mutex, PoisonError};

@@ -42,7 +42,7 @@ pub(in crate::load::runner) struct RepetitionState {
     pub(in crate::load::runner) workers: u64,
     /// The numbers of the workers in this process; `None` for all of them.
     pub(super) own_workers: Option<Vec<u64>>,
-    /// The other cores, while the load generator shares one with the server.
+    /// The cores for the thread that reads a trace, if the load generator and the server are pinned to one core.
     pub(super) spare_cores: Vec<usize>,
     /// The common start of the current phase in all parts; `None` without other parts.
     pub(super) start: Option<Instant>,

@@ -1,4 +1,4 @@
-//! A queue of added commands by their times. Those with the same time keep their order.
+//! Schedules the commands that a replay adds to a log, such as refills. Those with the same time keep their order.
 
 use std::cmp::Reverse;
 use std::collections::{BinaryHeap, VecDeque};

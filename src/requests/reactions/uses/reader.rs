@@ -130,7 +130,7 @@ struct Reader {
     connections: foldhash::HashMap<u64, u32>,
     /// The databases that the log has emptied; none stands for all.
     flushed: Vec<Option<u32>>,
-    /// The bytes of the first write of each key, which an execution of the log keeps.
+    /// The total size of the first write of each key. It estimates the memory of the values when `plan` executes the log.
     created_bytes: usize,
     now_ms: u64,
     /// None once the log cannot be replayed from memory.
