@@ -18,6 +18,7 @@ use crate::recording::model::{
 };
 use crate::stored::recording::StoredRecording;
 use crate::stored::{entries, warnings};
+use crate::support::json;
 use crate::workload::plan::{Directive, Plan};
 
 /// The results of a run.
@@ -284,7 +285,7 @@ impl From<&Repetition> for own::Repetition {
         for phase in &mut phases {
             phase.reads_by_space.retain(|name, _| {
                 let json = name.strip_prefix(OF_REPETITION);
-                json.map(|json| journal = serde_json::from_str(json).ok())
+                json.map(|json| journal = json::from_str(json).ok())
                     .is_none()
             });
         }
@@ -414,7 +415,7 @@ macro_rules! move_fields {
 const OTHERS: &str = "(other results)";
 
 fn fields(phase: &own::PhaseRecord) -> Map<String, Value> {
-    match serde_json::to_value(phase) {
+    match json::to_value(phase) {
         Ok(Value::Object(fields)) => fields,
         _ => Map::new(),
     }
@@ -446,7 +447,7 @@ impl From<&PhaseRecord> for own::PhaseRecord {
                 .and_then(|json| serde_json::from_str::<Map<_, _>>(json).ok());
             others.map(|others| all.extend(others)).is_none()
         });
-        let mut own: Self = serde_json::from_value(Value::Object(all)).unwrap_or_default();
+        let mut own: Self = json::from_value(&Value::Object(all)).unwrap_or_default();
         move_fields!(old => own);
         entries::take_all(&mut own);
         own

@@ -14,6 +14,7 @@ use crate::model::recording::records::{
     Verdict,
 };
 use crate::model::recording::warning::Warning;
+use crate::support::json;
 
 /// The key of the notes with the server of each compared target.
 pub(super) const SERVER: &str = "compare.server";
@@ -199,7 +200,7 @@ impl<'de> Deserialize<'de> for Recording {
 fn take_servers(all: &mut Vec<String>) -> Vec<Option<Server>> {
     let mut others = all.clone();
     let taken = notes::take(&mut others, SERVER);
-    let servers = taken.iter().map(|json| serde_json::from_str(json).ok());
+    let servers = taken.iter().map(|json| json::from_str(json).ok());
     let Some(servers) = servers.collect() else {
         return Vec::new();
     };

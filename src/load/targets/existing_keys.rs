@@ -7,6 +7,7 @@ use super::error::TargetError;
 use super::{RunningTarget, delete_keys, external};
 use crate::load::loadgen::{Access, LoadError, StopFlag};
 use crate::model::plan::{KeySearch, Plan, Target};
+use crate::support::sort::CompactSort as _;
 
 /// The number of keys that one call of SCAN looks at.
 const KEYS_A_STEP: &str = "1000";
@@ -73,7 +74,7 @@ impl RunningTarget {
                 *cursor = next;
             }
             scans.retain(|(_, cursor)| cursor != "0");
-            found.sort_by_key(|(place, _)| *place);
+            found.compact_sort_by_key(|(place, _)| *place);
             for (_, name) in found {
                 if (names.len() as u64) < most {
                     names.insert(name);

@@ -10,6 +10,7 @@ use super::text_width;
 use super::theme::{self, Ink};
 use crate::model::recording::records::{PhaseRecord, Recording, VariantRecord};
 use crate::model::stats::format;
+use crate::support::sort::CompactSort as _;
 
 const PANELS_MAX: usize = 6;
 
@@ -73,7 +74,7 @@ fn phases<'a>(
         let mut nodes: Vec<_> = nodes
             .map(|(node, count)| (node.as_str(), *count as f64 / all))
             .collect();
-        nodes.sort_by(|a, b| b.1.total_cmp(&a.1));
+        nodes.compact_sort_by(|a, b| b.1.total_cmp(&a.1));
         (!nodes.is_empty()).then_some(Shares {
             name: &phase.name,
             ink,

@@ -15,6 +15,7 @@ use super::{frozen, patch, single, stored_single};
 use crate::model::limits;
 use crate::model::plan::Plan;
 use crate::model::plan::compared::{Compared, Matrix};
+use crate::support::json;
 
 const DIMENSION: &str = "compare.setting";
 const POSITION: &str = "compare.variant";
@@ -45,7 +46,7 @@ fn as_json(plan: &frozen::Plan) -> Value {
         variants: Vec::new(),
         ..plan.clone()
     };
-    serde_json::to_value(plan).unwrap_or_default()
+    json::to_value(&plan).unwrap_or_default()
 }
 
 pub(super) fn notes(whole: &Plan, Compared { matrix, plans }: &Compared) -> Vec<String> {
@@ -95,10 +96,7 @@ pub(super) fn notes(whole: &Plan, Compared { matrix, plans }: &Compared) -> Vec<
 /// Takes the notes out of `stored`. If one of them is damaged, all but the passwords stay, and so become unknown settings.
 pub(super) fn take_from(stored: &mut frozen::Plan) -> Option<Compared> {
     fn all<T: DeserializeOwned>(texts: &[String]) -> Option<Vec<T>> {
-        texts
-            .iter()
-            .map(|text| serde_json::from_str(text).ok())
-            .collect()
+        texts.iter().map(|text| json::from_str(text).ok()).collect()
     }
     let passwords = take(&mut stored.notes, PASSWORD);
     let mut base = stored.clone();
@@ -132,7 +130,7 @@ pub(super) fn take_from(stored: &mut frozen::Plan) -> Option<Compared> {
 fn own_plan(base: &frozen::Plan, (password, changes): Secrets) -> Option<Plan> {
     let mut json = as_json(base);
     patch::apply(&mut json, changes);
-    let mut own: frozen::Plan = serde_json::from_value(json).ok()?;
+    let mut own: frozen::Plan = json::from_value(&json).ok()?;
     own.variants.clone_from(&base.variants);
     // JSON has no passwords.
     if let (Some(own), Some(common)) = (&mut own.application, &base.application) {

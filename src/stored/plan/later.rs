@@ -6,6 +6,7 @@ use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
 use super::Later;
 use super::notes::{json_note, setting};
+use crate::support::json;
 
 const KEY: &str = "further settings";
 
@@ -30,7 +31,7 @@ impl Later {
     pub(super) fn take(notes: &mut Vec<String>) -> Self {
         let of_note = |(place, note): (usize, &String)| {
             let (_, json) = setting(note).filter(|(key, _)| *key == KEY)?;
-            Some((place, serde_json::from_str(json).ok()?))
+            Some((place, json::from_str(json).ok()?))
         };
         let Some((place, later)) = notes.iter().enumerate().find_map(of_note) else {
             return Self::default();

@@ -8,6 +8,7 @@ use serde::de::value::{Error, StrDeserializer};
 use crate::model::plan::search::Search;
 use crate::model::plan::{Deployment, Load, Phase, Plan, RateSource, Scaling};
 use crate::requests::workload::expression;
+use crate::support::json;
 
 const SETS: &str = "the workload sets `";
 /// It stands between the key and the value.
@@ -130,7 +131,7 @@ pub(super) fn read(notes: &[String], plan: &mut Plan) {
 }
 
 fn json<T: DeserializeOwned>(text: &str) -> Option<T> {
-    serde_json::from_str(text).ok()
+    json::from_str(text).ok()
 }
 
 fn word<T: DeserializeOwned>(text: &str) -> Option<T> {

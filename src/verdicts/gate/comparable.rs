@@ -9,6 +9,7 @@ use crate::model::plan::compared::SEPARATOR;
 use crate::model::plan::{Action, Client, Phase, Plan, Target};
 use crate::model::recording::records::{Machine, Recording};
 use crate::requests::workload::{describe, permission};
+use crate::support::sort::CompactSort as _;
 
 /// A respect in which two recordings can differ, such as the seed or the server.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, JsonSchema)]
@@ -80,7 +81,7 @@ fn clock(recording: &Recording) -> String {
 #[must_use]
 pub(crate) fn differences(first: &Recording, other: &Recording) -> Vec<Difference> {
     let mut found = of_each_variant(first, other, of_setups);
-    found.sort_by_key(|one| !one.aspect.makes_incomparable());
+    found.compact_sort_by_key(|one| !one.aspect.makes_incomparable());
     found
 }
 

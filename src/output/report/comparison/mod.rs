@@ -31,6 +31,7 @@ use crate::model::stats::format;
 use crate::output::plot;
 use crate::output::plot::{Plot, PlotError};
 use crate::stored::write::write_file;
+use crate::support::sort::CompactSort as _;
 use crate::verdicts::gate::comparable::{Difference, differences, matching_variants};
 use crate::verdicts::gate::side_by_side::merge;
 
@@ -423,7 +424,7 @@ pub(super) fn overlays(recordings: &[(String, Recording)]) -> Result<Vec<Overlay
             }
             let mut plots = plot::all(&merged)?;
             // The first plot stands below the verdict.
-            plots.sort_by_key(|plot| plot.name != "differences");
+            plots.compact_sort_by_key(|plot| plot.name != "differences");
             overlays.push(Overlay {
                 variant: variant.label.clone(),
                 plots,

@@ -17,6 +17,7 @@ use crate::requests::workload::syntax::{
     self, Event, OriginMap, OriginName, OriginPermission, PostgresOrigin, Workload,
 };
 use crate::requests::workload::target_url::Program;
+use crate::support::sort::CompactSort as _;
 use crate::support::url::libpq;
 use crate::support::words;
 
@@ -170,7 +171,7 @@ fn events(
         })
     });
     let mut events: Vec<ApplicationEvent> = events.collect();
-    events.sort_by_key(|event| (event.phase, event.at));
+    events.compact_sort_by_key(|event| (event.phase, event.at));
     events
 }
 
