@@ -94,8 +94,6 @@ python3 -m venv target/maturin
 python=$PWD/target/maturin/bin/python
 "$python" -m pip install --quiet 'maturin>=1.7,<2' wheel
 
-# cachebench uses SQLite without these extensions, which take 0.3 MB.
-export LIBSQLITE3_FLAGS="-USQLITE_ENABLE_FTS3 -USQLITE_ENABLE_FTS5 -USQLITE_ENABLE_RTREE -DSQLITE_OMIT_JSON -DSQLITE_OMIT_LOAD_EXTENSION"
 # A single codegen unit also makes the program smaller, but takes longer to compile.
 options=(--release --locked --target "$target" --config 'profile.release.package.cachebench.codegen-units=1')
 cargo rustc "${options[@]}" --bin cachebench -- "${linker[@]}"
