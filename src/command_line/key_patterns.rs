@@ -93,7 +93,7 @@ fn log(files: &[PathBuf]) -> RecordedTrace {
 pub(super) fn table(files: &[PathBuf]) -> Result<KeyTable, BadInput> {
     let reactions = analyse(files, false)?;
     let [usage] = count([files], [Some(&reactions)], false)?;
-    Ok(KeyTable::of(&usage, reactions.learned()))
+    Ok(KeyTable::of(&usage, reactions.learned().to_vec()))
 }
 
 fn analyse(files: &[PathBuf], is_quiet: bool) -> Result<Reactions, BadInput> {
@@ -191,7 +191,7 @@ fn tables(plan: &Plan, is_replayed: bool) -> Vec<KeyTable> {
         };
         let learned = match is_replayed && !load.reacts() {
             true => Vec::new(),
-            false => reactions.learned(),
+            false => reactions.learned().to_vec(),
         };
         usage::read(
             &[Log {

@@ -136,6 +136,8 @@ pub(crate) enum Merge {
 /// converts the name to lower case, which a `HashMap` would need.
 struct Table {
     commands: Vec<Command>,
+    /// The [`digest`] of the name of each command.
+    digests: Vec<u64>,
     /// Indices of `commands`, found by linear probing. An index beyond the last command marks a free bucket.
     buckets: Box<[u16; BUCKETS]>,
 }
@@ -149,36 +151,52 @@ static TABLE: LazyLock<Table> = LazyLock::new(|| {
         .iter()
         .filter_map(|one| Some(one.name.split_once('|')?.0));
     let containers: Vec<&str> = containers.collect();
-    let mut buckets = Box::new([u16::MAX; BUCKETS]);
+    let (mut buckets, mut digests) = (Box::new([u16::MAX; BUCKETS]), Vec::new());
     for (index, command) in (0..).zip(&mut commands) {
         command.has_subcommands = containers.contains(&command.name);
-        let mut at = hash(0, command.name.as_bytes());
+        let own = digest(EMPTY_DIGEST, command.name.as_bytes());
+        let mut at = bucket(own);
         while buckets[at % BUCKETS] != u16::MAX {
-            at = at.wrapping_add(1);
+            at += 1;
         }
         buckets[at % BUCKETS] = index;
+        digests.push(own);
     }
-    Table { commands, buckets }
+    Table {
+        commands,
+        digests,
+        buckets,
+    }
 });
 
 impl Table {
     #[inline]
-    fn find(&self, mut at: usize, is_it: impl Fn(&[u8]) -> bool) -> Option<&Command> {
+    fn find(&self, digest: u64, is_it: impl Fn(&[u8]) -> bool) -> Option<&Command> {
+        let mut at = bucket(digest);
         loop {
-            let command = self.commands.get(usize::from(self.buckets[at % BUCKETS]))?;
-            if is_it(command.name.as_bytes()) {
+            let index = usize::from(self.buckets[at % BUCKETS]);
+            let command = self.commands.get(index)?;
+            if self.digests.get(index) == Some(&digest) && is_it(command.name.as_bytes()) {
                 return Some(command);
             }
-            at = at.wrapping_add(1);
+            at += 1;
         }
     }
 }
 
-/// Continues the hash `before` with `name`. Upper and lower case give the same result.
+const EMPTY_DIGEST: u64 = 0;
+
+/// Continues the digest `before` with `name` in lower case. Up to eight bytes fit into it unchanged.
 #[inline]
-fn hash(before: usize, name: &[u8]) -> usize {
-    let add = |hash: usize, byte: &u8| hash.wrapping_mul(33).wrapping_add(usize::from(byte | 0x20));
+fn digest(before: u64, name: &[u8]) -> u64 {
+    let add = |digest: u64, byte: &u8| digest.rotate_left(8) ^ u64::from(byte.to_ascii_lowercase());
     name.iter().fold(before, add)
+}
+
+/// Fibonacci hashing.
+#[inline]
+fn bucket(digest: u64) -> usize {
+    (digest.wrapping_mul(0x9e37_79b9_7f4a_7c15) >> (u64::BITS - BUCKETS.ilog2())) as usize
 }
 
 impl Command {
@@ -191,18 +209,24 @@ impl Command {
     #[inline]
     pub(crate) fn named(name: impl AsRef<[u8]>) -> Option<&'static Self> {
         let name = name.as_ref();
-        TABLE.find(hash(0, name), |known| known.eq_ignore_ascii_case(name))
+        TABLE.find(digest(EMPTY_DIGEST, name), |known| {
+            known.len() == name.len()
+                && (name.len() <= size_of::<u64>() || known.eq_ignore_ascii_case(name))
+        })
     }
 
     /// The subcommand of this command with the given name, such as `set` for `config`.
     pub(crate) fn subcommand(&self, name: &[u8]) -> Option<&'static Self> {
         let own = self.name.as_bytes();
-        TABLE.find([own, b"|", name].into_iter().fold(0, hash), |known| {
-            let rest = known
-                .strip_prefix(own)
-                .and_then(|rest| rest.strip_prefix(b"|"));
-            rest.is_some_and(|rest| rest.eq_ignore_ascii_case(name))
-        })
+        TABLE.find(
+            [own, b"|", name].into_iter().fold(EMPTY_DIGEST, digest),
+            |known| {
+                let rest = known
+                    .strip_prefix(own)
+                    .and_then(|rest| rest.strip_prefix(b"|"));
+                rest.is_some_and(|rest| rest.eq_ignore_ascii_case(name))
+            },
+        )
     }
 
     /// The command or subcommand that `arguments` begin with. The result is none if it is unknown.
@@ -221,6 +245,7 @@ impl Command {
     }
 
     /// The command or subcommand of a recorded request. The result is none if it is unknown.
+    #[inline]
     pub(crate) fn of(words: &[Vec<u8>]) -> Option<&'static Self> {
         let command = Self::named(words.first()?)?;
         match words.get(1) {
@@ -230,6 +255,7 @@ impl Command {
     }
 
     /// Replaces `indices` by those of the keys in a recorded request. Returns false if keys are missing or cannot be found.
+    #[inline]
     pub(crate) fn find_keys(&self, words: &[Vec<u8>], indices: &mut Vec<usize>) -> bool {
         indices.clear();
         self.for_each_key(words.len(), |place| &words[place], |key| indices.push(key));

@@ -2,7 +2,9 @@
 
 pub(crate) mod histogram;
 
-use std::collections::{BTreeMap, HashMap};
+use std::collections::BTreeMap;
+
+use foldhash::HashMap;
 
 use crate::model::usage::histogram::Histogram;
 

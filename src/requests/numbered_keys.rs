@@ -23,7 +23,20 @@ impl Keys {
     /// Returns the number of a key. A new key gets the next one.
     #[inline]
     pub(crate) fn number(&mut self, database: u32, name: &[u8]) -> u32 {
-        let number = self.numbers.of(hash(database, name));
+        self.number_by_hash(hash(database, name), database, name)
+    }
+
+    /// Starts to load what [`Self::number_by_hash`] needs into the processor's cache.
+    #[inline]
+    pub(crate) fn prefetched_hash(&self, database: u32, name: &[u8]) -> u64 {
+        let hash = hash(database, name);
+        self.numbers.prefetch(hash);
+        hash
+    }
+
+    #[inline]
+    pub(crate) fn number_by_hash(&mut self, hash: u64, database: u32, name: &[u8]) -> u32 {
+        let number = self.numbers.of(hash);
         if number as usize == self.keys.len() {
             self.names.extend_from_slice(name);
             self.keys.push((self.names.len(), database));
@@ -41,6 +54,12 @@ impl Keys {
     #[inline]
     pub(crate) fn prefetch(&self, key: u32) {
         prefetch(self.keys.as_ptr().wrapping_add(key as usize));
+    }
+
+    /// The same for the name itself, which should follow [`Self::prefetch`] by some time.
+    #[inline]
+    pub(crate) fn prefetch_name(&self, key: u32) {
+        prefetch(self.name(key).as_ptr());
     }
 
     #[inline]

@@ -60,7 +60,7 @@ pub(crate) fn reactions(load: &Load) -> Result<Arc<Reactions>, String> {
     if let Some((_, learned)) = known().iter().find(|(known, _)| *known == lesson) {
         return Ok(Arc::clone(learned));
     }
-    let learned = Arc::new(Reactions::learn(open(recorded)?, commands));
+    let learned = Arc::new(Reactions::learn(open(recorded)?, commands).only_for_replays());
     known().insert(0, (lesson, Arc::clone(&learned)));
     known().truncate(LEARNED_MAX);
     Ok(learned)

@@ -11,6 +11,13 @@ impl Directive {
             .iter()
             .any(|start| name.starts_with(start))
     }
+
+    /// Whether it decides how the values of a type are encoded, as `hash-max-listpack-entries` does.
+    pub(crate) fn limits_encoding(name: &str) -> bool {
+        ["hash-", "list-", "set-", "zset-", "stream-", "hll-"]
+            .iter()
+            .any(|start| name.starts_with(start))
+    }
 }
 
 impl Plan {

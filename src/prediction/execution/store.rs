@@ -1,8 +1,10 @@
 //! The data of one cache, in a socketless server, and what commands and time do to its numbered keys.
 
 use embedded_server::embed::socketless::{KeyNote, Socketless};
+use eviction::prefetch::prefetch;
 
 use super::{Arguments, Deadlines, Event, EventKind, Executable, KeyState, Keys};
+use crate::model::plan::Directive;
 use crate::model::server_memory::ServerMemory;
 
 /// A socketless server whose keys have numbers, and expire on time.
@@ -50,7 +52,6 @@ impl Store {
         server: ServerMemory,
         directives: impl Iterator<Item = (&'a str, &'a str)>,
     ) -> Self {
-        let types = ["hash-", "list-", "set-", "zset-", "stream-", "hll-"];
         // The policy never evicts here, but a real server with LRU or LFU needs an object for each small integer.
         let without_accesses = [
             "noeviction",
@@ -62,7 +63,7 @@ impl Store {
             "maxmemory-policy" => without_accesses.contains(value),
             // It can be more exact than `server`, which is the same for Redis 8.2 and 8.8.
             "memory-like" => ServerMemory::named(value) == Some(server),
-            _ => types.iter().any(|one| name.starts_with(one)),
+            _ => Directive::limits_encoding(name),
         });
         let like = server.model().map(|model| {
             [
@@ -202,6 +203,12 @@ impl Store {
     #[inline]
     pub(crate) fn state(&self, key: u32, keys: &Keys) -> Option<KeyState> {
         self.server.key_state(keys.database(key), keys.name(key))
+    }
+
+    /// Starts to load the place of a key's value into the processor's cache.
+    #[inline]
+    pub(crate) fn prefetch(&self, key: u32) {
+        prefetch(self.slots.as_ptr().wrapping_add(key as usize));
     }
 
     pub(crate) fn has(&self, key: u32) -> bool {

@@ -67,6 +67,8 @@ trait Run: Send {
 
     fn has(&self, key: u32) -> bool;
 
+    fn prefetch_key(&self, key: u32);
+
     fn apply(&mut self, cache: &mut Cache, request: &Request, change: Change);
 
     fn lacks_memory(&mut self, cache: &mut Cache, argument_bytes: u32) -> bool;
@@ -94,6 +96,10 @@ impl<P: SimulatedEviction> Run for P {
 
     fn has(&self, key: u32) -> bool {
         self.contains(key)
+    }
+
+    fn prefetch_key(&self, key: u32) {
+        self.prefetch(key);
     }
 
     fn apply(&mut self, cache: &mut Cache, request: &Request, change: Change) {
@@ -261,6 +267,11 @@ impl Holder for SimulatedCache {
     #[inline]
     fn has(&self, key: u32) -> bool {
         self.policy.has(key) && !self.cache.lifetimes.is_expired(key)
+    }
+
+    #[inline]
+    fn prefetch(&self, key: u32) {
+        self.policy.prefetch_key(key);
     }
 
     #[inline]

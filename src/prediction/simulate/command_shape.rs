@@ -1,13 +1,16 @@
 //! What a recorded command means for a cache, whatever its keys are. For the frequent forms of a log, that is worked out only once.
 
+use std::ops::Range;
 use std::sync::Arc;
+
+use eviction::prefetch::prefetch;
 
 use super::request::{KEEP, Kind};
 use super::steps::{Reads, Role, Steps, Writes};
 use crate::model::command_table::Command;
 use crate::model::plan::Effect;
-use crate::prediction::execution::Executable;
-use crate::requests::reactions::Reactions;
+use crate::prediction::execution::{Executable, Words};
+use crate::requests::reactions::{Interned, Reactions};
 use crate::requests::trace::replayed::{self, is_only_length};
 
 /// Each size of a value makes another form. The shapes of so many are kept, which fit into the processor's cache.
@@ -123,6 +126,11 @@ impl Translation {
     }
 
     #[inline]
+    pub(super) fn prefetch(&self, key: u32) {
+        prefetch(self.keys.as_ptr().wrapping_add(key as usize));
+    }
+
+    #[inline]
     pub(super) fn key(&mut self, key: u32, steps: &mut Steps) -> u32 {
         let (number, names) = (&mut self.keys[key as usize], self.reactions.keys());
         if *number == UNNUMBERED {
@@ -131,10 +139,15 @@ impl Translation {
         *number
     }
 
+    /// Appends the words of `command` to `all`, and returns their positions.
     #[inline]
-    pub(super) fn words(&mut self, form: u32, key: u32) -> &[Vec<u8>] {
+    pub(super) fn push_words(&mut self, command: Interned, all: &mut Words) -> Range<usize> {
+        if let Some(words) = self.reactions.words(command) {
+            return all.push(words);
+        }
+        let name = self.reactions.keys().name(command.key);
         self.reactions
-            .write_command(form, self.reactions.keys().name(key), &mut self.words);
-        &self.words
+            .write_command(command.form, name, &mut self.words);
+        all.push(&self.words)
     }
 }

@@ -1,6 +1,6 @@
 //! Executes steps for one cache, and tells the cache what they do to its keys.
 
-use super::request::{KEEP, Kind, NEVER, Request, ttl};
+use super::request::{AHEAD, KEEP, Kind, NEVER, Request, ttl};
 use super::steps::{CommandStep, Reads, Role, Step, Steps, UNNAMED, Writes};
 use super::unmodelled::LazyFreeing;
 use crate::model::plan::{Directive, FollowUpCondition};
@@ -18,6 +18,9 @@ pub(super) trait Holder {
     fn has(&self, key: u32) -> bool;
 
     fn advance_to(&mut self, now_ms: u64);
+
+    /// Starts to load what it knows of a key into the processor's cache.
+    fn prefetch(&self, _key: u32) {}
 
     /// Does something with the key of `request`, at its time.
     fn apply(&mut self, request: &Request, change: Change);
@@ -104,6 +107,10 @@ impl Executor {
         let first = self.outcomes.len();
         while let [step, rest @ ..] = list {
             list = rest;
+            if let Some(key) = rest.get(AHEAD).and_then(|later| steps.first_key(later)) {
+                holder.prefetch(key);
+                self.store.prefetch(key);
+            }
             match step {
                 Step::String(request, length) => {
                     self.outcomes.truncate(first);

@@ -123,20 +123,24 @@ impl StringRequest {
 impl Sink for Conversion<'_> {
     fn command(&mut self, replayed: &Replayed<'_>, cue: Cue, _: Option<&[u8]>) {
         let shape = Shape::of(replayed.command, replayed.words);
-        self.cued(replayed.at_ns, shape, cue, |own, shape, cue| {
+        self.cued(replayed.at_ns, shape, &cue, |own, shape, cue| {
             own.add_words(replayed, shape, cue)
         });
     }
 
-    fn interned(&mut self, command: Interned, cue: Cue) -> Result<(), Cue> {
+    fn interned(&mut self, command: Interned, cue: &Cue) -> bool {
         let shape = self.translation.shape(command.form);
         if shape.is_none() || !self.steps.sampling.is_exact() || self.clock.shortens_ttls() {
-            return Err(cue);
+            return false;
         }
         self.cued(command.at_ns, shape, cue, |own, shape, cue| {
             own.add_interned(command, shape, cue)
         });
-        Ok(())
+        true
+    }
+
+    fn prefetch(&self, key: u32) {
+        self.translation.prefetch(key);
     }
 }
 
@@ -147,7 +151,7 @@ impl Conversion<'_> {
         &mut self,
         at_ns: u64,
         shape: Option<Shape>,
-        cue: Cue,
+        cue: &Cue,
         add: impl FnOnce(&mut Self, Shape, &Cue),
     ) {
         let at_ms = match cue.is_counted {
@@ -159,23 +163,32 @@ impl Conversion<'_> {
         };
         self.steps.note_command(shape.command);
         self.defaults.sizes.has_writes |= shape.command.needs_memory() && !cue.has_default_size;
-        let first = self.steps.list.len();
-        add(self, shape, &cue);
-        let (phase, steps) = (self.phase, self.steps.list.len() - first);
-        if cue.needs_note() && steps > 0 {
-            self.steps
-                .list
-                .insert(first, Step::Cued { phase, cue, steps });
+        let (phase, first) = (self.phase, self.steps.list.len());
+        if cue.needs_note() {
+            self.steps.list.push(Step::Cued {
+                phase,
+                cue: cue.clone(),
+                steps: 0,
+            });
+        }
+        add(self, shape, cue);
+        match &mut self.steps.list[first..] {
+            [Step::Cued { .. }] => self.steps.list.truncate(first),
+            [Step::Cued { steps, .. }, own @ ..] => *steps = own.len(),
+            _ => {}
         }
     }
 
     #[inline]
     fn add_interned(&mut self, command: Interned, shape: Shape, cue: &Cue) {
         let key = self.translation.key(command.key, self.steps);
-        if self.needs_server(key, shape.meaning, cue) {
-            let words = self.translation.words(command.form, command.key);
+        // The names of the log are in the processor's cache by now, unlike those of the steps.
+        let names = self.translation.reactions.keys();
+        let (name_bytes, database) = (names.name(command.key).len(), names.database(command.key));
+        if self.needs_server((key, name_bytes), shape.meaning, cue) {
+            let words = self.translation.push_words(command, &mut self.steps.words);
             self.steps.push_command_for(
-                (&self.clock.progress, key),
+                (&self.clock.progress, database, key),
                 shape.command,
                 words,
                 shape.role,
@@ -208,7 +221,7 @@ impl Conversion<'_> {
             else {
                 continue;
             };
-            if self.needs_server(key, shape.meaning, cue) {
+            if self.needs_server((key, replayed.words[*place].len()), shape.meaning, cue) {
                 self.execute(replayed, shape, cue);
             } else if let Some(look) = look {
                 self.look(key, *look, shape.role);
@@ -218,7 +231,12 @@ impl Conversion<'_> {
 
     /// Adds a request for a string if that can stand for a command. Otherwise returns true.
     #[inline]
-    fn needs_server(&mut self, key: u32, meaning: Meaning, cue: &Cue) -> bool {
+    fn needs_server(
+        &mut self,
+        (key, name_bytes): (u32, usize),
+        meaning: Meaning,
+        cue: &Cue,
+    ) -> bool {
         match meaning {
             Meaning::Other => return true,
             Meaning::EachKey(kind) => self.string(key, StringRequest::without_value(kind)),
@@ -230,7 +248,7 @@ impl Conversion<'_> {
                 let has_size = !cue.has_default_size || self.defaults.sizes.has_default;
                 let write = StringRequest {
                     kind: Kind::Write,
-                    name_bytes: self.steps.keys.name(key).len(),
+                    name_bytes,
                     length: has_size.then_some(length),
                     ttl_ms: Some(self.clock.shortened(ttl_ms)),
                 };

@@ -145,6 +145,15 @@ impl Steps {
         self.is_unsampled.get(key as usize) != Some(&true)
     }
 
+    #[inline]
+    pub(super) fn first_key(&self, step: &Step) -> Option<u32> {
+        match step {
+            Step::String(request, _) => Some(request.key),
+            Step::Command(command) => self.named.get(command.named.start).copied(),
+            Step::FollowUp { .. } | Step::Cued { .. } | Step::Look { .. } => None,
+        }
+    }
+
     /// Returns the number of different keys in the sample so far.
     pub(super) fn sampled_keys(&self) -> u64 {
         u64::from(self.keys.len()) - self.unsampled
@@ -234,22 +243,22 @@ impl Steps {
         is_added
     }
 
-    /// Adds a command that uses only `key`.
+    /// Adds a command that uses only `key`, and whose `words` were just added.
     #[inline]
     pub(super) fn push_command_for(
         &mut self,
-        (progress, key): (&Progress, u32),
+        (progress, database, key): (&Progress, u32, u32),
         command: Executable,
-        words: &[Vec<u8>],
+        words: Range<usize>,
         role: Role,
     ) {
         self.named.push(key);
         self.list.push(Step::Command(CommandStep {
             at_ms: progress.now_ms,
             batch: progress.batch(),
-            database: self.keys.database(key),
+            database,
             command,
-            words: self.words.push(words),
+            words,
             named: self.named.len() - 1..self.named.len(),
             role,
         }));

@@ -1,6 +1,6 @@
 //! Counts the commands and round trips of each pattern.
 
-use std::collections::HashMap;
+use foldhash::HashMap;
 
 use super::polls::{Call, CallKind, TIMER_KEYS_MAX, Timer, Waiter};
 use crate::model::command_table::{Command, Flag};
@@ -84,7 +84,7 @@ pub(super) struct SentCounter<'a> {
     pub(super) sent: Vec<Sent>,
     pub(super) round_trips: u64,
     pub(super) sequences: HashMap<[Step; 2], u64>,
-    connections: HashMap<u64, Connection>,
+    connections: HashMap<u64, Box<Connection>>,
     test_commands: u64,
     /// By database and number of the name.
     keys: HashMap<u32, HashMap<usize, KeyUses>>,
@@ -101,10 +101,10 @@ impl<'a> SentCounter<'a> {
             patterns,
             sent: sent.collect(),
             round_trips: 0,
-            sequences: HashMap::new(),
-            connections: HashMap::new(),
+            sequences: HashMap::default(),
+            connections: HashMap::default(),
             test_commands: 0,
-            keys: HashMap::new(),
+            keys: HashMap::default(),
             commands_of_names: vec![0; patterns.keys() + 1],
             widths: Vec::new(),
         }

@@ -1,6 +1,6 @@
 //! Chooses what follows a lookup in each state, by what was learned and by the phase's `on_miss`.
 
-use super::uses::some;
+use super::uses::{Mark, some};
 use super::{Reactions, Shape, State};
 use crate::model::plan::Load;
 
@@ -46,37 +46,28 @@ pub(super) struct Choice {
 
 impl Reactions {
     /// The states in which a lookup can find its key.
+    #[inline]
     pub(super) fn states(&self, lookup: u32) -> &'static [State] {
         let can_be_stale = self.inferred.stale_ms[self.log[lookup].kind as usize].is_some();
         &State::ALL[..2 + usize::from(can_be_stale)]
     }
 
     /// Chooses for a lookup that is sent for `key`, which is its own unless it is part of another key's reaction.
+    #[inline]
     pub(super) fn choose(&self, (lookup, key): (u32, u32), state: State, mode: Mode) -> Choice {
         let (log, one) = (&self.log, &self.log[lookup]);
         let table = &self.tables[one.kind as usize];
-
         let instead = table.instead(log, lookup, state);
-        let learned = || {
+        if !self.is_put_back(lookup, (state, instead), mode) {
             let shape = instead.filter(|shape| *shape != Shape::Nothing);
-            let example = shape.and_then(|shape| table.example(log, lookup, key, (state, shape)));
-            Choice {
+            let example = shape.and_then(|shape| {
+                let own = self.examples().nearest(log, (lookup, key), (state, shape));
+                own.or_else(|| table.example((key, log.field_form(lookup)), (state, shape)))
+            });
+            return Choice {
                 keeps: instead.is_none(),
                 adds: example.map(Source::Reaction),
-            }
-        };
-        let refills = instead.unwrap_or(one.shape) == Shape::Refill;
-        if state != State::Missing || (refills || one.overlaps) && table.refills() {
-            return learned();
-        }
-        let is_lost = match (mode, one.state) {
-            (Mode::Set, State::Missing) => !log.has_replies,
-            (Mode::Set, _) => true,
-            (_, State::Missing) => false,
-            _ => !one.is_stored || !table.has_misses(),
-        };
-        if !is_lost || log.kind(lookup).value_type().is_none() {
-            return learned();
+            };
         }
         // A reply tells more about a collection than the write of another key does.
         let of_other = || {
@@ -92,5 +83,35 @@ impl Reactions {
                     .map_or(Source::Fill, Source::Write),
             ),
         }
+    }
+
+    /// [`Choice::keeps`], without the search for what is added.
+    #[inline]
+    pub(super) fn keeps(&self, lookup: u32, state: State, mode: Mode) -> bool {
+        let instead = self.tables[self.log[lookup].kind as usize].instead(&self.log, lookup, state);
+        instead.is_none() || self.is_put_back(lookup, (state, instead), mode)
+    }
+
+    /// Whether the key is written in this state although the learned reaction, with the shape `instead`, does not do that.
+    #[inline]
+    fn is_put_back(
+        &self,
+        lookup: u32,
+        (state, instead): (State, Option<Shape>),
+        mode: Mode,
+    ) -> bool {
+        let (log, one) = (&self.log, &self.log[lookup]);
+        let table = &self.tables[one.kind as usize];
+        let refills = instead.unwrap_or(one.shape) == Shape::Refill;
+        if state != State::Missing || (refills || one.has(Mark::Overlaps)) && table.refills {
+            return false;
+        }
+        let is_lost = match (mode, one.state) {
+            (Mode::Set, State::Missing) => !log.has_replies,
+            (Mode::Set, _) => true,
+            (_, State::Missing) => false,
+            _ => !one.has(Mark::Stored) || !table.has_misses,
+        };
+        is_lost && log.kind(lookup).value_type().is_some()
     }
 }

@@ -3,7 +3,7 @@
 use super::shares::{Draw, ENOUGH, Share};
 use super::states::Inferred;
 use super::table::{Table, drawn};
-use super::uses::{Act, Log, NONE, Use, some};
+use super::uses::{Act, Log, Mark, NONE, Use, some};
 use super::{Reactions, State};
 use crate::model::recording::warm_start::{OpenLookups, WarmStart};
 use crate::requests::trace::replayed::recorded_ttl_ms;
@@ -70,7 +70,7 @@ impl Initial {
         // Without replies, a hit is only shown by the lack of a refill where misses get one.
         let is_shown = |first: &Use| {
             let table = &tables[first.kind as usize];
-            is_early_hit(first) && (log.has_replies || table.has_misses() && table.refills())
+            is_early_hit(first) && (log.has_replies || table.has_misses && table.refills)
         };
         let shown = Share::of(firsts.clone().map(is_shown));
         // A key that is rewritten after every lookup may have existed too, although it is taken to be missing.
@@ -115,7 +115,7 @@ impl Reactions {
 
 /// Whether it is a lookup whose outcome depends on what the server had before the log.
 fn is_early(one: &Use) -> bool {
-    one.act == Act::Lookup && !one.is_known
+    one.act == Act::Lookup && !one.has(Mark::Known)
 }
 
 fn is_early_hit(one: &Use) -> bool {
@@ -151,12 +151,16 @@ impl<'a> Analysis<'a> {
                     key.hit = place;
                 }
                 key.last_hit = place;
-            } else if is_miss && !one.is_known && !log.kind(place).names_fields() {
+            } else if is_miss && !one.has(Mark::Known) && !log.kind(place).names_fields() {
                 key.miss = key.miss.min(place);
-            } else if is_miss && one.is_stored && !one.lacks_field && !one.overlaps {
+            } else if is_miss
+                && one.has(Mark::Stored)
+                && !one.has(Mark::LacksField)
+                && !one.has(Mark::Overlaps)
+            {
                 let idle_ns = some(key.last).map_or(u64::MAX, |last| log.delay_ns(last, place));
                 evicted_after_ns = evicted_after_ns.min(idle_ns);
-            } else if one.is_whole {
+            } else if one.has(Mark::Whole) {
                 key.write = key.write.min(place);
             }
             (key.first, key.last) = (key.first.min(place), place);
@@ -227,9 +231,9 @@ impl<'a> Analysis<'a> {
             None
         } else if place == key.first {
             Some(Doubt::FirstUse)
-        } else if self.log.has_replies || !one.is_assumed && key.write != NONE {
+        } else if self.log.has_replies || !one.has(Mark::Assumed) && key.write != NONE {
             None
-        } else if one.is_assumed && has_refills {
+        } else if one.has(Mark::Assumed) && has_refills {
             Some(Doubt::Guessed { is_present })
         } else {
             Some(Doubt::Assumed { is_present })
@@ -241,7 +245,7 @@ impl<'a> Analysis<'a> {
 fn ttl_ms(log: &Log, first: u32) -> Option<u64> {
     let write = log
         .group(first)
-        .filter(|write| log[*write].sets_ttl)
+        .filter(|write| log[*write].has(Mark::SetsTtl))
         .last()?;
     let mut words = Vec::new();
     log.forms.write(log[write].form, b"", &mut words);

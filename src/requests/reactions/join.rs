@@ -6,7 +6,7 @@ use foldhash::{HashMap, HashSet};
 
 use super::State;
 use super::shares::{ENOUGH, Share, longest_usual};
-use super::uses::{Act, Log, NONE, some};
+use super::uses::{Act, Log, Mark, NONE, some};
 use crate::model::command_table::Flag;
 
 /// Commands for which an application waits for nothing else follow each other within this time.
@@ -28,7 +28,8 @@ pub(super) fn own_keys(log: &mut Log) {
     let mut is_answered = vec![false; log.uses.len()];
     let (own, others): (Vec<u32>, Vec<u32>) = (log.places())
         .filter(|one| {
-            log[*one].begins_group && log.group(*one).any(|write| log[write].act != Act::Delete)
+            log[*one].has(Mark::BeginsGroup)
+                && log.group(*one).any(|write| log[write].act != Act::Delete)
         })
         .partition(|one| readers.contains(&reader(log, *one)));
     answer(log, &own, &mut is_answered);
@@ -57,7 +58,7 @@ pub(super) fn own_keys(log: &mut Log) {
 /// An MSET that mostly writes keys which nobody has asked for is no refill for the others.
 fn release_bulk_writes(log: &mut Log) {
     let (mut first, mut freed) = (0, Vec::new());
-    for command in log.uses.chunk_by(|a, b| a.command == b.command) {
+    for command in log.uses.chunk_by(|_, next| !next.has(Mark::BeginsCommand)) {
         let joined = Share::of(command.iter().map(|one| one.cause != NONE));
         if joined.some > 0 && !joined.is_most() {
             freed.extend(first..first + joined.all);
@@ -68,7 +69,7 @@ fn release_bulk_writes(log: &mut Log) {
 }
 
 fn reader(log: &Log, place: u32) -> (u32, usize) {
-    (log[place].connection, log.kind(place).pattern)
+    (log.connection(place), log.kind(place).pattern)
 }
 
 /// A group of writes that the next write of its key may continue.
@@ -93,7 +94,7 @@ fn group_writes(log: &mut Log) {
         groups.retain(|group| one.at_ns.saturating_sub(group.began_ns) <= AT_ONCE_NS);
         let own = groups
             .iter()
-            .position(|group| group.connection == one.connection);
+            .position(|group| group.connection == log.connection(place));
         // A pool can send the EXPIRE on another connection.
         let sets_ttl = one.act == Act::Change && command.in_ms.is_some();
         let other = || {
@@ -110,14 +111,14 @@ fn group_writes(log: &mut Log) {
         let group = group.filter(|group| goes_on(group.stores));
         match group {
             Some(group) => log[group.last].group = place,
-            None => log[place].begins_group = true,
+            None => log[place].set(Mark::BeginsGroup, true),
         }
         groups.truncate(REACH);
         // Most keys never have a second open group.
         groups.reserve_exact(groups.is_empty().into());
         groups.push(OpenGroup {
             began_ns: group.map_or(one.at_ns, |group| group.began_ns),
-            connection: group.map_or(one.connection, |group| group.connection),
+            connection: group.map_or(log.connection(place), |group| group.connection),
             last: place,
             stores: one.act == Act::Store || group.is_some_and(|group| group.stores),
         });
@@ -136,12 +137,12 @@ fn mark_whole_groups(log: &mut Log) {
     let stores = |log: &Log, first| {
         let stores = log.group(first).filter(|one| log[*one].act == Act::Store);
         stores.fold((0, false), |(bytes, replaces), one| {
-            let is_new = !log[one].is_stored || log.kind(one).command.has(Flag::WholeValue);
+            let is_new = !log[one].has(Mark::Stored) || log.kind(one).command.has(Flag::WholeValue);
             (bytes + u64::from(log[one].size), replaces || is_new)
         })
     };
     let (mut largest, mut latest) = (log.for_keys(1), log.for_keys(NONE));
-    for place in log.places().filter(|one| log[*one].begins_group) {
+    for place in log.places().filter(|one| log[*one].has(Mark::BeginsGroup)) {
         let largest = &mut largest[log[place].key as usize];
         *largest = stores(log, place).0.max(*largest);
     }
@@ -149,11 +150,12 @@ fn mark_whole_groups(log: &mut Log) {
         let key = log[place].key as usize;
         if log[place].reads() {
             log[place].group = latest[key];
-        } else if log[place].begins_group
+        } else if log[place].has(Mark::BeginsGroup)
             && let (bytes, replaces) = stores(log, place)
             && (replaces || 2 * bytes >= largest[key])
         {
-            (log[place].is_whole, latest[key]) = (true, place);
+            log[place].set(Mark::Whole, true);
+            latest[key] = place;
         }
     }
 }
@@ -234,7 +236,7 @@ fn most_likely(
     for lookup in open.filter(may_wait) {
         let (is_miss, is_own) = (
             log[lookup].is_likely_miss(),
-            log[lookup].connection == log[write].connection,
+            log.connection(lookup) == log.connection(write),
         );
         let is_near = is_miss || log.delay_ns(lookup, write) <= AT_ONCE_NS;
         // Of several misses, the first has asked the database first.
@@ -260,7 +262,9 @@ fn find_kinds_by_field(log: &mut Log) {
         let stores = |lacks_field: bool| {
             let found = lookups.iter().filter(|one| {
                 let one = &log[**one];
-                one.is_stored && one.lacks_field == lacks_field && one.replied != Some(lacks_field)
+                one.has(Mark::Stored)
+                    && one.has(Mark::LacksField) == lacks_field
+                    && one.replied != Some(lacks_field)
             });
             Share::of(found.map(|one| log.reaction(*one).any(|write| log[write].act == Act::Store)))
         };
@@ -270,13 +274,16 @@ fn find_kinds_by_field(log: &mut Log) {
         }
         for &place in lookups {
             let one = &mut log[place];
-            match (std::mem::take(&mut one.lacks_field), is_by_field) {
+            match (one.has(Mark::LacksField), is_by_field) {
                 (true, true) => {
-                    (one.misses_field, one.is_stored, one.is_known) = (true, false, false)
+                    one.set(Mark::MissesField, true);
+                    one.set(Mark::Stored, false);
+                    one.set(Mark::Known, false);
                 }
                 (true, false) => one.replied = one.replied.filter(|is_hit| *is_hit),
                 (false, _) => {}
             }
+            one.set(Mark::LacksField, false);
         }
     }
     log.link();
@@ -293,7 +300,7 @@ fn join_repeats(log: &mut Log) {
             && log[first].is_likely_miss() == log[again].is_likely_miss();
         let is_open = log[first].act == Act::Lookup && log.reaction(first).next().is_none();
         let is_earlier =
-            log[first].command < log[again].command && log.delay_ns(first, again) <= WAIT_NS;
+            !log.is_same_command(first, again) && log.delay_ns(first, again) <= WAIT_NS;
         (is_alike && is_open && is_earlier).then_some(first)
     };
     let next_read = |log: &Log, first: u32| {
@@ -302,7 +309,7 @@ fn join_repeats(log: &mut Log) {
             log.kind(*one).pattern == log.kind(first).pattern && log[*one].act == Act::Lookup
         })?;
         let is_near = log.delay_ns(log.refill(first).unwrap_or(first), again) <= AT_ONCE_NS
-            && log[first].command < log[again].command;
+            && !log.is_same_command(first, again);
         (is_near && log[first].key == log[again].key && log.reaction(again).next().is_none())
             .then_some(again)
     };
@@ -353,7 +360,7 @@ pub(super) fn release_coincidences(log: &mut Log) {
             continue;
         };
         let is_own =
-            |log: &Log, (one, write): (u32, u32)| log[one].connection == log[write].connection;
+            |log: &Log, (one, write): (u32, u32)| log.connection(one) == log.connection(write);
         let keeps_connection = sure.iter().all(|pair| is_own(log, *pair));
         for (one, write) in others {
             if log.delay_ns(one, write) > 2 * delay_ns

@@ -6,7 +6,7 @@
 //! 1. [`uses`] reads the log, and follows its keys in a server without a limit.
 //! 2. [`join`] gives each lookup the writes of its key that answer it, and [`other_keys`] the commands for other keys.
 //! 3. [`states`] finds what each lookup has found, also without replies. [`recorded`] counts that as a server does, for reports and gates.
-//! 4. [`table`] counts the reactions in each state, and chooses one for a state that was not recorded.
+//! 4. [`table`] counts the reactions in each state, and chooses one for a state that was not recorded. [`examples`] has those of each key.
 //! 5. [`Script`] turns the log into commands with conditions, and the [`Outcomes`] of each cache decide which of them it gets.
 //!    It begins with the keys that [`initial`] finds to have existed before the log. A simulation gets the commands
 //!    [from memory](from_memory), so the file is parsed only once.
@@ -15,6 +15,7 @@
 
 mod choice;
 mod classes;
+mod examples;
 mod forms;
 mod from_memory;
 mod initial;
@@ -46,7 +47,9 @@ use std::sync::OnceLock;
 use super::numbered_keys::Keys;
 use super::trace::Trace;
 use super::trace::replayed::Coverage;
+use crate::model::reactions::Learned;
 use classes::{Shape, State};
+use examples::Examples;
 use initial::Initial;
 use states::Inferred;
 use table::Table;
@@ -60,6 +63,9 @@ pub(crate) struct Reactions {
     recorded: OnceLock<Vec<Option<Recorded>>>,
     /// One for each kind of use.
     tables: Vec<Table>,
+    /// Only a replay needs them.
+    examples: OnceLock<Examples>,
+    learned: OnceLock<Vec<Learned>>,
     initial: Initial,
 }
 
@@ -86,10 +92,25 @@ impl Reactions {
         Self {
             initial: Initial::of(&log, &tables, &inferred),
             tables,
+            examples: OnceLock::new(),
+            learned: OnceLock::new(),
             inferred,
             recorded: OnceLock::new(),
             log,
         }
+    }
+
+    /// Frees what only [`Self::touches`] needs, which must not be called afterwards.
+    pub(crate) fn only_for_replays(mut self) -> Self {
+        self.all_recorded();
+        self.learned();
+        self.log.forget_analysis();
+        self
+    }
+
+    #[inline]
+    fn examples(&self) -> &Examples {
+        self.examples.get_or_init(|| Examples::of(&self.log))
     }
 
     /// What was done with the records of the log, if all its commands can be rebuilt.
@@ -101,6 +122,14 @@ impl Reactions {
     #[inline]
     pub(crate) fn keys(&self) -> &Keys {
         &self.log.keys
+    }
+
+    /// The words of an [`Interned`] command; none if a long value must be filled up, as [`Self::write_command`] does.
+    #[inline]
+    pub(crate) fn words(&self, command: Interned) -> Option<impl Iterator<Item = &[u8]>> {
+        self.log
+            .forms
+            .words(command.form, self.log.keys.name(command.key))
     }
 
     /// Replaces `words` by the command of an [`Interned::form`] for the key `name`.

@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 use super::State;
 use super::join::{AT_ONCE_NS, REACH, WAIT_NS};
 use super::shares::{ENOUGH, Share, longest_usual};
-use super::uses::{Act, Log, some};
+use super::uses::{Act, Log, Mark, some};
 use crate::model::command_table::KeyType;
 
 /// So many lookups of a kind are examined, evenly spread over the log.
@@ -76,7 +76,7 @@ fn reads_before_refills(log: &mut Log) {
             is_within(*one) && (log[*one].kind != log[lookup].kind || log[*one].act == Act::Repeat)
         };
         let own = log.after(lookup).take(REACH).take_while(is_own);
-        own.filter(|one| log[*one].act == Act::Lookup && log[*one].command != log[lookup].command)
+        own.filter(|one| log[*one].act == Act::Lookup && !log.is_same_command(lookup, *one))
             .collect()
     };
     let enclosed = |log: &Log, lookup: u32| {
@@ -107,7 +107,7 @@ fn reads_before_refills(log: &mut Log) {
 /// A kind of write belongs to refills if it is hardly found anywhere but beside them.
 fn writes_beside_refills(log: &mut Log) {
     let mut by_kind = vec![(Share::default(), Vec::new()); log.kinds.len()];
-    for write in log.places().filter(|one| log[*one].begins_group) {
+    for write in log.places().filter(|one| log[*one].has(Mark::BeginsGroup)) {
         let state = some(log[write].cause).map(|lookup| log[lookup].state);
         if state == Some(State::Missing) {
             continue;
@@ -146,10 +146,11 @@ fn writes_beside_refills(log: &mut Log) {
 pub(super) fn after_lists(log: &mut Log) {
     let reads = |log: &Log, lookup: u32| -> Vec<u32> {
         let members = usize::from(log[lookup].members);
-        let near = log
-            .after(lookup)
-            .take(REACH + members)
-            .take_while(|one| log.delay_ns(log[*one].before, *one) <= AT_ONCE_NS);
+        let near = log.after(lookup).take(REACH + members).take_while(|one| {
+            log.before(*one)
+                .take(1)
+                .all(|before| log.delay_ns(before, *one) <= AT_ONCE_NS)
+        });
         let mut reads = near.filter(|one| log[*one].act == Act::Lookup).peekable();
         let kind = reads
             .peek()
@@ -213,7 +214,7 @@ pub(super) fn after_hits(log: &mut Log) {
         let next = log
             .after(lookup)
             .take(REACH)
-            .filter(|one| log[*one].command != log[lookup].command)
+            .filter(|one| !log.is_same_command(lookup, *one))
             .find(is_free)?;
         let is_same_key = log[next].key == log[lookup].key;
         (is_same_key || log[next].kind != log[lookup].kind)
@@ -248,7 +249,7 @@ pub(super) fn after_hits(log: &mut Log) {
                 (_, false) => {
                     let same_command = log
                         .after(next)
-                        .take_while(|one| log[*one].command == log[next].command);
+                        .take_while(|one| log.is_same_command(next, *one));
                     Vec::from_iter(same_command.chain([next]))
                         .into_iter()
                         .for_each(|one| log.attach(one, hit));

@@ -13,7 +13,7 @@ const IN_FLIGHT: u8 = 1 << 6;
 const SKIPPED: u8 = 1 << 7;
 
 /// When a command is sent, and what depends on it.
-#[derive(Debug, Default)]
+#[derive(Debug, Clone, Default)]
 pub(crate) struct Cue {
     /// Whether the log has no such command in this place.
     pub(crate) is_added: bool,
@@ -41,12 +41,25 @@ pub(super) enum Origin {
 }
 
 impl Cue {
+    /// Makes it the default, but keeps the memory of its lists.
+    #[inline]
+    pub(super) fn reset(&mut self) {
+        self.looks.clear();
+        self.renews.clear();
+        *self = Self {
+            looks: std::mem::take(&mut self.looks),
+            renews: std::mem::take(&mut self.renews),
+            ..Self::default()
+        };
+    }
+
     /// The number of the lookup on which the command depends.
     pub(crate) fn lookup(&self) -> Option<u64> {
         self.when.map(|(lookup, _)| lookup)
     }
 
     /// Whether [`Outcomes::note`] must see the command.
+    #[inline]
     pub(crate) fn needs_note(&self) -> bool {
         self.is_initial || self.when.is_some() || self.refill.is_some() || !self.renews.is_empty()
     }
@@ -105,6 +118,7 @@ impl Outcomes {
     }
 
     /// Notes that a command is sent, or skipped.
+    #[inline]
     pub(crate) fn note(&mut self, cue: &Cue, is_sent: bool) {
         match (cue.refill, is_sent) {
             (Some(Origin::Recorded), true) => self.refills.recorded += 1,
@@ -129,6 +143,7 @@ impl Outcomes {
     }
 
     /// Notes whether a lookup has found what it asks for; none if it has failed.
+    #[inline]
     pub(crate) fn settle(&mut self, look: &Look, is_found: Option<bool>) {
         match look.doubt.zip(is_found) {
             Some((Doubt::FirstUse, true)) => self.open.first.hits += 1,
@@ -150,6 +165,7 @@ impl Outcomes {
         self.set(look, state.map_or(UNKNOWN, State::bit));
     }
 
+    #[inline]
     fn set(&mut self, look: &Look, outcome: u8) {
         let place = (look.number % KEPT) as usize;
         if place >= self.of_lookups.len() {

@@ -1,7 +1,7 @@
 //! What each lookup has found on the recorded server, as `keyspace_hits` and `keyspace_misses` count it.
 
 use super::shares::{ENOUGH, Share};
-use super::uses::Act;
+use super::uses::{Act, Mark};
 use super::{Reactions, State};
 use crate::model::recording::records::Reads;
 
@@ -32,16 +32,16 @@ impl Reactions {
     }
 
     /// The outcome of each use that reads.
-    fn all_recorded(&self) -> &[Option<Recorded>] {
+    pub(super) fn all_recorded(&self) -> &[Option<Recorded>] {
         self.recorded.get_or_init(|| {
             let (log, touches) = (&self.log, self.touches());
             let outcome = |place: u32| {
                 let one = &log[place];
                 let shown = match one.replied {
-                    _ if one.misses_field => Some(true),
+                    _ if one.has(Mark::MissesField) => Some(true),
                     Some(is_hit) => Some(is_hit),
                     None if one.is_sure_miss() => Some(false),
-                    None if one.is_stored && one.act == Act::Lookup => {
+                    None if one.has(Mark::Stored) && one.act == Act::Lookup => {
                         Some(one.state != State::Missing)
                     }
                     None => None,
@@ -60,7 +60,8 @@ impl Reactions {
         let mut has_existed = self.log.for_keys(false);
         for (one, outcome) in self.log.uses.iter().zip(self.all_recorded()) {
             let is_shown_hit = outcome.is_some_and(|outcome| outcome.is_hit && !outcome.is_assumed);
-            has_existed[one.key as usize] |= is_shown_hit && !one.is_known && !one.misses_field;
+            has_existed[one.key as usize] |=
+                is_shown_hit && !one.has(Mark::Known) && !one.has(Mark::MissesField);
         }
         let existing = Share::of(has_existed.into_iter());
         existing.some >= ENOUGH && existing.is_most()

@@ -1,5 +1,6 @@
 //! Turns the commands of a log into those that any cache can get, each with the condition under which it is sent.
 
+mod added;
 mod due;
 mod initial_keys;
 mod sink;
@@ -9,15 +10,16 @@ pub(crate) use sink::{Interned, Sink};
 use std::ops::Range;
 use std::sync::Arc;
 
+use eviction::prefetch::prefetch;
+
 use super::choice::{Mode, Source};
 use super::forms;
 use super::from_memory::Rebuilt;
 use super::initial::Doubt;
 use super::outcomes::{Cue, Look, Origin};
-use super::renaming::{rename_fields, renamed};
-use super::uses::{Act, Use, some};
+use super::uses::{Act, Mark, Use, some};
 use super::{Reactions, State};
-use crate::model::command_table::{Command, Flag};
+use crate::model::command_table::Command;
 use crate::model::plan::{Load, TraceFormat, Ttl};
 use crate::requests::key_uses::number;
 use crate::requests::trace::Exchange;
@@ -63,6 +65,8 @@ struct Position {
     /// Counts what is added. Lookups of the log have even numbers, and the others odd ones.
     added: u64,
     words: Vec<Vec<u8>>,
+    /// Its lists are reused for the next command from memory.
+    cue: Cue,
 }
 
 /// Borrows the fields of a [`Script`] separately, which saves cloning its `Arc` for each command.
@@ -94,6 +98,10 @@ struct Added {
     like: u32,
     example: u32,
     refill: Option<Origin>,
+    /// The form of `like`, if [only its key changes](Playing::changes_only_key). With it and `renews`, sending it needs nothing from
+    /// the log, where the use has long left the processor's cache.
+    form: Option<u32>,
+    renews: bool,
 }
 
 impl Script {
@@ -140,7 +148,7 @@ impl Script {
         };
         let uses = log.of_command(number);
         if uses.len() == 1 {
-            playing.accept_interned(uses.start, &mut self.rebuilt, send);
+            playing.accept_interned((number, uses.start), &mut self.rebuilt, send);
         } else if let Some(command) = self.rebuilt.command(log, number) {
             playing.accept(&command, send);
         }
@@ -170,7 +178,7 @@ impl Playing<'_> {
         let log = &self.reactions.log;
         let uses = log.of_command(one.number);
         let first = uses.start;
-        log.prefetch(first + PREFETCH_DISTANCE);
+        self.prefetch(first, send);
         if one.command.split.is_some()
             && uses
                 .clone()
@@ -200,31 +208,57 @@ impl Playing<'_> {
         self.send_due(one.at_ns, send);
     }
 
-    /// Passes on a command that has only the use at `place`. It is rebuilt only if its words are needed.
-    fn accept_interned(&mut self, place: u32, rebuilt: &mut Rebuilt, send: &mut dyn Sink) {
+    /// Passes on the command with this `number`, which has only the use at `place`. It is rebuilt only if its words are needed.
+    #[inline]
+    fn accept_interned(
+        &mut self,
+        (number, place): (u64, u32),
+        rebuilt: &mut Rebuilt,
+        send: &mut dyn Sink,
+    ) {
         let log = &self.reactions.log;
         let Use {
-            at_ns,
-            key,
-            form,
-            command,
-            ..
+            at_ns, key, form, ..
         } = log[place];
         self.send_due(at_ns, send);
         self.position.now_ns = at_ns;
-        log.prefetch(place + PREFETCH_DISTANCE);
-        let (cue, fills) = self.cue(place..place + 1, true);
-        let refused = send.interned(Interned { at_ns, key, form }, cue).err();
-        if (refused.is_some() || !fills.is_empty())
-            && let Some(command) = rebuilt.command(log, command.into())
+        self.prefetch(place, send);
+        let mut cue = std::mem::take(&mut self.position.cue);
+        cue.reset();
+        cue.is_counted = true;
+        let fills = self.complete(&mut cue, place..place + 1);
+        let is_taken = send.interned(Interned { at_ns, key, form }, &cue);
+        if (!is_taken || !fills.is_empty())
+            && let Some(command) = rebuilt.command(log, number)
         {
             let leader = Some(log.keys.name(self.leader(place)));
-            if let Some(cue) = refused {
-                self.send_sized(&command, cue, leader, send);
+            if !is_taken {
+                self.send_sized(&command, cue.clone(), leader, send);
             }
             self.send_fills(&command, &fills, leader, send);
         }
+        self.position.cue = cue;
         self.send_due(at_ns, send);
+    }
+
+    /// Starts to load what the uses after the one at `place` need, which lies anywhere in memory. That takes two steps where one load
+    /// tells the place of the next.
+    #[inline]
+    fn prefetch(&self, place: u32, send: &dyn Sink) {
+        let log = &self.reactions.log;
+        let ahead = |distance: u32| log.uses.get(place as usize + distance as usize);
+        let Some((later, sooner)) = ahead(PREFETCH_DISTANCE).zip(ahead(PREFETCH_DISTANCE / 2))
+        else {
+            return;
+        };
+        self.reactions.examples().prefetch(later.key, sooner.key);
+        log.keys.prefetch(later.key);
+        log.keys.prefetch_name(sooner.key);
+        send.prefetch(later.key);
+        if let Some(write) = log.uses.get(later.group as usize) {
+            prefetch(&raw const write.at_ns);
+            prefetch(&raw const write.act);
+        }
     }
 
     #[inline]
@@ -235,16 +269,10 @@ impl Playing<'_> {
         }
     }
 
-    /// Returns the cue of the command with these `uses`, and the fills of its lookups. Schedules their other added commands.
-    fn cue(&mut self, uses: Range<u32>, is_counted: bool) -> (Cue, Vec<(u64, usize)>) {
-        let log = &self.reactions.log;
-        let (mut cue, mut fills) = (
-            Cue {
-                is_counted,
-                ..Cue::default()
-            },
-            Vec::new(),
-        );
+    /// Completes the `cue` of the command with these `uses`. Returns the fills of its lookups, and schedules their other added commands.
+    #[inline]
+    fn complete(&mut self, cue: &mut Cue, uses: Range<u32>) -> Vec<(u64, usize)> {
+        let (log, mut fills) = (&self.reactions.log, Vec::new());
         let leader = (!uses.is_empty()).then(|| self.leader(uses.start));
         if let Some(cause) = uses.clone().next().and_then(|first| some(log[first].cause)) {
             cue.when = self
@@ -256,7 +284,9 @@ impl Playing<'_> {
         }
         for (index, like) in uses.enumerate() {
             let key = log[like].key;
-            cue.renews.extend(self.renewal(like, key));
+            if self.renews(like) {
+                cue.renews.push((key, self.position.now_ns));
+            }
             if log[like].act == Act::Lookup {
                 let asked = Asked {
                     like,
@@ -273,10 +303,12 @@ impl Playing<'_> {
                     });
                 let matters =
                     look.adds || look.doubt.is_some() || log.reaction(like).next().is_some();
-                cue.looks.extend(matters.then_some(look));
+                if matters {
+                    cue.looks.push(look);
+                }
             }
         }
-        (cue, fills)
+        fills
     }
 
     fn send_recorded(
@@ -288,7 +320,11 @@ impl Playing<'_> {
     ) {
         let log = &self.reactions.log;
         let leader = (!uses.is_empty()).then(|| self.leader(uses.start));
-        let (mut cue, mut fills) = self.cue(uses, is_counted);
+        let mut cue = Cue {
+            is_counted,
+            ..Cue::default()
+        };
+        let mut fills = self.complete(&mut cue, uses);
         if one.number >= log.commands && self.settings.mode != Mode::Nothing {
             for index in (0..one.looked_up().count()).filter(|index| one.fill(*index).is_some()) {
                 let number = self.next_number();
@@ -308,30 +344,31 @@ impl Playing<'_> {
     }
 
     /// The bits of the states in which the recorded reaction to a lookup is sent; none if it is always sent.
+    #[inline]
     fn kept(&self, lookup: u32) -> Option<u8> {
         let (one, all) = (&self.reactions.log[lookup], self.reactions.states(lookup));
-        let kept = all.iter().filter(|state| {
-            self.reactions
-                .choose((lookup, one.key), **state, self.settings.mode)
-                .keeps
-        });
+        let kept = all
+            .iter()
+            .filter(|state| self.reactions.keeps(lookup, **state, self.settings.mode));
         let states: u8 = kept.map(|state| state.bit()).sum();
         (states.count_ones() as usize != all.len() || some(one.cause).is_some()).then_some(states)
     }
 
     /// The first key of the unconditional command from which the command that begins at `place` follows.
+    #[inline]
     fn leader(&self, mut place: u32) -> u32 {
         let log = &self.reactions.log;
         while let Some(cause) = some(log[place].cause) {
-            place = log.of_command(log[cause].command.into()).start;
+            place = log.command_start(cause);
         }
         log[place].key
     }
 
-    fn renewal(&self, like: u32, key: u32) -> Option<(u32, u64)> {
+    /// Whether a use writes a key that can turn stale.
+    #[inline]
+    fn renews(&self, like: u32) -> bool {
         let log = &self.reactions.log;
-        (log[like].act == Act::Store && self.settings.can_be_stale[log.kind(like).pattern])
-            .then_some((key, self.position.now_ns))
+        log[like].act == Act::Store && self.settings.can_be_stale[log.kind(like).pattern]
     }
 
     fn next_number(&mut self) -> u64 {
@@ -340,6 +377,7 @@ impl Playing<'_> {
     }
 
     /// Schedules what is added for a lookup in each state. If that is a [`Source::Fill`], its number and `index` go into `fills`.
+    #[inline]
     fn look(&mut self, asked: Asked, index: usize, fills: &mut Vec<(u64, usize)>) -> Look {
         let log = &self.reactions.log;
         let stale_ms = self.reactions.inferred.stale_ms[log[asked.like].kind as usize];
@@ -365,15 +403,19 @@ impl Playing<'_> {
                 look.adds = true;
                 let mut schedule =
                     |like: u32, example: u32, delay_ns: u64, refill: Option<Origin>| {
-                        self.position.added += 1;
-                        let now = (self.position.now_ns, self.position.added);
                         let added = Added {
                             asked,
                             state,
                             like,
                             example,
                             refill,
+                            form: self
+                                .changes_only_key(asked.like, like, example)
+                                .then_some(log[like].form),
+                            renews: self.renews(like),
                         };
+                        self.position.added += 1;
+                        let now = (self.position.now_ns, self.position.added);
                         self.position.due.push(now, delay_ns, added);
                     };
                 match source {
@@ -389,8 +431,8 @@ impl Playing<'_> {
                             Origin::MadeUp
                         };
                         let is_command = |one: &u32| {
-                            log.kind(*one).command.split.is_some()
-                                || log[*one - 1].command != log[*one].command
+                            log[*one].has(Mark::BeginsCommand)
+                                || log.kind(*one).command.split.is_some()
                         };
                         for one in log.reaction(example).filter(is_command) {
                             schedule(
@@ -405,158 +447,6 @@ impl Playing<'_> {
             }
         }
         look
-    }
-
-    fn send_added(&mut self, added: Added, send: &mut dyn Sink) {
-        let (log, Added { asked, like, .. }) = (&self.reactions.log, added);
-        if self.changes_only_key(added) {
-            let command = Interned {
-                at_ns: self.position.now_ns,
-                key: asked.key,
-                form: log[like].form,
-            };
-            if send
-                .interned(command, self.added_cue(added, Some(asked.key)))
-                .is_ok()
-            {
-                return;
-            }
-        }
-        let (mut words, mut keys, mut fills) = (
-            std::mem::take(&mut self.position.words),
-            Vec::new(),
-            Vec::new(),
-        );
-        let key = self.imitate(added, &mut words, &mut keys);
-        let mut cue = self.added_cue(added, key);
-        if let Some(key) = key.filter(|_| log[like].act == Act::Lookup && asked.depth < DEPTH_MAX) {
-            let asked = Asked {
-                like,
-                key,
-                number: self.next_number(),
-                depth: asked.depth + 1,
-                ..asked
-            };
-            cue.looks.push(self.look(asked, 0, &mut fills));
-        }
-        let one = Replayed {
-            number: log[like].command.into(),
-            at_ns: self.position.now_ns,
-            database: log.keys.database(key.unwrap_or(log[like].key)),
-            words: &words,
-            command: log.kind(like).command,
-            keys: &keys,
-            exchange: Exchange::default(),
-        };
-        let leader = Some(log.keys.name(asked.leader));
-        self.send_sized(&one, cue, leader, send);
-        self.send_fills(&one, &fills, leader, send);
-        self.position.words = words;
-    }
-
-    fn added_cue(&self, added: Added, key: Option<u32>) -> Cue {
-        let mut cue = Cue {
-            is_added: true,
-            when: Some((added.asked.number, added.state.bit())),
-            refill: added.refill,
-            ..Cue::default()
-        };
-        cue.renews
-            .extend(key.and_then(|key| self.renewal(added.like, key)));
-        cue
-    }
-
-    /// Whether an added write is a recorded one with the key of its lookup, so that [`Self::imitate`] has nothing else to change.
-    fn changes_only_key(
-        &self,
-        Added {
-            asked,
-            like,
-            example,
-            ..
-        }: Added,
-    ) -> bool {
-        let log = &self.reactions.log;
-        let keeps_size = |size| {
-            log.forms
-                .value_length(log[like].form)
-                .is_none_or(|length| length == size)
-        };
-        log[like].key == log[example].key
-            && log[like].act != Act::Lookup
-            && !log.kind(asked.like).is_by_field
-            && !self.settings.is_table
-            && some(log[asked.like].size).is_none_or(keeps_size)
-    }
-
-    /// Writes an added command into `words`, and the places of its keys into `keys`. Returns its key, unless the log lacks that.
-    fn imitate(
-        &self,
-        added: Added,
-        words: &mut Vec<Vec<u8>>,
-        keys: &mut Vec<usize>,
-    ) -> Option<u32> {
-        let log = &self.reactions.log;
-        let (asked, like, example) = (added.asked, added.like, added.example);
-        let (command, lookup) = (log.kind(like).command, &log[asked.like]);
-        let (is_own, is_borrowed) = (
-            log[like].key == log[example].key,
-            log[example].key != asked.key,
-        );
-        let rename = |name: &[u8]| {
-            is_borrowed
-                .then(|| {
-                    renamed(
-                        name,
-                        log.keys.name(log[example].key),
-                        log.keys.name(asked.key),
-                    )
-                })
-                .flatten()
-        };
-        let (mut key, mut name) = (Some(asked.key), None);
-        if !is_own {
-            name = rename(log.keys.name(log[like].key));
-            // If the names share no id, use the key of the same pattern that followed this lookup in the log.
-            let companion = log
-                .reaction(asked.like)
-                .find(|one| is_borrowed && log.kind(*one).pattern == log.kind(like).pattern);
-            key = match &name {
-                Some(name) => log.keys.find(log.keys.database(log[like].key), name),
-                None => Some(log[companion.unwrap_or(like)].key),
-            };
-        }
-        let name = key.map_or(name.as_deref().unwrap_or_default(), |key| {
-            log.keys.name(key)
-        });
-        let place = log.forms.write(log[like].form, name, words);
-        command.find_keys(words, keys);
-        let names_keys = |other: &usize| {
-            *other != place && (keys.contains(other) || !is_own && command.has(Flag::Elements))
-        };
-        for other in (1..words.len()).filter(names_keys) {
-            rename(&words[other])
-                .into_iter()
-                .for_each(|word| words[other] = word);
-        }
-        if is_own
-            && lookup.key == asked.key
-            && let Some((length, value)) = some(lookup.size).zip(
-                command
-                    .value_after(place)
-                    .and_then(|value| words.get_mut(value)),
-            )
-        {
-            forms::resize(value, length as usize);
-        }
-        if is_own
-            && log.kind(asked.like).is_by_field
-            && log[example].reads()
-            && command.has(Flag::Elements)
-        {
-            rename_fields(&log.forms, [log[example].form, lookup.form], words);
-        }
-        key
     }
 
     fn send_sized(&self, one: &Replayed<'_>, cue: Cue, leader: Option<&[u8]>, send: &mut dyn Sink) {

@@ -20,7 +20,7 @@ pub(super) fn pairs(log: &Log) -> HashMap<u32, u32> {
         let first = some(first).filter(|first| {
             let (one, other) = (&log[*first], &log[again]);
             other.at_ns.saturating_sub(first_ns) < AT_ONCE_NS.min(mean_gap_ns / u64::from(ENOUGH))
-                && (one.connection == other.connection || one.kind != other.kind)
+                && (log.connection(*first) == log.connection(again) || one.kind != other.kind)
                 && !(one.refills() && other.refills())
         });
         if let Some(first) = first {

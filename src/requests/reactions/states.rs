@@ -5,7 +5,7 @@
 
 use super::State;
 use super::shares::{Draw, ENOUGH, Rise, Share};
-use super::uses::{Act, Log, NONE, Use, some};
+use super::uses::{Act, Log, Mark, NONE, Use, some};
 use crate::model::command_table::{KeyType, Write};
 
 /// A key with so many lookups is popular. If a cache in a steady state misses it once, that is its first lookup in only one case of ten.
@@ -28,8 +28,8 @@ impl Inferred {
     /// Whether the key of a `lookup` without a reply may have existed before the log, which would look the same either way.
     pub(super) fn is_open(&self, log: &Log, lookup: &Use) -> bool {
         let kind = lookup.kind as usize;
-        let is_blind = lookup.is_assumed || self.always_writes[kind];
-        is_blind && !lookup.is_known && self.had_keys[log.kinds[kind].pattern]
+        let is_blind = lookup.has(Mark::Assumed) || self.always_writes[kind];
+        is_blind && !lookup.has(Mark::Known) && self.had_keys[log.kinds[kind].pattern]
     }
 }
 
@@ -73,7 +73,8 @@ pub(super) fn infer(log: &mut Log) -> Inferred {
         let (one, past) = (log[place], pasts.next().unwrap_or_default());
         let own = &evidence[one.kind as usize];
         let pattern = log.kind(place).pattern;
-        let is_stale = one.is_stored && own.stale_ms.is_some_and(|stale_ms| past.age_ms > stale_ms);
+        let is_stale =
+            one.has(Mark::Stored) && own.stale_ms.is_some_and(|stale_ms| past.age_ms > stale_ms);
         let is_excess =
             |among: Share| one.refills() && Draw::State.at(place) >= own.hits_among(among);
         // A queue is written after reads too, so a few writes of a collection are no sign of misses.
@@ -84,8 +85,10 @@ pub(super) fn infer(log: &mut Log) -> Inferred {
         let is_hit = match one.replied {
             Some(is_hit) => is_hit,
             None if one.is_sure_miss() => false,
-            None if one.overlaps && last_states[one.key as usize] == State::Missing => false,
-            None if one.is_stored => {
+            None if one.has(Mark::Overlaps) && last_states[one.key as usize] == State::Missing => {
+                false
+            }
+            None if one.has(Mark::Stored) => {
                 is_stale || past.idle <= own.idle_max || !tells(own.idle) || !is_excess(own.idle)
             }
             None if log.has_replies => false,
@@ -97,7 +100,10 @@ pub(super) fn infer(log: &mut Log) -> Inferred {
             }
             None => {
                 is_assumed = true;
-                let value_type = log.kind(place).value_type().filter(|_| !one.is_in_script);
+                let value_type = log
+                    .kind(place)
+                    .value_type()
+                    .filter(|_| !one.has(Mark::InScript));
                 let may_exist = had_keys[pattern] && !are_counters[pattern] && own.missed.all == 0;
                 let is_hit = may_exist && value_type.is_some_and(is_value);
                 if value_type.is_some() && !one.refills() {
@@ -106,7 +112,7 @@ pub(super) fn infer(log: &mut Log) -> Inferred {
                 is_hit
             }
         };
-        log[place].is_assumed = is_assumed;
+        log[place].set(Mark::Assumed, is_assumed);
         log[place].state = match (is_hit, is_stale) {
             (false, _) => State::Missing,
             (true, false) => State::Fresh,
@@ -153,11 +159,35 @@ struct KeySoFar {
     lookups: u8,
 }
 
+/// A lookup of a key that the log has stored: the index of its [`Past`], whether it has a reply, and whether it is refilled. These take
+/// four bytes, because the memory of the analysis has its peak here.
+#[derive(Clone, Copy)]
+struct StoredLookup(u32);
+
+impl StoredLookup {
+    #[inline]
+    fn new(past: usize, lookup: &Use) -> Self {
+        Self(
+            (past as u32) << 2
+                | u32::from(lookup.replied.is_some()) << 1
+                | u32::from(lookup.refills()),
+        )
+    }
+
+    /// Its past, and whether it is refilled. A hit in a reply shows that the idle time has not mattered.
+    #[inline]
+    fn in_full(self, pasts: &[Past]) -> (Past, bool) {
+        let past = pasts[self.0 as usize >> 2];
+        let idle = if self.0 & 2 != 0 { 0 } else { past.idle };
+        (Past { idle, ..past }, self.0 & 1 != 0)
+    }
+}
+
 /// The lookups of one kind that overlap no refill, each with whether it is refilled.
 #[derive(Clone, Default)]
 struct Observations {
     missed: Share,
-    stored: Vec<(Past, bool)>,
+    stored: Vec<StoredLookup>,
     first: Vec<(u32, bool)>,
 }
 
@@ -181,7 +211,10 @@ fn observe(log: &mut Log) -> (Vec<Past>, Vec<Evidence>) {
             &mut keys[log[place].key as usize],
             log.kind(place).is_by_field,
         );
-        log[place].overlaps = key.refill != NONE && place < key.refill && !is_by_field;
+        log[place].set(
+            Mark::Overlaps,
+            key.refill != NONE && place < key.refill && !is_by_field,
+        );
         let one = &log[place];
         if one.act == Act::Lookup {
             let past = Past {
@@ -191,8 +224,8 @@ fn observe(log: &mut Log) -> (Vec<Past>, Vec<Evidence>) {
             };
             pasts.push(past);
             key.lookups = key.lookups.saturating_add(1);
-            if !one.overlaps {
-                kinds[one.kind as usize].add((place, one), past, is_by_field);
+            if !one.has(Mark::Overlaps) {
+                kinds[one.kind as usize].add((place, one), (pasts.len() - 1, past), is_by_field);
             }
         }
         key.used = place;
@@ -204,23 +237,28 @@ fn observe(log: &mut Log) -> (Vec<Past>, Vec<Evidence>) {
     }
     let evidence = kinds
         .into_iter()
-        .map(|observations| Evidence::of(log, observations, &keys));
-    (pasts, evidence.collect())
+        .map(|observations| Evidence::of(log, observations, &keys, &pasts));
+    let evidence = evidence.collect();
+    (pasts, evidence)
 }
 
 impl Observations {
-    fn add(&mut self, (place, lookup): (u32, &Use), past: Past, is_by_field: bool) {
+    #[inline]
+    fn add(
+        &mut self,
+        (place, lookup): (u32, &Use),
+        (index, past): (usize, Past),
+        is_by_field: bool,
+    ) {
         if lookup.is_sure_miss() {
             self.missed.add(lookup.refills());
-        } else if lookup.is_stored {
-            let idle = if lookup.replied.is_some() {
-                0
-            } else {
-                past.idle
-            };
-            self.stored.push((Past { idle, ..past }, lookup.refills()));
+        } else if lookup.has(Mark::Stored) {
+            self.stored.push(StoredLookup::new(index, lookup));
         }
-        if lookup.replied.is_none() && !lookup.is_known && (past.idle == NONE || is_by_field) {
+        if lookup.replied.is_none()
+            && !lookup.has(Mark::Known)
+            && (past.idle == NONE || is_by_field)
+        {
             self.first.push((place, lookup.refills()));
         }
     }
@@ -235,13 +273,15 @@ impl Evidence {
             first,
         }: Observations,
         keys: &[KeySoFar],
+        pasts: &[Past],
     ) -> Self {
+        let stored = stored.iter().map(|one| one.in_full(pasts));
         let (idle_max, stale_ms) = limits(&stored);
         let refills = |is_idle: bool| {
-            let own = stored.iter().filter(|(past, _)| {
+            let own = stored.clone().filter(|(past, _)| {
                 (past.idle > idle_max) == is_idle && past.age_ms <= stale_ms.unwrap_or(u32::MAX)
             });
-            Share::of(own.map(|(_, refills)| *refills))
+            Share::of(own.map(|(_, refills)| refills))
         };
         let popular = first
             .iter()
@@ -292,21 +332,21 @@ impl Evidence {
 
 /// Returns the idle time up to which no key was evicted, and the age above which a key is stale. Both grow together, so the one that
 /// explains more refills is taken first, and then the rest is examined. Only staleness also strikes keys that were just used.
-fn limits(stored: &[(Past, bool)]) -> (u32, Option<u32>) {
+fn limits(stored: &(impl Iterator<Item = (Past, bool)> + Clone)) -> (u32, Option<u32>) {
     let within = |idle_max: u32, age_max: u32| {
         stored
-            .iter()
+            .clone()
             .filter(move |(past, _)| past.idle <= idle_max && past.age_ms <= age_max)
     };
     let by_age = |idle_max| {
         let rise =
-            Rise::among(within(idle_max, u32::MAX).map(|(past, refills)| (past.age_ms, *refills)));
+            Rise::among(within(idle_max, u32::MAX).map(|(past, refills)| (past.age_ms, refills)));
         rise.filter(|rise| rise.is_clear)
     };
     let (mut idle_max, mut stale_ms) = (u32::MAX, None);
     loop {
         let fresh = within(idle_max, stale_ms.unwrap_or(u32::MAX));
-        let by_idle = Rise::among(fresh.map(|(past, refills)| (past.idle, *refills)));
+        let by_idle = Rise::among(fresh.map(|(past, refills)| (past.idle, refills)));
         let is_stale = |rise: &Rise| {
             let mut idle: Vec<u32> = within(idle_max, u32::MAX)
                 .map(|(past, _)| past.idle)

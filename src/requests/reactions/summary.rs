@@ -9,13 +9,18 @@ use super::{Reactions, Shape, State};
 use crate::model::plan::Load;
 use crate::model::reactions::{Learned, Reaction};
 use crate::model::stats::format;
+use crate::support::sort::CompactSort as _;
 
 /// An assumption about a smaller share of the lookups cannot move the hit ratio by more than the error of a replay.
 const ASSUMED_MAX: f64 = 0.015;
 
 impl Reactions {
     /// A row for each pattern and each command that looks it up, those with the most lookups first.
-    pub(crate) fn learned(&self) -> Vec<Learned> {
+    pub(crate) fn learned(&self) -> &[Learned] {
+        self.learned.get_or_init(|| self.rows())
+    }
+
+    fn rows(&self) -> Vec<Learned> {
         let lookups = self.log.lookups();
         let all = lookups
             .iter()
@@ -40,7 +45,7 @@ impl Reactions {
             stale_after_s: self.inferred.stale_ms[kind].map(|ms| f64::from(ms) / 1000.0),
         });
         let mut rows: Vec<_> = rows.collect();
-        rows.sort_by_key(|row| Reverse(row.lookups));
+        rows.compact_sort_by_key(|row| Reverse(row.lookups));
         rows
     }
 
@@ -54,7 +59,7 @@ impl Reactions {
                     .step_by(seen.len() / ENOUGH as usize + 1)
                     .copied(),
             );
-            examples.sort_by_key(|one| log.reaction(*one).count());
+            examples.compact_sort_by_key(|one| log.reaction(*one).count());
             let (lookup, mut commands) = (*examples.get(examples.len() / 2)?, Vec::new());
             for one in log.reaction(lookup) {
                 let mut name = log.kind(one).command.name.to_ascii_uppercase();
@@ -71,7 +76,7 @@ impl Reactions {
             })
         };
         let mut all: Vec<_> = Shape::ALL.into_iter().filter_map(of_shape).collect();
-        all.sort_by(|a, b| b.share.total_cmp(&a.share));
+        all.compact_sort_by(|a, b| b.share.total_cmp(&a.share));
         all
     }
 
@@ -111,7 +116,7 @@ impl Reactions {
                 format::count(log.commands)
             )
         }));
-        let lookups: usize = log.lookups().iter().map(Vec::len).sum();
+        let lookups: u64 = self.learned().iter().map(|row| row.lookups).sum();
         if Mode::of(load) != Mode::Learn || !log.is_written.contains(&true) {
             return all;
         }

@@ -1,9 +1,7 @@
 //! How often each shape of a reaction follows in each state, and which reaction a lookup gets in a state that was not recorded.
 
-use std::ops::Range;
-
 use super::shares::{Draw, ENOUGH, Share};
-use super::uses::{Log, some};
+use super::uses::{Log, Mark, NONE, some};
 use super::{Shape, State};
 
 /// The lookups of one kind.
@@ -11,27 +9,28 @@ use super::{Shape, State};
 pub(super) struct Table {
     /// The lookups that tell what the application does, by state and shape.
     pub(super) seen: [[Vec<u32>; 3]; 3],
-    /// The lookups with a reaction, sorted.
-    examples: Vec<Example>,
-    /// Where the examples of each key are.
-    of_keys: foldhash::HashMap<u32, Range<u32>>,
     /// Groups that have written whole keys which these lookups ask for.
     writes: Vec<u32>,
+    /// By the recorded state and the other one.
+    differences: [[Difference; 3]; 3],
+    pub(super) has_misses: bool,
+    /// Whether the application itself mostly writes a key that it has missed.
+    pub(super) refills: bool,
 }
 
-/// The key, the form of the lookup if it names what is cached, the state, the shape, and the place.
-type Example = ((u32, u32, State, Shape), u32);
-
-fn example(log: &Log, lookup: u32, key: u32, (state, shape): (State, Shape)) -> Example {
-    let form = if log.kind(lookup).is_by_field {
-        log[lookup].form
-    } else {
-        0
-    };
-    ((key, form, state, shape), lookup)
+/// How the reactions differ between two states.
+#[derive(Debug, Clone, Copy, Default)]
+enum Difference {
+    #[default]
+    Unclear,
+    /// No lookup has found the second state.
+    Unseen,
+    /// The shares of the shapes in each state.
+    Clear([[f64; 3]; 2]),
 }
 
 /// One of `all`, and for a key always the same.
+#[inline]
 pub(super) fn drawn(all: &[u32], key: u32) -> Option<u32> {
     all.get((Draw::Example.at(key) * all.len() as f64) as usize)
         .copied()
@@ -39,24 +38,28 @@ pub(super) fn drawn(all: &[u32], key: u32) -> Option<u32> {
 
 impl Table {
     pub(super) fn all(log: &Log) -> Vec<Self> {
-        log.lookups().iter().map(|own| Self::of(log, own)).collect()
+        let mut listed = log.for_keys(NONE);
+        log.lookups()
+            .iter()
+            .map(|own| Self::of(log, own, &mut listed))
+            .collect()
     }
 
-    fn of(log: &Log, lookups: &[u32]) -> Self {
+    /// `listed` has for each key the last write that is among the [`Self::writes`].
+    fn of(log: &Log, lookups: &[u32], listed: &mut [u32]) -> Self {
         let mut table = Self::default();
         // Another cache misses keys that have existed. The misses of new keys stand in for too few of those, and the misses of keys
         // that never exist only if there are no others.
         let mut misses: [Vec<u32>; 3] = Default::default();
         for &place in lookups {
             let one = &log[place];
-            table.writes.extend(some(one.group));
-            if one.overlaps {
-                continue;
+            if let Some(write) = some(one.group).filter(|write| listed[one.key as usize] != *write)
+            {
+                listed[one.key as usize] = write;
+                table.writes.push(write);
             }
-            if one.shape != Shape::Nothing {
-                table
-                    .examples
-                    .push(example(log, place, one.key, (one.state, one.shape)));
+            if one.has(Mark::Overlaps) {
+                continue;
             }
             match one.state {
                 State::Missing if some(one.group).is_some() => misses[0].push(place),
@@ -73,13 +76,19 @@ impl Table {
         for place in if gone.is_empty() { never } else { gone } {
             table.seen[State::Missing as usize][log[place].shape as usize].push(place);
         }
-        table.examples.sort_unstable();
-        for (index, ((key, ..), _)) in (0..).zip(&table.examples) {
-            table.of_keys.entry(*key).or_insert(index..index).end += 1;
-        }
+
         table.writes.sort_unstable();
-        table.writes.dedup();
-        table.writes.shrink_to_fit();
+        for write in &table.writes {
+            listed[log[*write].key as usize] = NONE;
+        }
+        table.differences = State::ALL.map(|old| State::ALL.map(|new| table.difference(old, new)));
+        table.has_misses = table.share(State::Missing, Shape::Nothing).all > 0;
+        let usual = if table.has_misses {
+            State::Missing
+        } else {
+            State::Fresh
+        };
+        table.refills = table.share(usual, Shape::Refill).is_most();
         table
     }
 
@@ -91,71 +100,57 @@ impl Table {
         }
     }
 
-    pub(super) fn has_misses(&self) -> bool {
-        self.share(State::Missing, Shape::Nothing).all > 0
-    }
-
-    /// Whether the application itself mostly writes a key that it has missed.
-    pub(super) fn refills(&self) -> bool {
-        let state = if self.has_misses() {
-            State::Missing
+    fn difference(&self, old: State, new: State) -> Difference {
+        let [old, new] = [old, new].map(|state| Shape::ALL.map(|shape| self.share(state, shape)));
+        let differs =
+            |(old, new): (&Share, Share)| old.is_clearly_above(new) || new.is_clearly_above(*old);
+        if new[0].all == 0 {
+            Difference::Unseen
+        } else if old.iter().zip(new).any(differs) {
+            Difference::Clear([old, new].map(|shares| shares.map(Share::value)))
         } else {
-            State::Fresh
-        };
-        self.share(state, Shape::Refill).is_most()
+            Difference::Unclear
+        }
     }
 
     /// The shape that takes the place of the recorded reaction if a lookup finds its key in `state`. The recorded one stays as often as
     /// the shares in both states allow.
+    #[inline]
     pub(super) fn instead(&self, log: &Log, lookup: u32, state: State) -> Option<Shape> {
         let one = &log[lookup];
         if state == one.state {
             return None;
         }
-        let [old, new] =
-            [one.state, state].map(|state| Shape::ALL.map(|shape| self.share(state, shape)));
-        if new[0].all == 0 {
-            return (state == State::Fresh && one.refills() && self.refills())
-                .then_some(Shape::Nothing);
-        }
-        let differs = old
-            .iter()
-            .zip(new)
-            .any(|(old, new)| old.is_clearly_above(new) || new.is_clearly_above(*old));
-        let [old, new] = [old, new].map(|shares| shares.map(Share::value));
-        if !differs || Draw::Keep.at(lookup) * old[one.shape as usize] < new[one.shape as usize] {
+        let [old, new] = match &self.differences[one.state as usize][state as usize] {
+            Difference::Unclear => return None,
+            Difference::Unseen => {
+                return (state == State::Fresh && one.refills() && self.refills)
+                    .then_some(Shape::Nothing);
+            }
+            Difference::Clear(shares) => shares,
+        };
+        if Draw::Keep.at(lookup) * old[one.shape as usize] < new[one.shape as usize] {
             return None;
         }
         let excess = |shape: Shape| (new[shape as usize] - old[shape as usize]).max(0.0);
-        let mut left = Draw::Shape.at(lookup) * Shape::ALL.map(excess).iter().sum::<f64>();
+        let mut left = Draw::Shape.at(lookup) * Shape::ALL.into_iter().map(excess).sum::<f64>();
         Shape::ALL.into_iter().find(|shape| {
             left -= excess(*shape);
             left < 0.0
         })
     }
 
-    /// A lookup with this state and shape: the last one of `key` before `lookup`, or its next one, or one of another key.
+    /// The lookup of another key with this state and shape that stands for one of `key`, or of its field that a `form` names.
+    #[inline]
     pub(super) fn example(
         &self,
-        log: &Log,
-        lookup: u32,
-        key: u32,
+        (key, form): (u32, u32),
         (state, shape): (State, Shape),
     ) -> Option<u32> {
-        let wanted = example(log, lookup, key, (state, shape));
-        let range = self.of_keys.get(&key).cloned().unwrap_or_default();
-        let examples = &self.examples[range.start as usize..range.end as usize];
-        let next = examples.partition_point(|one| *one < wanted);
-        let mut near = examples.iter().skip(next.saturating_sub(1)).take(2);
-        let own = near
-            .find(|(what, _)| *what == wanted.0)
-            .map(|(_, place)| *place);
-        own.or_else(|| {
-            drawn(
-                &self.seen[state as usize][shape as usize],
-                key ^ wanted.0.1.reverse_bits(),
-            )
-        })
+        drawn(
+            &self.seen[state as usize][shape as usize],
+            key ^ form.reverse_bits(),
+        )
     }
 
     /// The write of another key that stands for that of `key`, if the log has enough of them.

@@ -4,7 +4,7 @@ use foldhash::HashMap;
 
 use super::join::{AT_ONCE_NS, REACH, WAIT_NS};
 use super::shares::{ENOUGH, Share};
-use super::uses::{Act, Log, Use, some};
+use super::uses::{Act, Log, Mark, Use, some};
 use super::{Reactions, Sample, Shape, State, second_reads};
 use crate::model::command_table::{Flag, Write};
 use crate::model::plan::Effect;
@@ -68,7 +68,7 @@ impl Reactions {
         }
         for place in log.places() {
             let (one, pattern) = (&log[place], log.kind(place).pattern);
-            if one.act == Act::Store && !one.is_stored {
+            if one.act == Act::Store && !one.has(Mark::Stored) {
                 locks[pattern].add(has_deletions[pattern] && is_released(log, place));
             } else if one.act == Act::Lookup {
                 dependent[pattern]
@@ -102,7 +102,7 @@ impl Reactions {
         let known = lookups
             .iter()
             .map(|one| &log[*one])
-            .filter(|one| one.is_known);
+            .filter(|one| one.has(Mark::Known));
         let missed = Share::of(known.map(|one| one.is_sure_miss()));
         let repeated = |is_in: fn(&Use) -> bool| {
             let own = lookups.iter().filter(|one| is_in(&log[**one]));
@@ -111,7 +111,7 @@ impl Reactions {
                     || of_own_key(log, *one).any(|part| log[part].act == Act::Repeat)
             }))
         };
-        let refills = table.has_misses() && table.refills();
+        let refills = table.has_misses && table.refills;
         let stale_ms = self.inferred.stale_ms[kind];
         Habit {
             refills,
@@ -119,7 +119,7 @@ impl Reactions {
             shows_misses: refills && !is_own_state && stale_ms.is_none(),
 
             repeats_misses: repeated(Use::refills).is_nearly_all()
-                && !repeated(|one| one.is_stored && !one.refills()).is_most(),
+                && !repeated(|one| one.has(Mark::Stored) && !one.refills()).is_most(),
             finds_nothing: missed.some >= ENOUGH && missed.is_nearly_all(),
             stale_ms: stale_ms.filter(|_| table.share(State::Stale, Shape::Refill).is_most()),
         }
@@ -133,7 +133,7 @@ fn are_refilled_unread(log: &Log) -> Vec<bool> {
         let (one, (refills, stores)) = (&log[place], &mut counts[log.kind(place).pattern]);
         match one.act {
             Act::Lookup => refills.add(one.refills()),
-            act => *stores += u32::from(act == Act::Store && one.begins_group),
+            act => *stores += u32::from(act == Act::Store && one.has(Mark::BeginsGroup)),
         }
     }
     // Two counts that have nothing to do with each other differ by about their root.
@@ -213,7 +213,7 @@ impl<'a> Touches<'a> {
                 },
                 invalidates: is_deletion(log, place) && !self.are_locks[log.kind(place).pattern],
                 is_hit: sampled.unwrap_or_else(|| !self.is_miss(place)),
-                is_stored: one.is_stored,
+                is_stored: one.has(Mark::Stored),
                 cause: cause
                     .filter(|cause| *cause != one.key)
                     .map(|cause| log.keys.name(cause)),
@@ -229,7 +229,8 @@ impl<'a> Touches<'a> {
                 .then(|| self.lookup(place));
         }
         let answers = some(one.cause).is_some_and(|cause| log[cause].key == one.key);
-        (one.begins_group && !answers && !is_deletion(log, place)).then(|| self.write(place))
+        (one.has(Mark::BeginsGroup) && !answers && !is_deletion(log, place))
+            .then(|| self.write(place))
     }
 
     /// The lookup that stands for the touch to which a read belongs.
@@ -245,7 +246,7 @@ impl<'a> Touches<'a> {
     /// The state of the whole key, by which a server counts its hits.
     fn state(&self, lookup: u32) -> State {
         let one = &self.log[lookup];
-        if one.misses_field {
+        if one.has(Mark::MissesField) {
             State::Fresh
         } else if self.habits[one.kind as usize].repeats_misses
             && one.is_likely_miss()
@@ -272,7 +273,7 @@ impl<'a> Touches<'a> {
             let stores = lasts && one.act == Act::Store;
             touch.stores |= stores;
             touch.updates |= stores && !kind.command.has(Flag::IfAbsent);
-            touch.sets_ttl |= lasts && one.sets_ttl;
+            touch.sets_ttl |= lasts && one.has(Mark::SetsTtl);
             touch.lookups = touch.lookups.saturating_add(one.reads().into());
             touch.misses = touch
                 .misses
@@ -290,7 +291,7 @@ impl<'a> Touches<'a> {
         let read = next.filter(|next| reads_back(log, *next));
         let rest = read.into_iter().flat_map(|read| of_own_key(log, read));
         // The miss of another key has shown that this one is gone too.
-        let is_refill = (some(log[first].cause).is_some() || !log[first].is_stored)
+        let is_refill = (some(log[first].cause).is_some() || !log[first].has(Mark::Stored))
             && self.are_dependent[log.kind(first).pattern];
         Touch {
             found: if is_refill {
@@ -308,10 +309,18 @@ impl<'a> Touches<'a> {
         let reads = self.pairs.get(&place).copied().into_iter().chain([place]);
         let touch = self.sum(reads.flat_map(|read| of_own_key(log, read).chain([read])));
         let found = match (self.state(place), habit.stale_ms) {
-            _ if one.is_assumed && !one.misses_field && !touch.stores && !habit.finds_nothing => {
+            _ if one.has(Mark::Assumed)
+                && !one.has(Mark::MissesField)
+                && !touch.stores
+                && !habit.finds_nothing =>
+            {
                 Found::Unknown
             }
-            (State::Missing, _) if one.overlaps || !one.is_stored && !touch.stores => Found::Absent,
+            (State::Missing, _)
+                if one.has(Mark::Overlaps) || !one.has(Mark::Stored) && !touch.stores =>
+            {
+                Found::Absent
+            }
             (State::Missing, _) => Found::Missing,
             (State::Stale, Some(after_ms)) => Found::Stale { after_ms },
             _ => Found::Fresh,
@@ -332,7 +341,7 @@ impl<'a> Touches<'a> {
             further: u8::try_from(further.count()).unwrap_or(u8::MAX),
             is_query: match found {
                 // An application that refills its misses has also asked for the ids that its database lacks.
-                Found::Absent if !one.overlaps => habit.refills,
+                Found::Absent if !one.has(Mark::Overlaps) => habit.refills,
                 Found::Fresh => fetches && !habit.is_own_state,
                 _ => fetches,
             },

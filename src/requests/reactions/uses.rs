@@ -6,8 +6,6 @@ use std::iter::successors;
 use std::ops::{Index, IndexMut, Range};
 use std::sync::{Arc, OnceLock};
 
-use eviction::prefetch::prefetch;
-
 use super::classes::{Shape, State};
 use super::forms::Forms;
 use super::from_memory::Remainder;
@@ -36,19 +34,40 @@ pub(super) enum Act {
     Delete,
 }
 
+/// A property of a [`Use`].
+#[derive(Debug, Clone, Copy)]
+pub(super) enum Mark {
+    /// It is the first use by its command.
+    BeginsCommand,
+    /// It is the first write of a group.
+    BeginsGroup,
+    /// Its group writes the whole key.
+    Whole,
+    /// A server without a limit, which was empty at first, has the key before this use.
+    Stored,
+    /// The key is stored there, but without a field or member that the lookup names.
+    LacksField,
+    /// That is a miss for the application.
+    MissesField,
+    /// The log has written or deleted the key before, so it does not matter what the server had at first.
+    Known,
+    InScript,
+    SetsTtl,
+    /// The log shows nothing about what the lookup has found.
+    Assumed,
+    /// The refill for an earlier lookup is under way.
+    Overlaps,
+}
+
 /// The use of a key by a command. Other uses are given by their places in the log.
+///
+/// These take most of the memory of a replay or a simulation, so their 48 bytes have no padding.
 #[derive(Debug, Clone, Copy, Default)]
 pub(super) struct Use {
     pub(super) at_ns: u64,
-    /// The number of its command among those of the log.
-    pub(super) command: u32,
     pub(super) key: u32,
     pub(super) form: u32,
     pub(super) kind: u32,
-    pub(super) connection: u32,
-    /// The uses before and after it on its connection.
-    pub(super) before: u32,
-    pub(super) after: u32,
     /// The lookup to whose reaction it belongs, and the next use in that reaction.
     pub(super) cause: u32,
     sibling: u32,
@@ -60,31 +79,34 @@ pub(super) struct Use {
     pub(super) size: u32,
     /// The number of members that a server without a limit returns to a lookup.
     pub(super) members: u16,
+    /// A bit for each [`Mark`].
+    marks: u16,
     pub(super) act: Act,
-    /// Whether it is the first write of a group, and whether that group writes the whole key.
-    pub(super) begins_group: bool,
-    pub(super) is_whole: bool,
     /// Whether the recorded reply shows a hit.
     pub(super) replied: Option<bool>,
-    /// Whether a server without a limit, which was empty at first, has the key before this use.
-    pub(super) is_stored: bool,
-    /// Whether the key is stored there, but without a field or member that the lookup names.
-    pub(super) lacks_field: bool,
-    /// Whether that is a miss for the application.
-    pub(super) misses_field: bool,
-    /// Whether the log has written or deleted the key before, so that it does not matter what the server had at first.
-    pub(super) is_known: bool,
-    pub(super) is_in_script: bool,
-    pub(super) sets_ttl: bool,
-    /// Whether the log shows nothing about what the lookup has found.
-    pub(super) is_assumed: bool,
-    /// Whether the refill for an earlier lookup is under way.
-    pub(super) overlaps: bool,
     pub(super) state: State,
     pub(super) shape: Shape,
 }
 
+/// The connection of a [`Use`], and the uses before and after it there.
+#[derive(Debug, Clone, Copy)]
+struct OnConnection {
+    connection: u32,
+    before: u32,
+    after: u32,
+}
+
 impl Use {
+    #[inline]
+    pub(super) fn has(&self, mark: Mark) -> bool {
+        self.marks & 1 << mark as u16 != 0
+    }
+
+    #[inline]
+    pub(super) fn set(&mut self, mark: Mark, holds: bool) {
+        self.marks = self.marks & !(1 << mark as u16) | u16::from(holds) << mark as u16;
+    }
+
     #[inline]
     pub(super) fn reads(&self) -> bool {
         matches!(self.act, Act::Lookup | Act::Repeat)
@@ -97,12 +119,16 @@ impl Use {
 
     #[inline]
     pub(super) fn is_sure_miss(&self) -> bool {
-        !self.replied.unwrap_or(self.is_stored || !self.is_known)
+        !self
+            .replied
+            .unwrap_or(self.has(Mark::Stored) || !self.has(Mark::Known))
     }
 
     #[inline]
     pub(super) fn is_likely_miss(&self) -> bool {
-        !self.replied.unwrap_or(self.is_stored && !self.lacks_field)
+        !self
+            .replied
+            .unwrap_or(self.has(Mark::Stored) && !self.has(Mark::LacksField))
     }
 }
 
@@ -113,8 +139,9 @@ pub(super) struct Kind {
     pub(super) command: &'static Command,
     /// Whether the application refills single fields, so that a missing field is a miss for it.
     pub(super) is_by_field: bool,
-    /// How many of them are an [`Act::Store`].
+    /// How many of them are an [`Act::Store`], and how many were an [`Act::Lookup`] at first.
     pub(super) stores: u32,
+    lookups: u32,
 }
 
 impl Kind {
@@ -134,6 +161,8 @@ impl Kind {
 #[derive(Debug, Default)]
 pub(super) struct Log {
     pub(super) uses: Vec<Use>,
+    /// One for each use, until [`Self::forget_analysis`].
+    on_connections: Vec<OnConnection>,
     /// For each command, the number of uses before it.
     first_uses: Vec<u32>,
     /// Present if the whole log can be replayed without its file.
@@ -184,18 +213,53 @@ impl Log {
     /// The uses by the command with this number.
     #[inline]
     pub(super) fn of_command(&self, command: u64) -> Range<u32> {
-        let start = |command| {
-            self.first_uses
-                .get(command as usize)
-                .copied()
-                .unwrap_or(self.places().end)
-        };
-        start(command)..start(command + 1)
+        self.uses_before(command)..self.uses_before(command + 1)
+    }
+
+    #[inline]
+    pub(super) fn uses_before(&self, command: u64) -> u32 {
+        let first = self.first_uses.get(command as usize);
+        first.copied().unwrap_or(self.places().end)
+    }
+
+    /// The first use by the command that has the use at `place`.
+    #[inline]
+    pub(super) fn command_start(&self, place: u32) -> u32 {
+        match self[place].has(Mark::BeginsCommand) {
+            true => place,
+            false => self.first_uses[self.first_uses.partition_point(|first| *first <= place) - 1],
+        }
+    }
+
+    #[inline]
+    pub(super) fn is_same_command(&self, earlier: u32, later: u32) -> bool {
+        self.command_start(later) <= earlier
+    }
+
+    #[inline]
+    pub(super) fn connection(&self, place: u32) -> u32 {
+        self.on_connections[place as usize].connection
+    }
+
+    /// Frees the connections and the lists of lookups, which are a quarter of the memory.
+    pub(super) fn forget_analysis(&mut self) {
+        self.lookups.take();
+        self.on_connections = Vec::new();
     }
 
     #[inline]
     pub(super) fn kind(&self, place: u32) -> &Kind {
         &self.kinds[self[place].kind as usize]
+    }
+
+    /// The form of a lookup if it names what is cached, and otherwise 0.
+    #[inline]
+    pub(super) fn field_form(&self, lookup: u32) -> u32 {
+        if self.kind(lookup).is_by_field {
+            self[lookup].form
+        } else {
+            0
+        }
     }
 
     /// A list with `value` for each key.
@@ -209,7 +273,11 @@ impl Log {
     }
 
     fn find_lookups(&self) -> Vec<Vec<u32>> {
-        let mut all = vec![Vec::new(); self.kinds.len()];
+        let mut all = Vec::from_iter(
+            self.kinds
+                .iter()
+                .map(|kind| Vec::with_capacity(kind.lookups as usize)),
+        );
         for place in self
             .places()
             .filter(|place| self[*place].act == Act::Lookup)
@@ -222,12 +290,14 @@ impl Log {
     /// The uses before one on its connection, the nearest first.
     #[inline]
     pub(super) fn before(&self, place: u32) -> impl Iterator<Item = u32> {
-        successors(some(self[place].before), |one| some(self[*one].before))
+        let before = |one: &u32| some(self.on_connections[*one as usize].before);
+        successors(before(&place), before)
     }
 
     #[inline]
     pub(super) fn after(&self, place: u32) -> impl Iterator<Item = u32> {
-        successors(some(self[place].after), |one| some(self[*one].after))
+        let after = |one: &u32| some(self.on_connections[*one as usize].after);
+        successors(after(&place), after)
     }
 
     #[inline]
@@ -245,9 +315,10 @@ impl Log {
     pub(super) fn refill(&self, lookup: u32) -> Option<u32> {
         self.reaction(lookup).find(|one| {
             let write = &self[*one];
-            let adds_field =
-                write.begins_group && write.act == Act::Store && self.kind(lookup).is_by_field;
-            write.key == self[lookup].key && (write.is_whole || adds_field)
+            let adds_field = write.has(Mark::BeginsGroup)
+                && write.act == Act::Store
+                && self.kind(lookup).is_by_field;
+            write.key == self[lookup].key && (write.has(Mark::Whole) || adds_field)
         })
     }
 
@@ -283,18 +354,6 @@ impl Log {
     pub(super) fn refill_by_field(&mut self, kind: usize) {
         self.kinds[kind].is_by_field = true;
         self.is_linked = false;
-    }
-
-    /// Starts to load what a replay reads for a use, which lies anywhere in memory.
-    #[inline]
-    pub(super) fn prefetch(&self, place: u32) {
-        if let Some(one) = self.uses.get(place as usize) {
-            self.keys.prefetch(one.key);
-            if let Some(write) = self.uses.get(one.group as usize) {
-                prefetch(&raw const write.at_ns);
-                prefetch(&raw const write.act);
-            }
-        }
     }
 
     /// Renews the reactions and their shapes from the causes.

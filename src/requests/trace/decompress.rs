@@ -355,9 +355,12 @@ impl Gap {
     }
 }
 
-/// Reads a text line by line. All lines use the same buffer.
+/// Reads a text line by line.
 pub(super) struct Lines {
     bytes: BufReader<Bytes>,
+    /// The length of the last line if that is still in the buffer of `bytes`, and otherwise 0.
+    in_buffer: usize,
+    /// The last line, if it did not end in that buffer.
     line: Vec<u8>,
     next_offset: u64,
 }
@@ -366,6 +369,7 @@ impl Lines {
     pub(super) fn new(bytes: Bytes) -> Self {
         Self {
             bytes: BufReader::with_capacity(BUFFER_BYTES, bytes),
+            in_buffer: 0,
             line: Vec::new(),
             next_offset: 0,
         }
@@ -386,25 +390,35 @@ impl Lines {
 
     /// Whether the last line ended without a line break, so that its end may be missing.
     pub(super) fn is_unfinished(&self) -> bool {
-        !self.line.ends_with(b"\n") && (self.line.len() as u64) < LONGEST_LINE
+        self.in_buffer == 0
+            && !self.line.ends_with(b"\n")
+            && (self.line.len() as u64) < LONGEST_LINE
     }
 
     /// Returns the next line that is not blank, with its byte offset. Spaces around the line are removed.
+    #[inline]
     pub(super) fn next(&mut self) -> Result<Option<(u64, &[u8])>, Fault> {
+        self.bytes.consume(std::mem::take(&mut self.in_buffer));
+        let buffered = self.bytes.buffer();
+        match memchr::memchr(b'\n', buffered) {
+            Some(end) if !buffered[0].is_ascii_whitespace() => {
+                let offset = self.next_offset;
+                (self.in_buffer, self.next_offset) = (end + 1, offset + end as u64 + 1);
+                Ok(Some((offset, self.bytes.buffer()[..end].trim_ascii_end())))
+            }
+            _ => self.next_copied(),
+        }
+    }
+
+    fn next_copied(&mut self) -> Result<Option<(u64, &[u8])>, Fault> {
         let mut gap = Gap::default();
         loop {
             let offset = self.next_offset;
             self.line.clear();
-            let buffered = self.bytes.buffer();
-            if let Some(end) = memchr::memchr(b'\n', buffered) {
-                self.line.extend_from_slice(&buffered[..=end]);
-                self.bytes.consume(end + 1);
-            } else {
-                self.bytes
-                    .by_ref()
-                    .take(LONGEST_LINE)
-                    .read_until(b'\n', &mut self.line)?;
-            }
+            self.bytes
+                .by_ref()
+                .take(LONGEST_LINE)
+                .read_until(b'\n', &mut self.line)?;
             let read = self.line.len() as u64;
             if read == 0 {
                 return Ok(None);

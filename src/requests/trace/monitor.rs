@@ -196,6 +196,7 @@ impl Log {
     }
 
     /// Returns the offset, time and database of the next command, or `None` at the end of the log.
+    #[inline]
     fn peek(&mut self) -> Result<Option<(u64, Head)>, Fault> {
         if let State::Unread = self.state {
             self.state = self.next_of_traffic()?;
@@ -207,6 +208,7 @@ impl Log {
     }
 
     /// Reads the next command that is not one of a capture into `arguments`.
+    #[inline]
     fn next_of_traffic(&mut self) -> Result<State, Fault> {
         loop {
             if let Some((offset, head)) = self
@@ -231,6 +233,7 @@ impl Log {
         }
     }
 
+    #[inline]
     fn with_database(&mut self, mut head: Head) -> Head {
         if let Some(namespace) = head.namespace {
             let known = self.namespaces.iter().position(|known| *known == namespace);
@@ -243,6 +246,7 @@ impl Log {
     }
 
     /// Reads the next command into `arguments`, and returns its offset. A command that is too long has no words.
+    #[inline]
     fn next_command(&mut self) -> Result<Option<(u64, Head)>, Fault> {
         match self.read() {
             // A recording that was stopped, for example with Ctrl-C, often ends within a line.
@@ -254,6 +258,7 @@ impl Log {
         }
     }
 
+    #[inline]
     fn read(&mut self) -> Result<Option<(u64, Head)>, Fault> {
         // Any text may follow a log, such as what kubectl or ssh say at their end. Between its commands, it is a sign of damage.
         let (mut gap, mut damage) = (Gap::default(), None);
@@ -293,6 +298,7 @@ impl Log {
 }
 
 /// Parses a line with a command into `arguments`. If the command has to be divided, also returns a line with its rest.
+#[inline]
 fn command(
     line: &[u8],
     clock: Clock,
@@ -459,6 +465,7 @@ pub fn ttl_option(words: &[Vec<u8>], names: [&str; 2]) -> Option<usize> {
 
 /// Parses the arguments of a recorded command, which are in quotes. Special characters in them are escaped as `\n`,
 /// `\r`, `\t`, `\a`, `\b`, `\\`, `\"` or `\xHH`, by Kvrocks also as `\v` and `\f`. Returns `false` if more follow after [`WORDS_MAX`].
+#[inline]
 fn unquote(mut rest: &[u8], arguments: &mut Arguments) -> Result<bool, String> {
     let (Arguments { words, spare }, mut count) = (arguments, 0);
     while let [b'"', body @ ..] = rest {

@@ -34,6 +34,7 @@ pub(crate) enum Treatment {
 }
 
 impl Treatment {
+    #[inline]
     pub(crate) fn of(words: &[Vec<u8>]) -> Self {
         let Some(command) = Command::of(words) else {
             // Client libraries try subcommands of CLIENT that only some servers have.
@@ -90,6 +91,7 @@ impl<'a> Replayed<'a> {
         }
     }
 
+    #[inline]
     pub(crate) fn lookup(&self) -> Option<Lookup> {
         self.command.lookup(self.words)
     }
@@ -104,6 +106,7 @@ impl<'a> Replayed<'a> {
 
     /// Whether the recorded reply shows that the key at `place` among [those](Self::looked_up) was there. The result is none if it does
     /// not show that. A server may have had the key before the trace began, or may have evicted it.
+    #[inline]
     pub(crate) fn recorded_hit(&self, place: usize) -> Option<bool> {
         let (reply, sizes) = (self.exchange.reply?, self.exchange.sizes);
         let has_value = reply.outcome == Outcome::Value;
@@ -124,6 +127,7 @@ impl<'a> Replayed<'a> {
     }
 
     /// The length of the string that the recorded reply has for that key.
+    #[inline]
     pub(crate) fn found_length(&self, place: usize) -> Option<u32> {
         let length = (*self.exchange.sizes.get(place)?)?;
         matches!(self.lookup()?.miss, Miss::Nil | Miss::EachNil)
@@ -131,6 +135,7 @@ impl<'a> Replayed<'a> {
     }
 
     /// The string that the command stores under the key that is its word at `place`.
+    #[inline]
     pub(crate) fn whole_value(&self, place: usize) -> Option<&'a [u8]> {
         Some(self.words.get(self.command.value_after(place)?)?)
     }
@@ -255,6 +260,7 @@ impl Commands {
         self.coverage.leave_out(name, reason);
     }
 
+    #[inline]
     fn run(
         &mut self,
         database: u32,
@@ -294,6 +300,7 @@ impl Commands {
 
     /// Executes the pops that get an element, and those that end before a command of `connection` at `at_ns`. Without a connection,
     /// all end.
+    #[inline]
     fn serve_waiting(
         &mut self,
         at_ns: u64,
@@ -305,6 +312,7 @@ impl Commands {
         }
     }
 
+    #[inline]
     fn pass_on(
         &mut self,
         database: u32,

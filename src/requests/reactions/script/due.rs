@@ -5,52 +5,55 @@ use std::collections::{BinaryHeap, VecDeque};
 
 use super::Added;
 
-/// The time of a command, and how many were added before it.
-type Rank = (u64, u64);
+/// From the highest bits on: the time of a command, 32 bits of how many were added before it, and its index in [`Due::slots`]. A heap
+/// of single numbers needs no branches to compare them.
+type Rank = u128;
+
+#[inline]
+fn rank(at_ns: u64, order: u64, slot: u32) -> Rank {
+    u128::from(at_ns) << 64 | u128::from(order << 32 | u64::from(slot))
+}
 
 #[derive(Debug, Default)]
 pub(super) struct Due {
     /// Commands without a delay come in their order, so they need no heap.
     at_once: VecDeque<(Rank, Added)>,
-    /// Each has its index in `slots`, which keeps the entries of the heap small.
-    delayed: BinaryHeap<Reverse<(Rank, usize)>>,
+    delayed: BinaryHeap<Reverse<Rank>>,
     slots: Vec<Added>,
-    free: Vec<usize>,
+    free: Vec<u32>,
 }
 
 impl Due {
-    /// Neither part of `now` may be lower than in an earlier call.
+    /// Neither `now_ns` nor `order` may be lower than in an earlier call.
     #[inline]
-    pub(super) fn push(&mut self, now: Rank, delay_ns: u64, added: Added) {
+    pub(super) fn push(&mut self, (now_ns, order): (u64, u64), delay_ns: u64, added: Added) {
         if delay_ns == 0 {
-            return self.at_once.push_back((now, added));
+            return self.at_once.push_back((rank(now_ns, order, 0), added));
         }
-        let slot = self.free.pop().unwrap_or(self.slots.len());
-        match self.slots.get_mut(slot) {
+        let slot = self.free.pop().unwrap_or(self.slots.len() as u32);
+        match self.slots.get_mut(slot as usize) {
             Some(free) => *free = added,
             None => self.slots.push(added),
         }
         self.delayed
-            .push(Reverse(((now.0.saturating_add(delay_ns), now.1), slot)));
+            .push(Reverse(rank(now_ns.saturating_add(delay_ns), order, slot)));
     }
 
     /// Takes the next command with its time, unless that is after `until_ns`.
-    #[inline]
+    #[inline(always)]
     pub(super) fn pop(&mut self, until_ns: u64) -> Option<(u64, Added)> {
         let first = self
             .at_once
             .front()
-            .map_or((until_ns, u64::MAX), |(rank, _)| *rank);
-        match self.delayed.peek() {
-            Some(&Reverse((rank, slot))) if rank < first => {
+            .map_or(rank(until_ns, u64::MAX, u32::MAX), |(rank, _)| *rank);
+        let (rank, added) = match self.delayed.peek() {
+            Some(&Reverse(rank)) if rank < first => {
                 self.delayed.pop();
-                self.free.push(slot);
-                Some((rank.0, self.slots[slot]))
+                self.free.push(rank as u32);
+                (rank, self.slots[rank as u32 as usize])
             }
-            _ => self
-                .at_once
-                .pop_front()
-                .map(|(rank, added)| (rank.0, added)),
-        }
+            _ => self.at_once.pop_front()?,
+        };
+        Some(((rank >> 64) as u64, added))
     }
 }

@@ -18,7 +18,7 @@ impl Script {
             return false;
         };
         self.position.initial_keys += 1;
-        if u64::from(self.reactions.log[key.lookup].command) < self.settings.limit {
+        if key.lookup < self.reactions.log.uses_before(self.settings.limit) {
             self.playing().send_initial(key, send);
         }
         true
@@ -69,6 +69,8 @@ impl Playing<'_> {
                 like,
                 example,
                 refill: None,
+                form: None,
+                renews: false,
             };
             self.imitate(added, &mut words, &mut keys);
             shorten_ttls(&mut words, |full_ms| key.ttl_ms.unwrap_or(full_ms));

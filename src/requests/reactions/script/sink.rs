@@ -16,11 +16,14 @@ pub(crate) trait Sink {
     /// `leader` is the first key of the unconditional command from which this one follows.
     fn command(&mut self, command: &Replayed<'_>, cue: Cue, leader: Option<&[u8]>);
 
-    /// Takes a command without its words, which is much faster. A sink that needs them returns the cue, and is then given the
+    /// Takes a command without its words, which is much faster. A sink that needs them returns false, and is then given the
     /// [`command`](Self::command). It must do so for a form that names further keys.
-    fn interned(&mut self, _: Interned, cue: Cue) -> Result<(), Cue> {
-        Err(cue)
+    fn interned(&mut self, _: Interned, _: &Cue) -> bool {
+        false
     }
+
+    /// Tells that a command for this [`Interned::key`] follows soon.
+    fn prefetch(&self, _key: u32) {}
 }
 
 impl<F: FnMut(&Replayed<'_>, Cue, Option<&[u8]>)> Sink for F {

@@ -2,13 +2,13 @@
 
 use embedded_server::embed::socketless::{DATABASES, Executable, KeyNote, Socketless, Words};
 
-use super::{Act, Kind, Log, NONE, Use};
-use crate::model::command_table::{Flag, KeyType};
+use super::{Act, Kind, Log, Mark, NONE, OnConnection, Use};
+use crate::model::command_table::{Command, Flag, KeyType};
 use crate::model::plan::Effect;
 use crate::requests::key_pattern::of_traces::KeyNames;
 use crate::requests::reactions::forms;
 use crate::requests::reactions::from_memory::Remainder;
-use crate::requests::trace::replayed::{Commands, Replayed, number, recorded_ttl_ms};
+use crate::requests::trace::replayed::{Commands, Replayed, number};
 use crate::requests::trace::{Outcome, Trace};
 use crate::support::system::memory_limit;
 
@@ -31,6 +31,7 @@ impl Log {
         let mut reader = Reader {
             log: Self::default(),
             server: Socketless::new([]),
+            executables: Default::default(),
             words: Words::default(),
             names: KeyNames::default(),
             filled: Default::default(),
@@ -45,12 +46,10 @@ impl Log {
         };
         let uses_max =
             (memory_limit().unwrap_or(0) / 2 / BYTES_PER_USE).clamp(USES_MAX.start, USES_MAX.end);
-        // A list that grows is in memory twice while it moves. If the system refuses, it grows all the same.
         let expected = trace.surveyed_commands().min(limit).min(uses_max) as usize;
-        let _ = reader
+        reader
             .log
-            .uses
-            .try_reserve_exact(expected.min(bytes_max / PLAN_BYTES_PER_USE));
+            .reserve(expected.min(bytes_max / PLAN_BYTES_PER_USE));
         let (mut commands, mut is_complete) = (Commands::default(), false);
         while reader.log.commands < limit.min(NONE.into()) {
             let next = trace.next_exchange();
@@ -75,6 +74,29 @@ impl Log {
         reader.log.remainder =
             remainder.map(|remainder| remainder.with_coverage(commands.coverage().clone()));
         reader.log.with_kinds(reader.names, &reader.shapes)
+    }
+
+    /// A list that grows is in memory twice while it moves. If the system refuses, it grows all the same.
+    fn reserve(&mut self, commands: usize) {
+        let _ = self.uses.try_reserve_exact(commands);
+        let _ = self.on_connections.try_reserve_exact(commands);
+        let _ = self.first_uses.try_reserve_exact(commands);
+    }
+
+    /// Notes the connection of the next use, given the use `before` it there.
+    #[inline]
+    fn add_to_connection(&mut self, before: Option<u32>) {
+        let own = self.places().end;
+        let connection = before.map_or(own, |before| {
+            let before = &mut self.on_connections[before as usize];
+            before.after = own;
+            before.connection
+        });
+        self.on_connections.push(OnConnection {
+            connection,
+            before: before.unwrap_or(NONE),
+            after: NONE,
+        });
     }
 
     fn with_kinds(mut self, names: KeyNames, shapes: &[u32]) -> Self {
@@ -103,8 +125,10 @@ impl Log {
                     command,
                     is_by_field: false,
                     stores: 0,
+                    lookups: 0,
                 });
             }
+            self.kinds[one.kind as usize].lookups += u32::from(one.act == Act::Lookup);
             if one.act == Act::Store {
                 self.is_written[one.key as usize] = true;
                 self.kinds[one.kind as usize].stores += 1;
@@ -118,6 +142,7 @@ impl Log {
 struct Reader {
     log: Log,
     server: Socketless,
+    executables: foldhash::HashMap<*const Command, Option<Executable>>,
     words: Words,
     names: KeyNames,
     /// The keys and forms of the lookups in [`Log::replied_fills`].
@@ -140,7 +165,7 @@ struct Reader {
 /// What the log has done to a key so far.
 #[derive(Clone, Copy)]
 struct KeySoFar {
-    /// See [`Use::is_known`].
+    /// See [`Mark::Known`].
     is_known: bool,
     /// The last length of its string.
     length: u32,
@@ -166,7 +191,10 @@ impl Reader {
             self.server.advance_to(self.now_ms);
             self.note_changes();
         }
-        let executable = Executable::of(one.words);
+        let executable = *self
+            .executables
+            .entry(std::ptr::from_ref(one.command))
+            .or_insert_with(|| Executable::of(one.words));
         if let Some(executable) = executable {
             self.add_uses(one, executable);
         }
@@ -229,7 +257,9 @@ impl Reader {
             self.execute(one, executable);
         }
         if let (Act::Lookup, [read]) = (act, &mut self.log.uses[first..]) {
-            read.lacks_field = read.is_stored && one.missing_fields(self.server.reply()) > 0;
+            let is_stored = read.has(Mark::Stored);
+            let lacks_field = is_stored && one.missing_fields(self.server.reply()) > 0;
+            read.set(Mark::LacksField, lacks_field);
             let count = self
                 .server
                 .reply()
@@ -248,9 +278,7 @@ impl Reader {
                 .exchange
                 .reply
                 .is_some_and(|reply| is_empty(reply.outcome));
-            if is_empty && (names_fields || !read.is_stored)
-                || read.lacks_field && sizes.contains(&None)
-            {
+            if is_empty && (names_fields || !is_stored) || lacks_field && sizes.contains(&None) {
                 read.replied = Some(false);
             }
         }
@@ -261,7 +289,7 @@ impl Reader {
         let place = self.log.places().end - 1;
         let last = &self.log[place];
         let is_collection = last.replied == Some(true) && last.size == NONE;
-        if is_collection && !last.is_known && self.filled.insert((last.key, last.form)) {
+        if is_collection && !last.has(Mark::Known) && self.filled.insert((last.key, last.form)) {
             self.log
                 .replied_fills
                 .extend(one.fill(index).map(|fill| (place, fill)));
@@ -309,10 +337,10 @@ impl Reader {
     /// Adds the use of the key with this index among those of the command, which is its word at `place`.
     fn push(&mut self, one: &Replayed<'_>, (index, place): (usize, usize), act: Act) {
         let name = &one.words[place];
-        let (key, own) = (
-            self.log.keys.number(one.database, name),
-            self.log.places().end,
-        );
+        // The table of keys is too large for the processor's cache, so the form is found while its memory is loaded.
+        let hash = self.log.keys.prefetched_hash(one.database, name);
+        let (form, own) = (self.log.forms.number(one, place), self.log.places().end);
+        let key = self.log.keys.number_by_hash(hash, one.database, name);
         if key as usize == self.keys.len() {
             self.add_key(one, name);
         }
@@ -349,29 +377,23 @@ impl Reader {
         if act == Act::Store && !*is_known {
             self.created_bytes += size as usize;
         }
-        let before = self.connections.insert(one.exchange.connection, own);
-        before
-            .into_iter()
-            .for_each(|before| log[before].after = own);
-        let added = Use {
+        log.add_to_connection(self.connections.insert(one.exchange.connection, own));
+        let mut added = Use {
             at_ns: one.at_ns,
-            command: one.number as u32,
             key,
-            form: log.forms.number(one, place),
-            connection: before.map_or(own, |before| log[before].connection),
-            before: before.unwrap_or(NONE),
-            after: NONE,
+            form,
             cause: NONE,
             group: NONE,
             size,
             act,
             replied: one.recorded_hit(index),
-            is_stored,
-            is_known: *is_known,
-            is_in_script: one.exchange.is_in_script,
-            sets_ttl: one.command.has(Flag::Write) && recorded_ttl_ms(one.words).is_some(),
             ..Use::default()
         };
+        added.set(Mark::BeginsCommand, index == 0);
+        added.set(Mark::Stored, is_stored);
+        added.set(Mark::Known, *is_known);
+        added.set(Mark::InScript, one.exchange.is_in_script);
+        added.set(Mark::SetsTtl, log.forms.sets_ttl(form));
         log.uses.push(added);
         *is_known |= matches!(act, Act::Store | Act::Delete);
     }

@@ -2,10 +2,11 @@
 
 use std::borrow::Cow;
 
+use wide::u8x16;
+
 use crate::requests::trace::fault::shown;
 use crate::requests::trace::time::seconds_to_ns;
 use crate::support::input::BYTE_ORDER_MARK;
-use crate::support::input::number::leading_digits;
 
 /// Maximum number of brackets in a line that are tried as those of the database and the client.
 const BRACKETS_MAX: usize = 16;
@@ -14,10 +15,15 @@ pub(super) const WORDS_MAX: usize = 1 << 21;
 
 /// Removes the quotes in which `redis-cli --csv` and `--json` print each line, and those of a spreadsheet. Also removes the byte order
 /// mark of a file that was appended to another.
+#[inline(always)]
 pub(super) fn unwrapped(line: &[u8]) -> Cow<'_, [u8]> {
-    if let [b'0'..=b'9', ..] = line {
-        return line.into();
+    match line {
+        [b'0'..=b'9', ..] => line.into(),
+        _ => without_wrapping(line),
     }
+}
+
+fn without_wrapping(line: &[u8]) -> Cow<'_, [u8]> {
     let line = line.strip_prefix(BYTE_ORDER_MARK).unwrap_or(line);
     let Some(inner) = line.strip_prefix(b"\"") else {
         return line.into();
@@ -64,26 +70,60 @@ impl Head {
 
 /// Splits a line from MONITOR into the time with the brackets, and the command. The address in the brackets may be the
 /// path of a Unix socket with any characters, so the brackets end before the first quote.
-#[inline]
+#[inline(always)]
 pub(super) fn head(line: &[u8]) -> Option<(Head, &[u8])> {
-    let (head, rest) = line.split_at_checked(memchr::memchr(b'"', line)?)?;
-    Some((usual_head(head).or_else(|| any_head(head))?, rest))
+    let (head, rest) = line.split_at_checked(find(line, [b'"'; 2])?)?;
+    match usual_head(head) {
+        Some(head) => Some((head, rest)),
+        None => Some((any_head(head)?, rest)),
+    }
+}
+
+/// Finds the first of two bytes. It is mostly a few bytes away, where `memchr` takes longer to start than to search.
+#[inline(always)]
+fn find(text: &[u8], [one, other]: [u8; 2]) -> Option<usize> {
+    let (blocks, rest) = text.as_chunks();
+    for (index, block) in blocks.iter().enumerate() {
+        let block = u8x16::new(*block);
+        let found = (block.cmp_eq(u8x16::new([one; 16])) | block.cmp_eq(u8x16::new([other; 16])))
+            .move_mask();
+        if found != 0 {
+            return Some(index * 16 + found.trailing_zeros() as usize);
+        }
+    }
+    let place = rest
+        .iter()
+        .position(|byte| *byte == one || *byte == other)?;
+    Some(text.len() - rest.len() + place)
+}
+
+/// Parses eight digits at once, as pairs, then as groups of four, then as one number.
+#[inline(always)]
+fn eight_digits(text: [u8; 8]) -> Option<u64> {
+    const EACH_BYTE: u64 = u64::MAX / 0xff;
+    let digits = u64::from_le_bytes(text) ^ (EACH_BYTE * u64::from(b'0'));
+    // Adding 118 sets the highest bit of each byte from 10 on.
+    if (digits | digits.wrapping_add(EACH_BYTE * 118)) & (EACH_BYTE * 0x80) != 0 {
+        return None;
+    }
+    let pairs = (digits * 10 + (digits >> 8)) & 0x00ff_00ff_00ff_00ff;
+    let fours = (pairs * 100 + (pairs >> 16)) & 0x0000_ffff_0000_ffff;
+    Some((fours & 0xffff) * 10_000 + (fours >> 32))
 }
 
 /// Parses a start such as `1339518083.107412 [0 127.0.0.1:60866] `, several times faster than [`any_head`].
-#[inline]
+#[inline(always)]
 fn usual_head(head: &[u8]) -> Option<Head> {
-    let number = |digits: &[u8]| match leading_digits(digits) {
-        (value, []) => Some(value),
-        _ => None,
+    let (high, rest) = head.split_first_chunk()?;
+    let (&[tens, ones, b'.', a, b, c, d, e, f], rest) = rest.split_first_chunk()? else {
+        return None;
     };
-    let (seconds, rest) = head.split_first_chunk::<10>()?;
-    let (micros, rest) = rest.strip_prefix(b".")?.split_first_chunk::<6>()?;
+    let micros = eight_digits(*high)? * 100_000_000 + eight_digits([tens, ones, a, b, c, d, e, f])?;
     let [b' ', b'[', database, b' ', client @ .., b']', b' '] = rest else {
         return None;
     };
     Some(Head {
-        time_ns: u128::from(number(seconds)? * 1_000_000 + number(micros)?) * 1000,
+        time_ns: u128::from(micros * 1000),
         decimals: 6,
         database: char::from(*database).to_digit(10)?,
         namespace: None,
@@ -92,6 +132,7 @@ fn usual_head(head: &[u8]) -> Option<Head> {
     })
 }
 
+#[inline(always)]
 fn client_number(address: &[u8]) -> Option<u64> {
     (address != b"lua").then(|| xxhash_rust::xxh3::xxh3_64(address))
 }
@@ -129,11 +170,12 @@ fn any_head(head: &[u8]) -> Option<Head> {
 }
 
 /// Parses one argument of a recorded command up to its closing quote, and appends it to `argument`. Returns the rest of the line.
+#[inline]
 pub(super) fn quoted<'a>(mut body: &'a [u8], argument: &mut Vec<u8>) -> Result<&'a [u8], String> {
     loop {
         // Binary values have an escape every few bytes, where a search would take longer than it saves.
         if body.first() != Some(&b'\\') {
-            let plain = memchr::memchr2(b'"', b'\\', body).unwrap_or(body.len());
+            let plain = find(body, [b'"', b'\\']).unwrap_or(body.len());
             let (plain, rest) = body.split_at(plain);
             argument.extend_from_slice(plain);
             body = rest;
@@ -180,4 +222,29 @@ fn hex(digit: u8) -> Result<u8, String> {
             shown(&[digit])
         )
     })
+}
+
+#[cfg(test)]
+mod tests {
+    use proptest::prelude::*;
+
+    use super::*;
+
+    proptest! {
+        #[test]
+        fn the_fast_parser_agrees_with_the_general_one(time in r"[0-9]{10}\.[0-9]{6}", place in 0..17_usize, byte: u8, is_damaged: bool) {
+            let mut text = format!("{time} [3 127.0.0.1:5000] ").into_bytes();
+            let is_usual = !is_damaged || text[place] == byte || text[place].is_ascii_digit() && byte.is_ascii_digit();
+            if is_damaged {
+                text[place] = byte;
+            }
+            let parts = |head: Head| (head.time_ns, head.database, head.client);
+            prop_assert_eq!(usual_head(&text).map(parts), any_head(&text).filter(|_| is_usual).map(parts));
+        }
+
+        #[test]
+        fn the_first_quote_or_backslash_is_found(text in r#"[a-z]{0,50}["\\]?[a-z"\\]{0,20}"#) {
+            prop_assert_eq!(find(text.as_bytes(), [b'"', b'\\']), text.find(['"', '\\']));
+        }
+    }
 }

@@ -129,6 +129,7 @@ impl SamplingFilter {
     }
 
     /// Returns the previous command from `address`.
+    #[inline]
     fn see(&mut self, address: u64, step: Option<Step>) -> Option<Step> {
         let Some(step) = step else {
             let client = self.clients.get_mut(&address)?;

@@ -16,13 +16,17 @@ const WAITING_MAX: usize = 256;
 
 /// Returns the command that does what a blocking `command` does without waiting, or `None` if `command` does not block. For a pop, the
 /// result also has its timeout in nanoseconds.
+#[inline]
 pub(super) fn unblocked(
     command: &Command,
     words: &[Vec<u8>],
 ) -> Option<(Vec<Vec<u8>>, Option<u64>)> {
-    if !command.has(Flag::Blocking) {
-        return None;
-    }
+    command
+        .has(Flag::Blocking)
+        .then(|| without_waiting(command, words))?
+}
+
+fn without_waiting(command: &Command, words: &[Vec<u8>]) -> Option<(Vec<Vec<u8>>, Option<u64>)> {
     let word = |text: &str| vec![text.as_bytes().to_vec()];
     let name = word(&command.name.get(1..)?.to_uppercase());
     let (last, arguments) = words.get(1..)?.split_last()?;
@@ -106,7 +110,10 @@ impl WaitingPops {
     }
 
     /// Returns a pop that gets an element, or that ends before a command of `connection` at `at_ns`. Without a connection, all end.
+    #[inline]
     pub(super) fn take_due(&mut self, at_ns: u64, connection: Option<u64>) -> Option<Held> {
+        self.has_pushed &= !self.pops.is_empty();
+        self.pops.front()?;
         let is_due = |pop: &Pop| {
             pop.until_ns < at_ns
                 || connection.is_none_or(|next| next == pop.held.exchange.connection)

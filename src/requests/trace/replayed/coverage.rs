@@ -62,6 +62,7 @@ impl Coverage {
         self.has_commands = true;
     }
 
+    #[inline]
     pub(super) fn count(&mut self, words: &[Vec<u8>], treatment: Treatment, exchange: &Exchange) {
         self.records += 1;
         self.has_commands = true;

@@ -51,6 +51,7 @@ impl Transactions {
     }
 
     /// Keeps a command if its connection is in a transaction, and returns whether it is.
+    #[inline]
     pub(super) fn hold(&mut self, database: u32, words: &[Vec<u8>], exchange: &Exchange) -> bool {
         let mut open = self.open.iter_mut();
         let Some(open) = open.find(|open| open.connection == exchange.connection) else {
@@ -70,6 +71,7 @@ impl Transactions {
     }
 
     /// Returns the commands of the transactions that have ended by `now_ns`.
+    #[inline]
     pub(super) fn take_committed(&mut self, now_ns: u64) -> Vec<Held> {
         while let Some(oldest) = self.open.first()
             && now_ns.saturating_sub(oldest.began_ns) > OPEN_MAX_NS
