@@ -278,6 +278,20 @@ mod tests {
     }
 
     #[test]
+    fn a_key_that_one_command_misses_twice_has_not_existed() {
+        let mut log = super::super::test_log::TestLog::default();
+        for id in 0..200 {
+            let other = id + 1000;
+            log.send(&format!("MGET item:{id} item:{other} item:{id}"));
+            log.send(&format!("MSET item:{id} value item:{other} value"));
+        }
+        let reactions = log.analysed();
+        assert!(!reactions.has_initial_keys());
+        let recorded = reactions.recorded_reads();
+        assert_eq!((recorded.hits, recorded.misses), (0, 600));
+    }
+
+    #[test]
     fn keys_that_hit_before_a_write_come_in_the_order_of_their_last_use() {
         let first = (0..100).map(|key| (key, key % 4 != 0));
         let again = (0..100).rev().map(|key| (key, key != 1));

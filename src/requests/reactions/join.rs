@@ -213,6 +213,11 @@ fn answer(log: &mut Log, groups: &[u32], is_answered: &mut [bool]) {
         if let Some(lookup) =
             awaited.or_else(|| most_likely(log, write, latest, recent.filter(is_open)))
         {
+            // Where a command names a key twice, the first lookup gets the refill, so that the second is known to overlap it.
+            let twins = successors(Some(lookup), |one| some(previous[*one as usize]))
+                .take(REACH)
+                .take_while(|one| log.is_same_command(*one, lookup));
+            let lookup = twins.filter(is_open).last().unwrap_or(lookup);
             is_answered[lookup as usize] = true;
             log.attach(write, lookup);
         }
