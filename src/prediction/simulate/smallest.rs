@@ -198,9 +198,12 @@ impl<'a> Search<'a> {
                 .enumerate()
                 .filter(|(_, places)| !places.is_empty());
             let mut tried = Vec::from_iter(unfinished.flat_map(|(variant, places)| {
-                (1..parts)
+                // If not even the largest cache is enough, one pass shows that.
+                let largest = (pass == 0 && has_trace).then_some(places.end - 1);
+                let dividing = (1..parts)
                     .rev()
-                    .map(move |part| (variant, places.start + places.len() * part / parts))
+                    .map(move |part| places.start + places.len() * part / parts);
+                dividing.chain(largest).map(move |place| (variant, place))
             }));
             tried.dedup();
             if tried.is_empty() {
