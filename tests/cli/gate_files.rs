@@ -158,3 +158,50 @@ fn the_verdict_links_to_the_artifacts_of_a_job() {
         assert!(verdict.contains(link), "{verdict}");
     }
 }
+
+#[test]
+fn a_log_in_batches_is_run_again_for_its_speed() {
+    let place = Place::with("");
+    let line = |id| format!("1700000000.{id:06} [0 127.0.0.1:5000] \"GET\" \"page:{id}\"\n");
+    let write_log = |lines| {
+        fs::write(
+            place.folder().join("traffic.log"),
+            String::from_iter((0..lines).map(line)),
+        )
+        .unwrap()
+    };
+    let is_batched = |folder: &str| {
+        let recording = place.json(&format!("{folder}/recording.json"));
+        recording["cells"][0]["repetitions"][0]["phases"][0]["batched"] == true
+    };
+    let note = |options: &str| {
+        place.must_end(0, &format!("gate base --objective p99<1m --out {options}"));
+        place.json(&format!("{options}/gate.json"))["notes"].to_string()
+    };
+    write_log(100);
+    place.must_end(0, "run traffic.log --quiet --out base");
+    place.must_end(0, "gate base --objective errors==0 --out hits");
+    for folder in ["speed", "base"] {
+        assert!(note(folder).contains("has run its workload again"));
+    }
+    write_log(50);
+    assert!(note("changed").contains("because the log `traffic.log` has changed"));
+    assert_eq!(
+        ["base", "hits", "speed", "changed"].map(is_batched),
+        [true, true, false, true]
+    );
+}
+
+#[test]
+fn an_optimum_that_the_run_has_only_bounded_is_found_without_a_server() {
+    let workload = "keys: 2000\ncapacity: 60kb\npolicy: allkeys-lru\ntarget: { embedded: { appendonly: yes } }\nthreads: 2\nrepeat: 2\n\
+                    phases: [ mix: { operations: { get: 70%, set: 30% }, keys: uniform, count: 15k, clients: 2, pipeline: 16 } ]";
+    let place = Place::with_baseline(workload, "");
+    let stored = place.text("base/recording.json");
+    assert!(stored.contains("the optimal hit ratio is at most"));
+    place.must_end(
+        0,
+        "gate base --objective mix.ideal_hit_ratio>30% --objective mix.ideal_hit_ratio<40%",
+    );
+    assert!(place.text("base/recording.json") == stored);
+}

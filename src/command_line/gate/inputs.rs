@@ -49,7 +49,7 @@ impl Inputs<'_> {
 }
 
 /// Whether writing `output` would reach `input`, which is a file or the folder of a recording.
-fn is_same(output: &Path, input: &Path) -> bool {
+pub(super) fn is_same(output: &Path, input: &Path) -> bool {
     let identity = |path: &Path| {
         let file = path.metadata().ok().filter(std::fs::Metadata::is_file)?;
         Some((file.dev(), file.ino()))

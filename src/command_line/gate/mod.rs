@@ -10,6 +10,7 @@ mod inputs;
 mod link;
 mod output;
 mod traces;
+mod unmeasured;
 
 use std::ffi::OsString;
 use std::path::{Path, PathBuf};
@@ -29,6 +30,7 @@ use crate::output::report::gate::{Basis, Explained, GateFigures, Parts, Passage}
 use crate::requests::workload::objectives;
 use crate::requests::workload::tolerance::Allowance;
 use crate::stored::read;
+use crate::stored::write::RECORDING_FILE;
 use crate::support::input::BadInput;
 use crate::verdicts::gate;
 use crate::verdicts::gate::ab::whole::WholeRuns;
@@ -36,6 +38,7 @@ use crate::verdicts::gate::comparable;
 use crate::verdicts::gate::comparable::Aspect;
 use crate::verdicts::gate::traces::leeway::Leeway;
 use crate::verdicts::gate::{AbResult, exact, figures};
+use unmeasured::BATCHED;
 
 #[derive(Debug, clap::Args)]
 pub(super) struct Arguments {
@@ -88,8 +91,10 @@ pub(super) struct Arguments {
 
 /// What the gate checks.
 enum Subject {
-    /// The gate checks an existing recording.
-    Stored(Box<Recording>, Provenance),
+    /// The gate checks an existing recording. The text says what that lacks for the objectives.
+    Stored(Box<Recording>, Provenance, Option<String>),
+    /// The gate runs the workload of such a recording again, for the reason in the text.
+    Repeated(Box<Plan>, String),
     /// The gate runs a workload and checks its recording.
     Run(Box<Plan>),
     /// The gate compares two targets in an interleaved A/B test.
@@ -103,6 +108,9 @@ struct GateResult {
     contested: Option<AbResult>,
     whole_runs: Option<WholeRuns>,
     rerun: Option<baseline::Rerun>,
+    note: Option<String>,
+    /// Whether `folder` has the stored results that were run again, which `recording` must not replace.
+    has_stored_results: bool,
     /// Why the A/B test ended early or did not run.
     stopped: Option<Outcome>,
     folder: Option<PathBuf>,
@@ -173,8 +181,8 @@ fn judge(arguments: &Arguments, figures: &mut Option<GateFigures>) -> anyhow::Re
     let subject = subject(arguments)?;
     let (baseline, of_baseline) = stored_baseline(arguments)?.unzip();
     let plan = match &subject {
-        Subject::Stored(recording, _) => &recording.plan,
-        Subject::Run(plan) => plan,
+        Subject::Stored(recording, ..) => &recording.plan,
+        Subject::Run(plan) | Subject::Repeated(plan, _) => plan,
         Subject::Pair(pair) => &pair.candidate,
     };
     let tolerances = match &subject {
@@ -196,7 +204,7 @@ fn judge(arguments: &Arguments, figures: &mut Option<GateFigures>) -> anyhow::Re
     };
     let basis = Basis {
         candidate: match &subject {
-            Subject::Stored(_, provenance) => provenance.clone(),
+            Subject::Stored(_, provenance, _) => provenance.clone(),
             _ => provenance::here(),
         },
         baseline: of_baseline.unwrap_or_default(),
@@ -285,16 +293,7 @@ fn subject(arguments: &Arguments) -> anyhow::Result<Subject> {
             );
             return Err(BadInput(message).into());
         }
-        let (mut recording, provenance) = stored(file)?;
-        let objectives = objectives(&arguments.objective, &recording.plan)?;
-        gate::demand(&mut recording, &objectives);
-        if recording.is_batched() && recording.plan.judges_speed() {
-            terminal::warning(
-                "this run sent its log in batches, so its latencies are those of whole batches; to judge single commands, give the \
-                 gate the workload or the log instead of the recording",
-            );
-        }
-        return Ok(Subject::Stored(Box::new(recording), provenance));
+        return stored_subject(file, &arguments.objective);
     }
     let (Some(baseline), Some(candidate)) = (&arguments.baseline, &arguments.candidate) else {
         let mut plan = arguments
@@ -312,6 +311,30 @@ fn subject(arguments: &Arguments) -> anyhow::Result<Subject> {
     let objectives = objectives(&arguments.objective, &pair.candidate)?;
     objectives::add_objectives(&mut pair.candidate, &objectives).map_err(BadInput)?;
     Ok(Subject::Pair(Box::new(pair)))
+}
+
+fn stored_subject(file: &Path, texts: &[String]) -> anyhow::Result<Subject> {
+    let (mut recording, provenance) = stored(file)?;
+    let objectives = objectives(texts, &recording.plan)?;
+    let mut note = None;
+    if unmeasured::lacks_speed(&recording, &objectives) {
+        match unmeasured::repeatable_plan(&recording) {
+            Ok(mut plan) => {
+                objectives::add_objectives(&mut plan, &objectives).map_err(BadInput)?;
+                let note = format!(
+                    "{BATCHED}, so the gate has run its workload again on the embedded server."
+                );
+                return Ok(Subject::Repeated(Box::new(plan), note));
+            }
+            Err(why) => {
+                note = Some(format!(
+                    "{BATCHED}. It was not run again, because {why}; give the gate the workload or the log instead."
+                ))
+            }
+        }
+    }
+    unmeasured::demand(&mut recording, &objectives);
+    Ok(Subject::Stored(Box::new(recording), provenance, note))
 }
 
 /// The version of a built-in example that the baseline was recorded with, if that is not today's. Errors are reported by the later steps.
@@ -421,8 +444,8 @@ fn require_a_check(
     tolerances: &[Allowance],
 ) -> anyhow::Result<()> {
     let demands = match subject {
-        Subject::Stored(recording, _) => &recording.plan.expect,
-        Subject::Run(plan) => &plan.expect,
+        Subject::Stored(recording, ..) => &recording.plan.expect,
+        Subject::Run(plan) | Subject::Repeated(plan, _) => &plan.expect,
         Subject::Pair(_) => return Ok(()),
     };
     let why = match baseline {
@@ -432,10 +455,10 @@ fn require_a_check(
         Some(_) if !tolerances.is_empty() => return Ok(()),
         Some(stored) => {
             let chance = match subject {
-                Subject::Stored(recording, _) => {
+                Subject::Stored(recording, ..) => {
                     exact::nondeterminism_reason_of_pair(stored, recording)
                 }
-                Subject::Run(plan) => exact::nondeterminism_reason(stored)
+                Subject::Run(plan) | Subject::Repeated(plan, _) => exact::nondeterminism_reason(stored)
                     .or_else(|| exact::nondeterminism_reason_of_plan(plan)),
                 Subject::Pair(_) => None,
             };
@@ -455,15 +478,24 @@ fn require_a_check(
 fn run_checks(arguments: &Arguments, subject: Subject) -> Result<GateResult, RunError> {
     let interrupt = match subject {
         Subject::Stored(..) => StopFlag::new(),
-        Subject::Run(_) | Subject::Pair(_) => signals::on_signals(),
+        Subject::Run(_) | Subject::Repeated(..) | Subject::Pair(_) => signals::on_signals(),
     };
     let mut run = |plan: &Plan, interrupt: &StopFlag| {
         run::drive(plan, &mut Progress::new(plan, arguments.quiet), interrupt)
     };
     match subject {
-        Subject::Stored(recording, _) => Ok(GateResult {
+        Subject::Stored(recording, _, note) => Ok(GateResult {
             recording: Some(*recording),
             folder: arguments.out.clone(),
+            note,
+            ..GateResult::default()
+        }),
+        Subject::Repeated(plan, note) => Ok(GateResult {
+            recording: Some(run(&plan, &interrupt)?),
+            folder: arguments.out.clone(),
+            note: Some(note),
+            has_stored_results: (arguments.out.iter())
+                .any(|folder| inputs::is_same(&folder.join(RECORDING_FILE), &arguments.subject)),
             ..GateResult::default()
         }),
         Subject::Run(plan) => Ok(GateResult {
@@ -545,7 +577,10 @@ fn write_verdict(
             ..basis.clone()
         },
     );
-    verdict.figures.notes.extend(notes);
+    verdict
+        .figures
+        .notes
+        .extend(result.note.clone().into_iter().chain(notes));
     if verdict.figures.workload.is_empty() {
         verdict.figures.workload = arguments
             .subject
@@ -554,7 +589,10 @@ fn write_verdict(
             .to_string_lossy()
             .into_owned();
     }
-    let recording = result.recording.as_ref().zip(Some(&basis.candidate));
+    let recording = result
+        .recording
+        .as_ref()
+        .zip((!result.has_stored_results).then_some(&basis.candidate));
     publish(
         arguments,
         verdict,

@@ -51,6 +51,7 @@ pub(crate) use crate::load::loadgen::{PhaseProgress, StopFlag};
 pub(crate) use concurrency::concurrency;
 pub(crate) use observer::{Event, NoObserver, Observer};
 pub use observer::{PhaseLength, Progress};
+pub(crate) use repetition::complete_optimums;
 pub(crate) use threads::threads;
 
 use crate::load::origin::Origin;

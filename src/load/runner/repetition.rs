@@ -10,17 +10,19 @@ pub(super) mod jobs;
 mod phases;
 mod staggered;
 mod state;
+mod statistics;
 mod trials;
 
 use std::collections::VecDeque;
 use std::sync::Arc;
 use std::time::Instant;
 
-use afterwards::room;
 use checks::{info_if_evicting, unix_s};
 use jobs::job;
 use phases::{extent, record_slot_load};
 pub(super) use state::RepetitionState;
+pub(crate) use statistics::complete_optimums;
+use statistics::room;
 
 use super::key_names;
 use super::slot_load::SlotLoad;

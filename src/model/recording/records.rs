@@ -535,6 +535,10 @@ pub(crate) struct PhaseRecord {
     /// whole batch.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub(crate) batched: bool,
+    /// The number of requests of each worker thread. Present only if a phase has a bound instead of its optimal hit ratio, which can be
+    /// found later with these numbers.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub(crate) requests_by_worker: Vec<u64>,
     /// Whether an idle load generator was allowed to wait for further replies of a pipeline, which its latencies include.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub(crate) coalesced: bool,

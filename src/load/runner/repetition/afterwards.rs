@@ -1,4 +1,4 @@
-//! What is looked up after the last phase: surviving keys, lost writes, and how the requests were distributed.
+//! What is looked up after the last phase: surviving keys and lost writes.
 
 use std::time::Duration;
 
@@ -10,17 +10,13 @@ use crate::load::read_back::journal;
 use crate::load::read_back::lost_writes;
 use crate::load::read_back::possible::Circumstances;
 use crate::load::runner::evictions;
-use crate::load::runner::key_statistics::{RequestAnalysis, UNKNOWN_KEYS, has_other_keys};
-use crate::load::runner::optimum::{self, NoOptimum};
 use crate::load::runner::{Event, Run, RunEnd, warnings};
 use crate::load::targets::TargetError;
-use crate::model::plan::{Action, Capacity, Client, CountingKey, KeySpace, Operation, Phase, Plan};
-use crate::model::recording::records::{PhaseRecord, Repetition, Sample};
-use crate::requests::traffic::{KeyNames, slot};
+use crate::model::plan::{Client, CountingKey, Operation};
+use crate::requests::traffic::KeyNames;
 use crate::verdicts::survival::score;
 
 use super::RepetitionState;
-use super::jobs::job;
 
 /// Servers read their clocks once for many commands, and a key that moves to another node gains the time of the move.
 const TTL_ERROR: Duration = Duration::from_millis(100);
@@ -175,135 +171,4 @@ impl Run<'_> {
         let found = state.server.read_back(operation, keys, self.interrupt);
         found.map_err(|fault| self.fault(state, "check for lost writes", &fault))
     }
-
-    /// Computes for every phase how its requests were distributed over keys, and the optimal hit ratio.
-    pub(super) fn analyse_requests(&self, state: &mut RepetitionState) {
-        if !self.plan.key_statistics {
-            return;
-        }
-        let mut analysis =
-            RequestAnalysis::new(room(self.plan, &state.repetition), self.plan.keys.count);
-        if state.had_keys {
-            analysis
-                .optimum
-                .lose_track("the server had keys before the run");
-        }
-        for (index, phase) in self.plan.phases.iter().enumerate() {
-            let load = phase
-                .load()
-                .filter(|load| load.fan_out.is_none() && !self.interrupt.is_stopped());
-            let Some(load) = load else { continue };
-            // A search counts the requests of one trial, and the keys of a sequence depend on more than its first command.
-            if self.plan.search(&phase.name).is_some()
-                || load.has_sequences()
-                || has_other_keys(load)
-            {
-                if !load.operations.iter().all(Operation::only_reads) {
-                    analysis.optimum.lose_track(UNKNOWN_KEYS);
-                }
-                continue;
-            }
-            let (Some(taken), Some(record)) =
-                (state.taken.get(index), state.repetition.phases.get(index))
-            else {
-                continue;
-            };
-            let is_parallel = phase.beside
-                || self
-                    .plan
-                    .phases
-                    .get(index + 1)
-                    .is_some_and(|next| next.beside);
-            analysis
-                .optimum
-                .begin_phase(load, record, taken.iter().sum(), is_parallel);
-            let mut drawn = analysis.phase(&job(self.plan, state, index, load).traffic, taken);
-            // An application has several caches, of which each gets a part of the requests.
-            if drawn.left_out.is_none()
-                && record.hits + record.misses > 0
-                && record.application.is_none()
-            {
-                let (samples, budget) =
-                    (&state.repetition.samples, optimum::budget(self.plan, index));
-                let ideal = only_evicts(&state.repetition, record)
-                    .map_err(NoOptimum::from)
-                    .and_then(|()| {
-                        analysis
-                            .optimum
-                            .end_phase(load, record, analysis.keys, samples, budget)
-                    });
-                drawn.left_out = ideal.as_ref().err().map(|why| why.sentence(&phase.name));
-                drawn.ideal = ideal.ok();
-            }
-            if let Some(key) = analysis.hottest {
-                add_hottest_key(&mut state.repetition, &self.plan.keys, index, key);
-            }
-            state.repetition.phases[index].drawn = Some(drawn);
-        }
-    }
-}
-
-/// Returns why keys may have left the server, by the end of a phase, in a way that no eviction policy decides.
-fn only_evicts(repetition: &Repetition, phase: &PhaseRecord) -> Result<(), &'static str> {
-    let end_s = phase.started_s + phase.elapsed_s;
-    if expired_by(&repetition.samples, end_s) > 0 {
-        Err("keys expired")
-    } else if repetition.events.iter().any(|event| event.at_s <= end_s) {
-        Err("events changed the servers")
-    } else if phase.misses > 0
-        && repetition
-            .samples
-            .iter()
-            .all(|sample| sample.used_memory_bytes == 0)
-    {
-        Err("the server does not report its memory")
-    } else {
-        Ok(())
-    }
-}
-
-/// Records the name of the most requested key of a phase next to the phase's hottest hash slot, if the key is in that
-/// slot.
-fn add_hottest_key(repetition: &mut Repetition, keys: &KeySpace, phase: usize, key: u64) {
-    let mut name = Vec::new();
-    KeyNames::new(keys).append(key, &mut name);
-    let slots = repetition
-        .cluster
-        .iter_mut()
-        .flat_map(|load| &mut load.hottest);
-    for hot in slots.filter(|hot| hot.phase == phase && hot.slot == slot::of_key(&name)) {
-        hot.key = Some(String::from_utf8_lossy(&name).into_owned());
-    }
-}
-
-/// Returns how many of the plan's keys fit into the server. `None` if all written keys fit, or if the number is
-/// unknown.
-pub(super) fn room(plan: &Plan, repetition: &Repetition) -> Option<u64> {
-    let is_refused = |phase: &PhaseRecord| phase.errors.contains_key("OOM");
-    let last = repetition.samples.last()?;
-    if last.evicted_keys == 0 && !repetition.phases.iter().any(is_refused) {
-        return None;
-    }
-    let asked = match plan.capacity {
-        // In a trace, the sizes of values vary, so the number of keys from the calibration does not apply.
-        Capacity::Keys(keys) if !replays(plan) => keys,
-        Capacity::Keys(_) | Capacity::AsConfigured | Capacity::Bytes(_) => 0,
-    };
-    let held = repetition.samples.iter().map(|sample| sample.keys);
-    Some(held.fold(asked, u64::max))
-}
-
-/// Returns the number of keys that had expired by `at_s`, from the first INFO sample after that time.
-fn expired_by(samples: &[Sample], at_s: f64) -> u64 {
-    let later = samples.iter().find(|sample| sample.at_s >= at_s);
-    later
-        .or(samples.last())
-        .map_or(0, |sample| sample.expired_keys)
-}
-
-/// Whether any phase of the plan replays a trace.
-fn replays(plan: &Plan) -> bool {
-    let is_recorded =
-        |phase: &Phase| matches!(&phase.action, Action::Load(load) if load.recorded.is_some());
-    plan.phases.iter().any(is_recorded)
 }

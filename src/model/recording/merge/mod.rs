@@ -18,6 +18,7 @@ use super::records::{
 use crate::model::plan::metric::{AnyMetric, PhaseMeasure, Topic};
 use crate::model::plan::{Plan, Rate};
 use crate::model::stats::histograms::pool;
+use crate::support::sort::CompactSort as _;
 
 /// Data in a recording that cannot be decoded, so that it cannot be added to another.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
@@ -97,7 +98,7 @@ fn add_phase(mine: &mut PhaseRecord, theirs: &PhaseRecord) -> Result<(), Damaged
         verified, fan_out, applied, latency, service_time, lateness, queued, client_threads, client_cpu_s, client_spin_s,
         client_delayed_s, client_stall_ns, reconnects, cluster, warm_start,
         // See `add_methods`.
-        shared_core: _, staggered: _, concurrent: _, batched: _, coalesced: _,
+        shared_core: _, staggered: _, concurrent: _, batched: _, requests_by_worker: _, coalesced: _,
         // These follow from the sums.
         throughput: _, offered_rate: _,
         // The first part of a run has these for all. For separate runs, `leave_out` removes them.
@@ -268,13 +269,13 @@ pub(crate) fn add_recording(whole: &mut Recording, other: &Recording) -> Result<
                     leave_out(mine, &theirs);
                     mine.events.extend(theirs.events);
                     let by_time = |a: &EventRecord, b: &EventRecord| a.at_s.total_cmp(&b.at_s);
-                    mine.events.sort_by(by_time);
+                    mine.events.compact_sort_by(by_time);
                 }
             }
         }
     }
     whole.parts.extend(parts.iter().cloned());
-    whole.parts.sort_by_key(|part| part.part);
+    whole.parts.compact_sort_by_key(|part| part.part);
     Ok(())
 }
 

@@ -58,7 +58,7 @@ pub(crate) struct Requests {
 
 /// How much work the exact result may take where Belady's algorithm gives only an upper bound. It is counted in steps and not in time, so
 /// that every machine gets the same result.
-#[derive(Debug, Clone, Copy)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Budget {
     /// The optimum is one of a report's details, and gets a few hundredths of a second.
     Detail,

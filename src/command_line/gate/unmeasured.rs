@@ -1,0 +1,133 @@
+//! Objectives for stored results can ask for what their run has skipped to save time, because nothing asked for it then.
+
+use crate::load::runner::complete_optimums;
+use crate::model::command_table::{Command, Flag};
+use crate::model::plan::metric::{AnyMetric, FigureKind, PhaseMeasure};
+use crate::model::plan::{Directive, Expectation, MEMORY_LIKE, Plan, Target};
+use crate::model::recording::records::{Outcome, Recording};
+use crate::requests::check_traces;
+use crate::verdicts::gate;
+
+pub(super) const BATCHED: &str = "The stored run has measured the speed of whole batches of its log, not that of single commands";
+
+/// Evaluates the `objectives` for `recording`, and first finds the optimal hit ratios that they name.
+pub(super) fn demand(recording: &mut Recording, objectives: &[Expectation]) {
+    gate::demand(recording, objectives);
+    let is_optimum = |metric| matches!(metric, AnyMetric::Phase(_, _, PhaseMeasure::IdealHitRatio));
+    if objectives
+        .iter()
+        .flat_map(Expectation::metrics)
+        .any(is_optimum)
+        && check_unchanged(&recording.plan).is_ok()
+    {
+        for variant in &mut recording.variants {
+            let plan = recording.plan.of_label(&variant.label);
+            for (number, repetition) in (0..).zip(&mut variant.repetitions) {
+                complete_optimums(plan, number, repetition);
+            }
+        }
+        gate::demand(recording, &[]);
+    }
+}
+
+pub(super) fn lacks_speed(recording: &Recording, objectives: &[Expectation]) -> bool {
+    let mut metrics = objectives.iter().flat_map(Expectation::metrics);
+    recording.is_batched() && metrics.any(|metric| metric.definition().kind == FigureKind::Speed)
+}
+
+/// The plan of `recording`, or why it is not run again.
+pub(super) fn repeatable_plan(recording: &Recording) -> Result<Plan, String> {
+    let plan = &recording.plan;
+    if recording.outcome != Outcome::Complete || !recording.parts.is_empty() {
+        return Err("it was incomplete or had several parts".to_owned());
+    }
+    if let Some(part) = plan.own_plans().iter().find_map(untrusted_part) {
+        return Err(format!("a stored workload is not trusted with {part}"));
+    }
+    check_unchanged(plan).map(|()| plan.clone())
+}
+
+fn check_unchanged(plan: &Plan) -> Result<(), String> {
+    if check_traces::look(plan).is_ok_and(|look| look.add_to(plan.clone()) == *plan) {
+        return Ok(());
+    }
+    let traces = plan
+        .loads()
+        .filter_map(|load| Some(load.recorded.as_ref()?.name()));
+    Err(format!(
+        "the log `{}` has changed, or cannot be read again from this folder",
+        Vec::from_iter(traces).join("` or `")
+    ))
+}
+
+/// Names what `plan` uses besides keys in the memory of an embedded server. Stored results can come from anyone, such as a fork's pull
+/// request, so they must not make a server write files or connect to another host.
+fn untrusted_part(plan: &Plan) -> Option<String> {
+    if !matches!(plan.target, Target::Embedded { .. })
+        || plan.application.is_some()
+        || !plan.events.is_empty()
+    {
+        return Some(
+            "another target than one embedded server, an application or events".to_owned(),
+        );
+    }
+    let directives = plan
+        .variants
+        .iter()
+        .flat_map(|variant| &variant.directives)
+        .chain(&plan.directives);
+    let directive = directives.map(|one| one.name.as_str()).find(|name| {
+        !Directive::steers_eviction(name)
+            && !Directive::limits_encoding(name)
+            && *name != MEMORY_LIKE
+    });
+    let uses_keys = |command: &Command| {
+        (command.has(Flag::Write) || command.has(Flag::Readonly))
+            && !command.has(Flag::Admin)
+            && command.name != "migrate"
+    };
+    let generated = plan.loads().filter(|load| load.recorded.is_none());
+    let command = generated
+        .flat_map(|load| &load.operations)
+        .map(|one| one.command())
+        .find(|name| !Command::named(name).is_some_and(uses_keys));
+    directive.or(command).map(|name| format!("`{name}`"))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::requests::workload::parse;
+
+    #[test]
+    fn only_a_plan_that_stays_in_its_server_is_run_again() {
+        for (yaml, expected) in [
+            (
+                "capacity: 1mb\npolicy: allkeys-lfu\nphases: [ save, read ]",
+                None,
+            ),
+            (
+                "target: { embedded: { appendonly: yes } }\nphases: [ save ]",
+                Some("`appendonly`"),
+            ),
+            (
+                "target: { embedded: { clock: real, hash-max-listpack-entries: 64 } }\nphases: [ save ]",
+                None,
+            ),
+            (
+                "target: spawn:redis-server\nphases: [ save ]",
+                Some("another target than one embedded server, an application or events"),
+            ),
+            (
+                "phases: [ mix: { count: 1, operations: { away: { share: 100%, send: [ 'GET {key}', 'MIGRATE 127.0.0.1 1 {key} 0 1' ] } } } ]",
+                Some("`MIGRATE`"),
+            ),
+        ] {
+            assert_eq!(
+                untrusted_part(&parse(&format!("keys: 10\n{yaml}")).unwrap()).as_deref(),
+                expected,
+                "{yaml}"
+            );
+        }
+    }
+}
