@@ -69,9 +69,12 @@ fn method(recording: &Recording) -> Option<&'static str> {
         return Some("of whole batches of the log's commands");
     }
     if recording.any_phase(|phase| phase.concurrent) {
-        return Some(
-            "over TCP, with several repetitions running at once, each with its server and load generator on one core",
-        );
+        return Some(match recording.shares_core() {
+            true => {
+                "over TCP and without a warm-up, with several repetitions running at once, each with its server and load generator on one core"
+            }
+            false => "over TCP and without a warm-up, with several repetitions running at once",
+        });
     }
     if recording.shares_core() {
         return Some("over TCP, with the server and the load generator on one core");

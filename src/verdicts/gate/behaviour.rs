@@ -246,6 +246,21 @@ static CHANGES: &[Change] = &[
     },
     Change {
         since: 6,
+        before: "its embedded server counted the buffers of a replay or an open loop against `maxmemory`",
+        is_only_memory: false,
+        reach: |_, _| 0.0,
+        concerns: |old, _| {
+            let plan = old.recording.plan.of_label(&old.variant.label);
+            plan.target.has_virtual_clock()
+                && old.recording.server.target != SIMULATED
+                && plan
+                    .loads()
+                    .any(|load| load.is_open_loop() || load.recorded.is_some())
+                && old.has(|evicted, _| evicted > 0)
+        },
+    },
+    Change {
+        since: 6,
         before: "its simulations reported only the memory of the keys that were left at the end",
         is_only_memory: true,
         reach: |_, _| 0.0,

@@ -32,12 +32,14 @@ type Deferred = Box<dyn FnOnce(&mut dyn Observer) + Send>;
 
 enum Message {
     Event(Deferred),
-    /// Only the first repetition describes its server.
-    Ended(Box<(End, Vec<Warning>, Option<Server>)>),
+    Ended(Box<Ended>),
 }
 
+/// Only the first repetition describes its server.
+type Ended = (End, Vec<Warning>, Option<Server>);
+
 impl Run<'_> {
-    /// Runs the repetitions in `order`, each of which is a variant and a number. If one fails, the later ones are dropped.
+    /// Runs the repetitions in `order`, each of which is a variant and a number. If one fails, no further one begins.
     pub(in crate::load::runner) fn run_concurrently(
         &mut self,
         order: impl Iterator<Item = (usize, u32)>,
@@ -67,7 +69,7 @@ impl Run<'_> {
         // The scheduler has chosen a free core for this thread. Starting there keeps several runs on a large machine apart.
         let own = system::current_core().and_then(|core| cores.binary_search(&core).ok());
         cores.rotate_left(own.unwrap_or(0));
-        thread::scope(|scope| {
+        let outcome = thread::scope(|scope| {
             let started = (0..self.concurrency).try_for_each(|index| {
                 let core = cores.get(index..=index);
                 let work = move || {
@@ -86,27 +88,52 @@ impl Run<'_> {
             };
             stop.end_run();
             outcome
-        })
+        });
+        self.add_finished(&inboxes);
+        outcome
+    }
+
+    /// Adds the repetitions that were complete when an earlier one ended the run.
+    fn add_finished(&mut self, inboxes: &[(usize, Receiver<Message>)]) {
+        for (variant, inbox) in inboxes {
+            for message in inbox.try_iter() {
+                if let Message::Ended(ended) = message
+                    && ended.0.stop.is_none()
+                {
+                    self.add_concurrent(*variant, *ended);
+                }
+            }
+        }
     }
 
     /// Passes on the events of a repetition until it has ended, and adds it to the recording.
     fn follow(&mut self, variant: usize, inbox: &Receiver<Message>) -> Result<(), RunEnd> {
         self.use_plan_of(variant);
         self.begun += 1;
-        let (
+        loop {
+            // The channel closes early only after a panic, which the end of the threads' scope passes on.
+            match inbox.recv().map_err(|_| RunEnd::Interrupted)? {
+                Message::Event(event) => event(self.observer.observer),
+                Message::Ended(ended) => {
+                    return self.add_concurrent(variant, *ended).map_or(Ok(()), Err);
+                }
+            }
+        }
+    }
+
+    /// Returns why the repetition has ended the run, if it has.
+    fn add_concurrent(
+        &mut self,
+        variant: usize,
+        (
             End {
                 mut repetition,
                 stop,
             },
             warnings,
             server,
-        ) = loop {
-            // The channel closes early only after a panic, which the end of the threads' scope passes on.
-            match inbox.recv().map_err(|_| RunEnd::Interrupted)? {
-                Message::Event(event) => event(self.observer.observer),
-                Message::Ended(ended) => break *ended,
-            }
-        };
+        ): Ended,
+    ) -> Option<RunEnd> {
         for phase in repetition
             .iter_mut()
             .flat_map(|repetition| &mut repetition.phases)
@@ -116,7 +143,7 @@ impl Run<'_> {
         self.server = self.server.take().or(server);
         self.warn(warnings);
         self.keep(variant, repetition);
-        stop.map_or(Ok(()), Err)
+        stop
     }
 }
 
@@ -251,5 +278,30 @@ repeat: 2";
             }))
         };
         assert_eq!(survivors(4), survivors(1));
+    }
+
+    #[test]
+    fn a_finished_repetition_is_kept_when_an_earlier_one_is_interrupted() {
+        let (plan, mut silent, stop) = (parse(WORKLOAD).unwrap(), NoObserver, StopFlag::new());
+        let mut run = Run::new(&plan, &mut silent, &stop);
+        let inboxes = [1, 0].map(|variant| {
+            let (sender, inbox) = channel();
+            let task = Task {
+                plan: &plan,
+                variant,
+                number: 0,
+                position: variant as u64,
+                maxmemory_bytes: Some(100_000),
+                relay: Relay(sender),
+            };
+            task.run(run.began, &stop);
+            stop.pull();
+            (variant, inbox)
+        });
+        run.add_finished(&inboxes);
+        assert_eq!(
+            Vec::from_iter(run.variants.iter().map(|variant| variant.repetitions.len())),
+            [0, 1, 0]
+        );
     }
 }
