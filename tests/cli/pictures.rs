@@ -18,7 +18,15 @@ fn the_first_plot_is_always_a_png_file_and_the_others_on_request() {
     assert!(answer().starts_with(b"\x89PNG"));
     assert_eq!(plots("png"), 0);
 
+    // An earlier run had a plot of errors, which this one does not have. The other files are the user's.
+    let files = ["errors.svg", "errors.png", "search.svg", "search.png"]
+        .map(|file| place.out().join("plots").join(file));
+    let plot = place.text("out/plots/latency_by_percentile.svg");
+    for (file, text) in files.iter().zip([&plot, "", "<svg/>", ""]) {
+        fs::write(file, text).unwrap();
+    }
     Ending::of(place.run().arg("--png")).must_be(0, &[]);
+    assert_eq!(files.map(|file| file.exists()), [false, false, true, true]);
     assert_eq!(plots("png"), plots("svg"));
 
     // A later run without the option must not leave the pictures of the earlier one.

@@ -91,6 +91,11 @@ const PLOTS: [(&str, Draw); 19] = [
     ("resident_memory", memory::draw_resident),
 ];
 
+/// The names of all plots that [`all`] can draw.
+pub(crate) fn names() -> impl Iterator<Item = &'static str> {
+    PLOTS.iter().map(|(name, _)| *name)
+}
+
 /// Draws every plot for which `recording` has data.
 ///
 /// # Errors

@@ -6,6 +6,7 @@ use crate::model::plan::metric::{AnyMetric, PhaseMeasure, RunMeasure};
 use crate::model::recording::metric::Selector;
 use crate::model::recording::records::Recording;
 use crate::output::plot::{self, Plot, PlotError};
+use crate::support::sort::CompactSort as _;
 
 /// The name of the plot with the metrics of the answer for every variant.
 const SIDE_BY_SIDE: &str = "variants";
@@ -42,6 +43,13 @@ pub(super) fn plots(recording: &Recording, headline: &Headline) -> Result<Vec<Pl
         plot.svg = svg;
     }
     Ok(plots)
+}
+
+/// The names of the plots that other recordings can have, but that are not among `plots`.
+pub(super) fn absent_plots(plots: &[Plot]) -> impl Iterator<Item = &'static str> {
+    plot::names()
+        .chain([CURVES, SIDE_BY_SIDE])
+        .filter(|name| plots.iter().all(|plot| plot.name != *name))
 }
 
 /// Returns the metrics that the answer cites, each with its title.
@@ -129,10 +137,10 @@ impl Plots {
                 .filter(|_| fits)
         };
         let mut plots = plots.to_vec();
-        plots.sort_by_key(|plot| rank(plot).unwrap_or(usize::MAX));
+        plots.compact_sort_by_key(|plot| rank(plot).unwrap_or(usize::MAX));
         // If no plot is low enough, the one that tells most still comes first.
         if plots.first().and_then(rank).is_none() {
-            plots.sort_by_key(|plot| {
+            plots.compact_sort_by_key(|plot| {
                 names
                     .iter()
                     .position(|name| *name == plot.name)

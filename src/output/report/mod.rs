@@ -208,6 +208,9 @@ pub(crate) fn write_with_progress(
     for plot in &plots {
         files.extend(plot_files::write(&plot.svg, plot.name, folder, pngs)?);
     }
+    for name in layout::absent_plots(&plots) {
+        plot_files::remove(name, folder)?;
+    }
     let report = describe(recording, &Figures::new(recording), Some(&plots));
     let report = key_patterns::added_to(report, tables);
     let page = document::html::render(&report);

@@ -24,7 +24,7 @@ pub(super) fn write(
     folder: &Path,
     pngs: Pngs,
 ) -> Result<Vec<PathBuf>, WriteError> {
-    let path = folder.join("plots").join(format!("{name}.svg"));
+    let path = svg_path(name, folder);
     let mut files = vec![write_file(&path, |out| {
         out.write_all(svg.for_file().as_bytes())
     })?];
@@ -35,6 +35,28 @@ pub(super) fn write(
     Ok(files)
 }
 
+/// Removes the files of a plot that only an earlier report in `folder` had, because they would pass for current results.
+/// A user's own files with the same name stay.
+pub(super) fn remove(name: &str, folder: &Path) -> Result<(), WriteError> {
+    let path = svg_path(name, folder);
+    if !std::fs::read_to_string(&path).is_ok_and(|text| Svg::is_ours(&text)) {
+        return Ok(());
+    }
+    remove_picture(path.with_extension("png"))?;
+    remove_picture(path)
+}
+
+fn svg_path(name: &str, folder: &Path) -> PathBuf {
+    folder.join("plots").join(format!("{name}.svg"))
+}
+
+fn remove_picture(path: PathBuf) -> Result<(), WriteError> {
+    if !path.is_file() {
+        return Ok(());
+    }
+    std::fs::remove_file(&path).map_err(|source| WriteError { path, source })
+}
+
 /// Writes the first plot of `report` as [`ANSWER_FILE`]. Without a plot, it removes the picture of an earlier report.
 pub(super) fn write_answer(
     report: &Document,
@@ -43,11 +65,7 @@ pub(super) fn write_answer(
     let path = folder.join(ANSWER_FILE);
     match report.first_plot() {
         Some(svg) => write_png(svg, &path),
-        None if path.is_file() => {
-            std::fs::remove_file(&path).map_err(|source| WriteError { path, source })?;
-            Ok(None)
-        }
-        None => Ok(None),
+        None => remove_picture(path).map(|()| None),
     }
 }
 
