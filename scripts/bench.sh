@@ -4,10 +4,11 @@
 #   job        wall time of lru_flood.yaml, beside the last release, which is built once
 #   build      CPU time of the first build, beside that release; only on request
 #   regressions  CPU time of every example and of the README's commands, beside that release; only on request
+#   long-log   memory of `simulate` and CPU time of `run` for a log of 2 million commands, beside that release; only on request
 #   floor      CPU time per request of the server and the load generator, beside programs that only make system calls
 #   names      how fast a CSV file with names is simulated, beside libCacheSim and a log of MONITOR
 #   cpu        CPU time per operation of the embedded server, redis-server and valkey-server
-#   server     the part of cpu with half GET and half SET
+#   server     the part of cpu with half GET and half SET, also beside Redis 8.8
 #   flood      the part of cpu in which each write evicts a key or expires
 #   memory     their memory per key for every type, and that of Redis 8.8
 #   client     CPU time and memory of the load generators

@@ -134,7 +134,9 @@ fn print_memory(server: &Server, memtier: &Generator) {
             requests: 200_000,
         };
         for generator in [&Generator::cachebench(memtier.options), memtier] {
-            let [all, anonymous] = generator.megabytes(server, load);
+            let folder = tempfile::tempdir().expect("a temporary folder");
+            let [all, anonymous] =
+                peak_megabytes(&mut generator.command(server, load, folder.path()));
             println!(
                 "{connections:>5} connections   {:<17} {all:7.1} {anonymous:7.1}",
                 generator.name
@@ -212,30 +214,6 @@ impl Generator {
         cpu_s * 1e6 / (calls("cmdstat_get:calls=") + calls("cmdstat_set:calls="))
     }
 
-    /// Returns the maximum of the resident memory, and that of its anonymous part.
-    fn megabytes(&self, server: &Server, load: Load) -> [f64; 2] {
-        let folder = tempfile::tempdir().expect("a temporary folder");
-        let mut client = self
-            .command(server, load, folder.path())
-            .spawn()
-            .expect("a client");
-        let mut most = [0.0_f64; 2];
-        loop {
-            let status =
-                fs::read_to_string(format!("/proc/{}/status", client.id())).unwrap_or_default();
-            for (most, field) in most.iter_mut().zip(["VmHWM:", "RssAnon:"]) {
-                let text = status.lines().find_map(|line| line.strip_prefix(field));
-                let kilobytes = text.and_then(|text| text.trim().strip_suffix(" kB")?.parse().ok());
-                *most = most.max(kilobytes.unwrap_or(0.0) / 1024.0);
-            }
-            if let Some(end) = client.try_wait().expect("its state") {
-                assert!(end.success(), "{}: {end}; check `ulimit -n`", self.name);
-                return most;
-            }
-            thread::sleep(LOOK);
-        }
-    }
-
     fn command(&self, server: &Server, load: Load, folder: &Path) -> Command {
         let Load {
             connections,
@@ -285,6 +263,25 @@ pub(crate) fn last_phase(workload: &str, target: &str) -> PhaseRecord {
     let recording = read(&folder.path().join("out")).unwrap_or_else(|error| panic!("{error}"));
     let phases = &recording.variants[0].repetitions[0].phases;
     phases.last().expect("a phase").clone()
+}
+
+/// Runs `command`, and returns the maximum of its resident memory, and that of the anonymous part.
+pub(crate) fn peak_megabytes(command: &mut Command) -> [f64; 2] {
+    let mut child = command.spawn().expect("a program");
+    let mut most = [0.0_f64; 2];
+    loop {
+        let status = fs::read_to_string(format!("/proc/{}/status", child.id())).unwrap_or_default();
+        for (most, field) in most.iter_mut().zip(["VmHWM:", "RssAnon:"]) {
+            let text = status.lines().find_map(|line| line.strip_prefix(field));
+            let kilobytes = text.and_then(|text| text.trim().strip_suffix(" kB")?.parse().ok());
+            *most = most.max(kilobytes.unwrap_or(0.0) / 1024.0);
+        }
+        if let Some(end) = child.try_wait().expect("its state") {
+            assert!(end.success(), "{command:?}: {end}; check `ulimit -n`");
+            return most;
+        }
+        thread::sleep(LOOK);
+    }
 }
 
 pub(crate) fn succeed(command: &mut Command) {

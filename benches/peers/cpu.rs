@@ -123,7 +123,8 @@ pub(crate) fn measure_mix(rounds: usize) {
         return;
     };
     let start = |kind| Server::start_behind(&on_core("0"), kind, &["--maxmemory", "0"]);
-    let servers: Vec<_> = Kind::ALL.into_iter().filter_map(start).collect();
+    let mut servers: Vec<_> = Kind::ALL.into_iter().filter_map(start).collect();
+    servers.extend(Server::start_redis8_behind(&on_core("0")));
     println!(
         "\nServer CPU, microseconds per request: half GET and half SET of 32 bytes, 100000 keys, {CONNECTIONS} connections"
     );
@@ -219,12 +220,12 @@ pub(crate) fn print_line(what: &str, servers: &[Server], series: &[Series]) {
     let ours = &series[0];
     let medians = servers.iter().zip(series).map(|(server, series)| {
         let median = Spread::of(series.per_operation.iter().copied()).median();
-        format!("{} {median:6.3}", server.kind.name())
+        format!("{} {median:6.3}", server.name)
     });
     let ratios = servers.iter().zip(series).skip(1).map(|(server, theirs)| {
         format!(
             "/ {} {}, user {:.2}",
-            server.kind.name(),
+            server.name,
             Spread::of_ratios(&ours.per_operation, &theirs.per_operation),
             ours.user_s / theirs.user_s
         )

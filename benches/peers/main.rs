@@ -41,7 +41,7 @@ use std::process::Command;
 
 use common::{program, program_or_skip};
 
-const PARTS: &str = "job floor names cpu server flood memory client lateness cluster simulate proxy logs memcached sale build regressions";
+const PARTS: &str = "job floor names cpu server flood memory client lateness cluster simulate proxy logs memcached sale build regressions long-log";
 
 /// The command line options of this benchmark.
 struct Options {
@@ -53,7 +53,7 @@ struct Options {
     sale_mb: u64,
     /// `regressions` measures only the commands that contain this text.
     only: String,
-    /// Some of [`PARTS`]; empty for all but `sale`, `build` and `regressions`, which take long.
+    /// Some of [`PARTS`]; empty for all but `sale`, `build`, `regressions` and `long-log`, which take long.
     parts: Vec<String>,
 }
 
@@ -115,6 +115,9 @@ fn main() {
     }
     if options.parts.iter().any(|part| part == "regressions") {
         regressions::measure(options.rounds, &options.only);
+    }
+    if options.parts.iter().any(|part| part == "long-log") {
+        release::measure_long_log(options.rounds, 2 * options.keys);
     }
     if options.wants("job") {
         release::measure_main_job(options.rounds);

@@ -6,7 +6,7 @@ use std::process::{Command, Stdio};
 
 use crate::client::cpu_of_children;
 use crate::common::wait::limit_blocking;
-use crate::common::{Kind, Server};
+use crate::common::{Kind, Server, free_port};
 use crate::ratio::{Spread, in_turn};
 use crate::release::{RELEASE, ROOT, program};
 
@@ -23,6 +23,8 @@ keys: { name: 'page:{i}', count: 20k }
 values: 500b
 clean_up: never
 phases: [ read: { keys: zipfian, on_miss: set, ttl: 10m, clients: 4, rate: 5k/s, for: 6s } ]";
+/// How long `capture` and `record` watch it.
+const WATCHED: &str = "6s";
 const TEST_SUITE: &str = r#"sh -c '"$CB" run application.yaml --target "$REDIS_URL" --out suite'"#;
 
 /// Prints the ratios for all commands that contain the text `only`.
@@ -50,13 +52,12 @@ pub(crate) fn measure(rounds: usize, only: &str) {
     println!("\nCPU seconds now and with {RELEASE}; their ratio within a round: min median max");
     let mut slower = Vec::new();
     for line in lines().into_iter().filter(|line| line.contains(only)) {
-        if line.contains(" --for ") {
-            println!("not measured, because it waits for other programs' traffic: {line}");
-            continue;
-        }
         let (ours, theirs) = in_turn(rounds, |is_ours| {
             server.ask::<()>("FLUSHALL");
-            run(&line, is_ours)
+            match line.contains(" --for ") {
+                true => watch(&line, &programs[usize::from(is_ours)], &host),
+                false => run(&line, is_ours),
+            }
         });
         let has_failed = |times: &[f64]| times.iter().any(|time| time.is_nan());
         if has_failed(&ours) || has_failed(&theirs) {
@@ -107,6 +108,47 @@ fn lines() -> Vec<String> {
         }
     }
     lines
+}
+
+/// Like [`run`], for a command that watches an application for some time. That time is shortened, and the application's own CPU time
+/// does not count.
+fn watch(line: &str, program: &Path, host: &str) -> f64 {
+    let (folder, proxy) = (
+        tempfile::tempdir().expect("a temporary folder"),
+        free_port(),
+    );
+    fs::write(folder.path().join("application.yaml"), APPLICATION).expect("room for the workload");
+    let (mut words, mut target) = (
+        Vec::from_iter(line.split(' ').map(str::to_owned)),
+        host.to_owned(),
+    );
+    for place in 1..words.len() {
+        match words[place - 1].as_str() {
+            "--for" => words[place] = WATCHED.to_owned(),
+            "--listen" => {
+                (words[place], target) = (proxy.to_string(), format!("127.0.0.1:{proxy}"))
+            }
+            _ => {}
+        }
+    }
+    let mut application = Command::new("sh")
+        .args([
+            "-c",
+            r#"sleep 1; exec "$0" run application.yaml --target "redis://$1" --out suite"#,
+        ])
+        .arg(crate::release::program(false))
+        .arg(target)
+        .current_dir(folder.path())
+        .stdout(Stdio::null())
+        .stderr(Stdio::null())
+        .spawn()
+        .expect("a shell");
+    let cpu_s = run(&words.join(" "), program, folder.path(), host);
+    application
+        .kill()
+        .and(application.wait())
+        .expect("the end of the application");
+    cpu_s
 }
 
 /// Returns the CPU seconds of a shell command, or NaN if it gives no result.

@@ -1,13 +1,15 @@
-//! Compares what users wait for with the last release: the first build, and the main job.
+//! Compares what users wait for with the last release: the first build, the main job, and a long log.
 
 use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 use std::time::Instant;
 
-use crate::client::{cpu_of_children, succeed};
+use crate::client::{cpu_of_children, peak_megabytes, succeed};
 use crate::common::program_or_skip;
+use crate::logs::write_log;
 use crate::ratio::alternate;
+use crate::simulate::STRINGS_AND_HASHES;
 
 pub(crate) const RELEASE: &str = "be9712d";
 pub(crate) const ROOT: &str = env!("CARGO_MANIFEST_DIR");
@@ -31,7 +33,10 @@ pub(crate) fn program(is_ours: bool) -> PathBuf {
 fn build(commit: &str) -> f64 {
     let folder = tempfile::tempdir().expect("a temporary folder");
     let run = |program: &str, words: &[&str]| {
-        succeed(Command::new(program).args(words).current_dir(folder.path()))
+        let mut command = Command::new(program);
+        // Cargo passes on the variables of this checkout's configuration, which the other commit may not have.
+        command.env_remove("CFLAGS").env_remove("LIBSQLITE3_FLAGS");
+        succeed(command.args(words).current_dir(folder.path()))
     };
     run("git", &["clone", "--quiet", ROOT, "."]);
     run("git", &["checkout", "--quiet", "--detach", commit]);
@@ -102,6 +107,40 @@ pub(crate) fn measure_main_job(rounds: usize) {
             run("spawn:redis-server", is_ours)
         });
     }
+}
+
+/// Measures the memory of `simulate` and the CPU time of `run` for a log of MONITOR with so many `commands`.
+pub(crate) fn measure_long_log(rounds: usize, commands: u64) {
+    let folder = tempfile::tempdir().expect("a temporary folder");
+    write_log(
+        &folder.path().join("traffic.log"),
+        STRINGS_AND_HASHES,
+        commands,
+    )
+    .expect("room for the log");
+    let command = |line: &str, is_ours: bool| {
+        let mut command = Command::new(program(is_ours));
+        command
+            .args(line.split(' '))
+            .args(["--out", "out"])
+            .current_dir(folder.path());
+        command.stdout(Stdio::null()).stderr(Stdio::null());
+        command
+    };
+    println!(
+        "\nA log of {commands} commands now and with {RELEASE}; their ratio within a round: min median max"
+    );
+    alternate("simulate, peak MB", rounds, |is_ours| {
+        peak_megabytes(&mut command(
+            "simulate traffic.log --policy lru --capacity 100000",
+            is_ours,
+        ))[0]
+    });
+    alternate("run, CPU seconds", rounds, |is_ours| {
+        let (mut run, before) = (command("run traffic.log", is_ours), cpu_of_children());
+        succeed(&mut run);
+        cpu_of_children() - before
+    });
 }
 
 /// Whether each key of each repetition was present at the end.

@@ -32,7 +32,7 @@ const SIZES: [u64; 8] = [1000, 2000, 5000, 10_000, 20_000, 50_000, 100_000, 200_
 /// Number of keys in the generated trace.
 const KEYS: u64 = 1_000_000;
 
-const STRINGS_AND_HASHES: &[&str] = &[
+pub(crate) const STRINGS_AND_HASHES: &[&str] = &[
     "GET page:#",
     "HGET user:# name",
     "GET page:#",

@@ -103,6 +103,8 @@ pub(crate) fn program_or_skip(name: &str, check: &str) -> Option<PathBuf> {
 pub(crate) struct Server {
     /// The server program that is running, for example `redis-server`.
     pub(crate) kind: Kind,
+    /// The name of its program.
+    pub(crate) name: &'static str,
     /// The port on 127.0.0.1 where the server accepts clients.
     pub(crate) port: u16,
     child: Child,
@@ -119,9 +121,15 @@ impl Server {
 
     /// Starts Redis 8, which `scripts/peers.sh` installs beside the system's Redis. If it is missing, prints a message and returns `None`.
     pub(crate) fn start_redis8() -> Option<Self> {
+        Self::start_redis8_behind(&[])
+    }
+
+    pub(crate) fn start_redis8_behind(launcher: &[&str]) -> Option<Self> {
         let program = program_or_skip("redis8-server", "Redis 8")?;
-        let started = (0..5).find_map(|_| Self::try_start(&[], Kind::Redis, &program, &[]));
-        Some(started.unwrap_or_else(|| panic!("{} does not start", program.display())))
+        let started = (0..5).find_map(|_| Self::try_start(launcher, Kind::Redis, &program, &[]));
+        let mut server = started.unwrap_or_else(|| panic!("{} does not start", program.display()));
+        server.name = "redis8-server";
+        Some(server)
     }
 
     /// Like [`Server::start`], but runs the server with a command prefix such as `taskset -c 0`.
@@ -171,6 +179,7 @@ impl Server {
         let child = command.spawn().expect("the server's program runs");
         let mut server = Self {
             kind,
+            name: kind.name(),
             port,
             child,
             _folder: folder,
