@@ -254,6 +254,7 @@ fn ttl_ms(log: &Log, first: u32) -> Option<u64> {
 
 #[cfg(test)]
 mod tests {
+    use super::super::test_log::TestLog;
     use super::*;
     use crate::model::plan::TraceFormat;
     use crate::requests::trace::Trace;
@@ -278,17 +279,21 @@ mod tests {
     }
 
     #[test]
-    fn a_key_that_one_command_misses_twice_has_not_existed() {
-        let mut log = super::super::test_log::TestLog::default();
-        for id in 0..200 {
-            let other = id + 1000;
-            log.send(&format!("MGET item:{id} item:{other} item:{id}"));
-            log.send(&format!("MSET item:{id} value item:{other} value"));
+    fn a_key_that_a_command_or_a_pipeline_misses_twice_has_not_existed() {
+        for reads in [
+            &["MGET item:1# item:2# item:1#"][..],
+            &["GET item:1#", "GET item:2#", "GET item:1#"],
+        ] {
+            let mut log = TestLog::default();
+            for id in 100..300 {
+                log.pipeline(reads.iter().map(|read| read.replace('#', &id.to_string())));
+                log.send(&format!("MSET item:1{id} value item:2{id} value"));
+            }
+            let reactions = log.analysed();
+            assert!(!reactions.has_initial_keys(), "{reads:?}");
+            let recorded = reactions.recorded_reads();
+            assert_eq!((recorded.hits, recorded.misses), (0, 600), "{reads:?}");
         }
-        let reactions = log.analysed();
-        assert!(!reactions.has_initial_keys());
-        let recorded = reactions.recorded_reads();
-        assert_eq!((recorded.hits, recorded.misses), (0, 600));
     }
 
     #[test]

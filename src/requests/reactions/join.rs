@@ -11,6 +11,8 @@ use crate::model::command_table::Flag;
 
 /// Commands for which an application waits for nothing else follow each other within this time.
 pub(super) const AT_ONCE_NS: u64 = 100_000_000;
+/// A server executes the reads of a pipeline within this time. A key hardly ever vanishes between two lookups that are so close.
+const PIPELINE_NS: u64 = 1_000_000;
 /// A write answers a lookup within this time.
 pub(super) const WAIT_NS: u64 = 5_000_000_000;
 /// The time for a connection that has missed the key, and has read no other key of its pattern since.
@@ -213,15 +215,40 @@ fn answer(log: &mut Log, groups: &[u32], is_answered: &mut [bool]) {
         if let Some(lookup) =
             awaited.or_else(|| most_likely(log, write, latest, recent.filter(is_open)))
         {
-            // Where a command names a key twice, the first lookup gets the refill, so that the second is known to overlap it.
-            let twins = successors(Some(lookup), |one| some(previous[*one as usize]))
-                .take(REACH)
-                .take_while(|one| log.is_same_command(*one, lookup));
-            let lookup = twins.filter(is_open).last().unwrap_or(lookup);
+            let earlier = successors(Some(lookup), |one| some(previous[*one as usize]));
+            let lookup = sent_together(log, lookup, earlier)
+                .filter(is_open)
+                .last()
+                .unwrap_or(lookup);
             is_answered[lookup as usize] = true;
             log.attach(write, lookup);
         }
     }
+}
+
+/// The `earlier` lookups of a key that were sent with `lookup`, in one command or one pipeline. They have missed the key too, so the first
+/// gets the refill and the others overlap it. Otherwise they would look like hits on a key from before the log.
+fn sent_together(
+    log: &Log,
+    lookup: u32,
+    earlier: impl Iterator<Item = u32>,
+) -> impl Iterator<Item = u32> {
+    let is_near = move |one: u32| {
+        log[lookup].is_likely_miss()
+            && log[one].is_likely_miss()
+            && log.delay_ns(one, lookup) <= PIPELINE_NS
+    };
+    let is_in_pipeline = move |one: u32| {
+        let mut reads = log
+            .before(lookup)
+            .take(REACH)
+            .take_while(|read| log[*read].reads());
+        reads.any(|read| read == one)
+    };
+    earlier
+        .take(REACH)
+        .take_while(move |one| log.is_same_command(*one, lookup) || is_near(*one))
+        .filter(move |one| log.is_same_command(*one, lookup) || is_in_pipeline(*one))
 }
 
 /// Chooses the lookup that a `write` answers among the `open` ones of its key, of which the newest comes first.

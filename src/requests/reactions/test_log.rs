@@ -14,10 +14,17 @@ pub(crate) struct TestLog {
 
 impl TestLog {
     pub(crate) fn send(&mut self, command: &str) {
+        self.pipeline([command.to_owned()]);
+    }
+
+    /// Sends `commands` at the same time.
+    pub(crate) fn pipeline(&mut self, commands: impl IntoIterator<Item = String>) {
         let time = 1_700_000_000.0 + self.lines.len() as f64 / 5.0;
-        let words = command.replace(' ', "\" \"");
-        self.lines
-            .push(format!("{time:.6} [0 127.0.0.1:5001] \"{words}\"\n"));
+        for command in commands {
+            let words = command.replace(' ', "\" \"");
+            self.lines
+                .push(format!("{time:.6} [0 127.0.0.1:5001] \"{words}\"\n"));
+        }
     }
 
     /// A lookup and its refill.
