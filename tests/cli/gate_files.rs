@@ -185,7 +185,7 @@ fn a_log_in_batches_is_run_again_for_its_speed() {
         assert!(note(folder).contains("has run its workload again"));
     }
     write_log(50);
-    assert!(note("changed").contains("because the log `traffic.log` has changed"));
+    assert!(note("changed").contains("because the trace `traffic.log` has changed"));
     assert_eq!(
         ["base", "hits", "speed", "changed"].map(is_batched),
         [true, true, false, true]

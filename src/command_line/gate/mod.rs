@@ -333,7 +333,7 @@ fn stored_subject(file: &Path, texts: &[String]) -> anyhow::Result<Subject> {
             }
         }
     }
-    unmeasured::demand(&mut recording, &objectives);
+    let note = unmeasured::demand(&mut recording, &objectives).or(note);
     Ok(Subject::Stored(Box::new(recording), provenance, note))
 }
 

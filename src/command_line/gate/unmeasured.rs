@@ -10,24 +10,32 @@ use crate::verdicts::gate;
 
 pub(super) const BATCHED: &str = "The stored run has measured the speed of whole batches of its log, not that of single commands";
 
-/// Evaluates the `objectives` for `recording`, and first finds the optimal hit ratios that they name.
-pub(super) fn demand(recording: &mut Recording, objectives: &[Expectation]) {
+/// Evaluates the `objectives` for `recording`, and first finds the optimal hit ratios that they name. Returns a note if it cannot.
+pub(super) fn demand(recording: &mut Recording, objectives: &[Expectation]) -> Option<String> {
     gate::demand(recording, objectives);
     let is_optimum = |metric| matches!(metric, AnyMetric::Phase(_, _, PhaseMeasure::IdealHitRatio));
-    if objectives
-        .iter()
-        .flat_map(Expectation::metrics)
-        .any(is_optimum)
-        && check_unchanged(&recording.plan).is_ok()
+    let has_bound = recording.any_phase(|phase| !phase.requests_by_worker.is_empty());
+    if !has_bound
+        || !objectives
+            .iter()
+            .flat_map(Expectation::metrics)
+            .any(is_optimum)
     {
-        for variant in &mut recording.variants {
-            let plan = recording.plan.of_label(&variant.label);
-            for (number, repetition) in (0..).zip(&mut variant.repetitions) {
-                complete_optimums(plan, number, repetition);
-            }
-        }
-        gate::demand(recording, &[]);
+        return None;
     }
+    if let Err(why) = check_unchanged(&recording.plan) {
+        return Some(format!(
+            "The stored run has only an upper bound of the optimal hit ratio. Its value is unknown, because {why}."
+        ));
+    }
+    for variant in &mut recording.variants {
+        let plan = recording.plan.of_label(&variant.label);
+        for (number, repetition) in (0..).zip(&mut variant.repetitions) {
+            complete_optimums(plan, number, repetition);
+        }
+    }
+    gate::demand(recording, &[]);
+    None
 }
 
 pub(super) fn lacks_speed(recording: &Recording, objectives: &[Expectation]) -> bool {
@@ -55,7 +63,7 @@ fn check_unchanged(plan: &Plan) -> Result<(), String> {
         .loads()
         .filter_map(|load| Some(load.recorded.as_ref()?.name()));
     Err(format!(
-        "the log `{}` has changed, or cannot be read again from this folder",
+        "the trace `{}` has changed, or cannot be read again from this folder",
         Vec::from_iter(traces).join("` or `")
     ))
 }
