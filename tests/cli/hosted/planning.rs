@@ -2,7 +2,7 @@
 
 use std::process::{Command, Stdio};
 use std::thread;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use redis::Commands as _;
 use serde_json::Value;
@@ -24,8 +24,9 @@ fn readme_line(start: &str) -> &'static str {
     lines.find(|line| line.starts_with(start)).expect(start)
 }
 
-/// Sends 500 requests of an application that reads pages, and writes every 25th.
-fn use_pages(connection: &mut redis::Connection, random: &mut u32) {
+/// Sends 500 requests of an application that reads pages, and writes every 25th. Then waits for its next turn, which stays `due`
+/// however busy the machine is, because `capture` would blame a slower application on MONITOR.
+fn use_pages(connection: &mut redis::Connection, random: &mut u32, due: &mut Instant) {
     let mut requests = redis::pipe();
     for request in 0..500 {
         *random = random.wrapping_mul(1_664_525).wrapping_add(1_013_904_223);
@@ -40,7 +41,8 @@ fn use_pages(connection: &mut redis::Connection, random: &mut u32) {
             requests.clear();
         }
     }
-    thread::sleep(Duration::from_millis(100));
+    *due += Duration::from_millis(125);
+    thread::sleep(due.saturating_duration_since(Instant::now()));
 }
 
 /// Captures `url` as in the README, while an application uses `server`.
@@ -58,8 +60,9 @@ fn capture(server: &Server, url: &str) -> (Place, Ending) {
         .stderr(Stdio::piped())
         .spawn()
         .unwrap();
+    let mut due = Instant::now();
     while capture.try_wait().unwrap().is_none() {
-        use_pages(&mut connection, &mut random);
+        use_pages(&mut connection, &mut random, &mut due);
     }
     (place, Ending::from(capture.wait_with_output().unwrap()))
 }
@@ -152,7 +155,8 @@ fn a_service_without_monitor_and_object_is_planned_with_a_recorded_trace() {
         let client = redis::Client::open(("127.0.0.1", port)).unwrap();
         wait_until("the proxy", || client.get_connection().is_ok());
         let (mut connection, mut random) = (client.get_connection().unwrap(), 2);
-        (0..40).for_each(|_| use_pages(&mut connection, &mut random));
+        let mut due = Instant::now();
+        (0..40).for_each(|_| use_pages(&mut connection, &mut random, &mut due));
         interrupt(&proxy);
         proxy.wait().unwrap();
         must_plan(&place, "app.trace");
