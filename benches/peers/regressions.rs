@@ -55,7 +55,11 @@ pub(crate) fn measure(rounds: usize, only: &str) {
         let (ours, theirs) = in_turn(rounds, |is_ours| {
             server.ask::<()>("FLUSHALL");
             match line.contains(" --for ") {
-                true => watch(&line, &programs[usize::from(is_ours)], &host),
+                true => {
+                    // `capture` refuses an empty server.
+                    server.ask::<()>("SET page:0 value");
+                    watch(&line, &programs[usize::from(is_ours)], &host)
+                }
                 false => run(&line, is_ours),
             }
         });
