@@ -12,7 +12,7 @@ use crate::requests::trace::replayed::{Commands, Replayed, number};
 use crate::requests::trace::{Outcome, Trace};
 use crate::support::system::memory_limit;
 
-/// The peak memory of the analysis for each use, measured with 60 million commands.
+/// The peak memory of the analysis for each use, with a margin: 60 million commands take 80 bytes each.
 const BYTES_PER_USE: u64 = 100;
 /// The analysis ends when its uses take half of the machine's memory, but always within this range.
 const USES_MAX: std::ops::Range<u64> = 20_000_000..500_000_000;
