@@ -1,4 +1,4 @@
-//! Compares what users wait for with the last release: the first build, the main job, and a long log.
+//! Benchmarks this commit against the last release: a clean build, `run lru_flood.yaml`, and a long MONITOR log.
 
 use std::fs;
 use std::path::{Path, PathBuf};

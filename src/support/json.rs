@@ -1,7 +1,7 @@
 //! Conversions between types and JSON that all go through bytes.
 //!
-//! serde compiles the code of a type again for each source and each destination, such as `&str`, `&[u8]` and [`Value`]. For types as
-//! large as a plan, that takes seconds of the build.
+//! serde generates separate code for each input and output type, such as `&str`, `&[u8]` and [`Value`]. Using only bytes saves
+//! seconds of build time for types as large as a plan.
 
 use serde::Serialize;
 use serde::de::DeserializeOwned;

@@ -1,12 +1,13 @@
-//! The recorded reactions of each key, which a replay imitates where it finds that key in another state.
+//! For each key, the reads in the log that the application has reacted to. If a replay misses a key that the log has hit, or the
+//! reverse, it copies the commands that followed one of these reads.
 
 use eviction::prefetch::prefetch;
 
 use super::uses::{Act, Log, Mark};
 use super::{Shape, State};
 
-/// From the highest bits on: the kind of a lookup, its [`Log::field_form`], its state and its shape, and its place. A single number sorts
-/// several times faster than a tuple.
+/// A read, packed into one integer because that sorts several times faster than a tuple. Most significant first: its kind, its
+/// [`Log::field_form`], its [`State`] and [`Shape`], and its index in the log.
 type Example = u128;
 
 #[inline]

@@ -241,8 +241,8 @@ impl Playing<'_> {
         self.send_due(at_ns, send);
     }
 
-    /// Starts to load what the uses after the one at `place` need, which lies anywhere in memory. That takes two steps where one load
-    /// tells the place of the next.
+    /// Prefetches the data for the key accesses that follow the one at `place`. Data behind an index take two steps: the index is
+    /// prefetched first, and its target half the distance later.
     #[inline]
     fn prefetch(&self, place: u32, send: &dyn Sink) {
         let log = &self.reactions.log;

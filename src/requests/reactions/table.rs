@@ -23,9 +23,9 @@ pub(super) struct Table {
 enum Difference {
     #[default]
     Unclear,
-    /// No lookup has found the second state.
+    /// The log has no read with the second outcome, such as no miss.
     Unseen,
-    /// The shares of the shapes in each state.
+    /// For each of the two outcomes, the share of reads that each [`Shape`] of reaction follows.
     Clear([[f64; 3]; 2]),
 }
 
@@ -140,7 +140,8 @@ impl Table {
         })
     }
 
-    /// The lookup of another key with this state and shape that stands for one of `key`, or of its field that a `form` names.
+    /// Picks a recorded read with this outcome and reaction, for a `key` that has none of its own. The same key and field (`form`)
+    /// always get the same read.
     #[inline]
     pub(super) fn example(
         &self,

@@ -39,7 +39,7 @@ pub(super) enum Act {
 pub(super) enum Mark {
     /// It is the first use by its command.
     BeginsCommand,
-    /// It is the first write of a group.
+    /// It begins a group of writes that change one key together, such as DEL, RPUSH and EXPIRE.
     BeginsGroup,
     /// Its group writes the whole key.
     Whole,

@@ -35,7 +35,7 @@ enum Message {
     Ended(Box<Ended>),
 }
 
-/// Only the first repetition describes its server.
+/// The result of a repetition and its warnings. Only the first one also returns the server's name and version.
 type Ended = (End, Vec<Warning>, Option<Server>);
 
 impl Run<'_> {

@@ -11,12 +11,12 @@ use crate::requests::traffic::{KeyNames, slot};
 
 use super::RepetitionState;
 
-/// What it takes to generate the requests of a repetition again.
+/// With the workload's seed, these values reproduce the requests that a repetition has sent.
 struct Sent<'a> {
     /// The number of the repetition.
     number: u64,
     workers: u64,
-    /// For each phase, the number of requests of each worker.
+    /// How many requests each worker thread has sent, by phase.
     taken: &'a [Vec<u64>],
     had_keys: bool,
 }
@@ -53,7 +53,7 @@ pub(crate) fn complete_optimums(plan: &Plan, number: u64, repetition: &mut Repet
         number,
         workers: taken.iter().map(Vec::len).max().unwrap_or(0) as u64,
         taken: &taken,
-        // Otherwise, there would be no bound either.
+        // A run on a server with existing keys stores no bound, so it never gets here.
         had_keys: false,
     };
     let mut again = repetition.clone();

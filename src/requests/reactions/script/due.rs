@@ -5,8 +5,8 @@ use std::collections::{BinaryHeap, VecDeque};
 
 use super::Added;
 
-/// From the highest bits on: the time of a command, 32 bits of how many were added before it, and its index in [`Due::slots`]. A heap
-/// of single numbers needs no branches to compare them.
+/// The position in the queue, packed into one integer so that the heap compares without branches. Most significant first: the time
+/// of a command, a 32-bit sequence number, and its index in [`Due::slots`].
 type Rank = u128;
 
 #[inline]

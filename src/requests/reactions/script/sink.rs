@@ -16,8 +16,8 @@ pub(crate) trait Sink {
     /// `leader` is the first key of the unconditional command from which this one follows.
     fn command(&mut self, command: &Replayed<'_>, cue: Cue, leader: Option<&[u8]>);
 
-    /// Takes a command without its words, which is much faster. A sink that needs them returns false, and is then given the
-    /// [`command`](Self::command). It must do so for a form that names further keys.
+    /// The fast path: takes a command as IDs instead of its arguments. Returns false if the sink needs the arguments, as it does for
+    /// a command that names further keys. It then gets them through [`command`](Self::command).
     fn interned(&mut self, _: Interned, _: &Cue) -> bool {
         false
     }

@@ -102,7 +102,7 @@ fn find(text: &[u8], [one, other]: [u8; 2]) -> Option<usize> {
 fn eight_digits(text: [u8; 8]) -> Option<u64> {
     const EACH_BYTE: u64 = u64::MAX / 0xff;
     let digits = u64::from_le_bytes(text) ^ (EACH_BYTE * u64::from(b'0'));
-    // Adding 118 sets the highest bit of each byte from 10 on.
+    // A byte that is not a digit is now 10 or more. Adding 118 takes it to 128 or more, which sets its highest bit.
     if (digits | digits.wrapping_add(EACH_BYTE * 118)) & (EACH_BYTE * 0x80) != 0 {
         return None;
     }
