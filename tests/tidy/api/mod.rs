@@ -15,7 +15,7 @@ use crate::tree::{read, root};
 use facts::{FORMAT, Interface};
 
 /// Each folder in `tests/fixtures/` lists what is new in that release.
-const RELEASES: [&str; 4] = ["22f2b95", "5480c5a", "be9712d", "unreleased"];
+const RELEASES: [&str; 5] = ["22f2b95", "5480c5a", "be9712d", "297e3729", "unreleased"];
 const CRATES: [&str; 3] = ["eviction", "embedded_server", "cachebench"];
 
 #[test]
