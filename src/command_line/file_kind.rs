@@ -1,25 +1,27 @@
-//! Tells from its first bytes what a given file is.
+//! Tells from its content what a given file is.
 
+use std::io::BufRead;
 use std::path::Path;
 
 use crate::prediction::planning::files;
 use crate::requests::trace::{decompressed, no_traffic};
 use crate::support::input::{self, BadInput};
 
-fn begin(path: &Path) -> Option<Vec<u8>> {
+/// Returns the first bytes of the content, and all of it.
+fn open(path: &Path) -> Option<(Vec<u8>, Box<dyn BufRead + Send>)> {
     // Opening a pipe would take its first bytes.
     let file = (path.is_file() || input::is_stdin(path)).then(|| input::open(path))?;
-    Some(decompressed(file.ok()?).ok()?.0)
+    decompressed(file.ok()?).ok()
 }
 
 /// Whether the file is a sample, an RDB file or an output of INFO.
 pub(super) fn describes_server(path: &Path) -> bool {
-    begin(path).is_some_and(|begin| files::describes_server(&begin))
+    open(path).is_some_and(|(begin, file)| files::describes_server(&begin, file))
 }
 
 /// Returns an error that says what to bring instead, if the file is a list of keys or a packet capture.
 pub(super) fn check(path: &Path) -> Result<(), BadInput> {
-    match begin(path).and_then(|begin| no_traffic::no_traffic(&begin)) {
+    match open(path).and_then(|(begin, _)| no_traffic::no_traffic(&begin)) {
         Some(what) => Err(BadInput(format!("{}: {what}", path.display()))),
         None => Ok(()),
     }

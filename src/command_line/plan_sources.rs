@@ -97,7 +97,7 @@ impl SourceArgs {
         add_all(&mut files, &self.source, self.trace.more())?;
         let sizes = self.sizes(&files)?;
         let sampled = files.sampled()?;
-        let requests = self.requests(&files.logs, &sampled)?;
+        let requests = self.requests(&files, &sampled)?;
         let stated = Stated {
             server: named,
             sizes,
@@ -139,11 +139,8 @@ impl SourceArgs {
     }
 
     /// Returns the plan that replays the logs or is the workload, and whether its keys are always equally popular.
-    fn requests(
-        &self,
-        logs: &[PathBuf],
-        sampled: &Sampled,
-    ) -> anyhow::Result<Option<(Plan, bool)>> {
+    fn requests(&self, files: &Files, sampled: &Sampled) -> anyhow::Result<Option<(Plan, bool)>> {
+        let logs = &files.logs;
         let trace = self.trace.with_more(logs.get(1..).unwrap_or_default());
         match logs.first() {
             None if sampled.capture.is_none() => {
@@ -151,6 +148,8 @@ impl SourceArgs {
                                capture redis://HOST --out keys.json`";
                 Err(BadInput(message.to_owned()).into())
             }
+            // Options such as --on-miss were meant for the logs that are left out.
+            None if !files.stale_logs.is_empty() => Ok(None),
             None => Ok(trace.refuse_for(&self.source).map(|()| None)?),
             Some(path) if is_workload(path) => {
                 trace.refuse_for(path)?;
@@ -210,6 +209,9 @@ pub(super) fn add_all(files: &mut Files, first: &Path, more: &[PathBuf]) -> anyh
             )),
             false => add(files, path)?,
         }
+    }
+    for warning in files.leave_out_stale_logs() {
+        terminal::warning(&warning);
     }
     Ok(())
 }

@@ -102,6 +102,7 @@ fn report_of_cache(arguments: &Arguments) -> anyhow::Result<Exit> {
         .iter_mut()
         .for_each(|table| arguments.names.apply(table));
     let sources = std::iter::once(&arguments.recording).chain(&arguments.more);
+    let sources = sources.filter(|path| !files.stale_logs.contains(path));
     let sources = Vec::from_iter(sources.map(|path| path.display().to_string()));
     match table {
         Some(table) if files.logs.len() == sources.len() => {

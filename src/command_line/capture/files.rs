@@ -9,7 +9,9 @@ use crate::command_line::run::fallback_folder;
 use crate::command_line::terminal;
 use crate::prediction::capture::CaptureError;
 use crate::prediction::capture::monitor::Recorded;
-use crate::prediction::sizing::capture::{Capture, LogCost};
+use crate::prediction::planning::stale_logs::is_named_after;
+use crate::prediction::sizing::capture::{Capture, CapturedLog, LogCost};
+use crate::requests::trace::LogStart;
 use crate::stored::write::{Saved, WriteError, write_file};
 
 /// A sampled key takes about half of this in the file.
@@ -49,6 +51,7 @@ pub(super) fn folder_of(path: &Path) -> &Path {
 
 /// Writes the sample to `path`, or else to the temporary folder, or else to stdout.
 pub(super) fn save_sample(path: &Path, capture: &Capture) -> anyhow::Result<Saved> {
+    warn_of_other_logs(path, capture);
     let json = serde_json::to_vec(capture)?;
     let content = |file: &mut File| file.write_all(&json);
     or_elsewhere(write_private(path, content), content).or_else(|error| {
@@ -58,6 +61,36 @@ pub(super) fn save_sample(path: &Path, capture: &Capture) -> anyhow::Result<Save
         terminal::bytes(&[&json[..], b"\n"].concat())?;
         Err(error.into())
     })
+}
+
+/// Returns what a sample stores to know its `log` again.
+pub(super) fn identify_log(log: &Saved) -> Option<CapturedLog> {
+    // Opening a pipe would wait for a writer.
+    let file = log.path.is_file().then(|| File::open(&log.path))?.ok()?;
+    Some(CapturedLog {
+        file: log.path.file_name()?.to_string_lossy().into_owned(),
+        started_us: LogStart::read(file)?.started_us,
+    })
+}
+
+/// Names the logs that `keys*.monitor` matches, but that are not those of `capture`.
+fn warn_of_other_logs(sample: &Path, capture: &Capture) {
+    for entry in folder_of(sample).read_dir().into_iter().flatten().flatten() {
+        let path = sample.with_file_name(entry.file_name());
+        if is_named_after(sample, &path)
+            && path.extension() == Some("monitor".as_ref())
+            && capture
+                .logs
+                .iter()
+                .flatten()
+                .all(|log| !path.ends_with(&log.file))
+        {
+            terminal::warning(&format!(
+                "{} was there before, and is not part of this capture.",
+                path.display()
+            ));
+        }
+    }
 }
 
 /// Lets `record` write a log. An existing file is replaced only if that succeeds.

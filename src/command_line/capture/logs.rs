@@ -10,7 +10,7 @@ use crate::load::runner::StopFlag;
 use crate::model::stats::format;
 use crate::prediction::capture::CaptureError;
 use crate::prediction::capture::hot_keys::KeyReads;
-use crate::prediction::capture::monitor::{Prepared, Recorded, USUAL_SHARE_MIN};
+use crate::prediction::capture::monitor::{OTHER_WAYS, Prepared, Recorded, USUAL_SHARE_MIN};
 use crate::prediction::capture::topology::Topology;
 use crate::prediction::sizing::capture::{Capture, LogCost};
 use crate::stored::write::Saved;
@@ -29,10 +29,17 @@ pub(super) fn beside(
         )
         .into());
     }
-    let logs = Prepared::all(&topology.servers, length, interrupt)?;
+    let (logs, remarks) = Prepared::all(&topology.servers, length, interrupt)?;
+    if let Some(write) = logs.iter().find_map(Prepared::large_write) {
+        let mut capture = sample()?;
+        capture.sample.remarks.push(format!(
+            "The capture has no log, because {write} {OTHER_WAYS}. `--monitor` logs in spite of that risk."
+        ));
+        return Ok((capture, Vec::new()));
+    }
     terminal::note(&format!(
         "Recording the commands of all clients with MONITOR too, including names and values of keys. {}",
-        Prepared::bound(&logs)
+        Prepared::risks(&logs)
     ));
     let (stop, keeps_old) = (&interrupt.for_one_run(), &OnceLock::new());
     let (sample, results) = std::thread::scope(|scope| {
@@ -58,8 +65,8 @@ pub(super) fn beside(
         )
     });
     let mut capture = sample?;
+    capture.sample.remarks.extend(remarks);
     let files = add_logs(&mut capture, results, topology);
-    warn_of_older_logs(path, &files);
     Ok((capture, files))
 }
 
@@ -89,7 +96,9 @@ fn add_logs(capture: &mut Capture, results: Vec<Logged>, topology: &Topology) ->
         }
     }
     capture.log_cost = costs.into_iter().reduce(LogCost::with);
-    if let Some((activity, cost)) = capture.activity.as_mut().zip(capture.log_cost) {
+    if let Some((activity, cost)) = capture.activity.as_mut().zip(capture.log_cost)
+        && topology.is_disturbed()
+    {
         let of_sample =
             |share: f64| 1.0 - (1.0 - share) * (cost.seconds / activity.seconds).min(1.0);
         activity.slowed_to = cost
@@ -113,31 +122,6 @@ fn log_path(sample: &Path, index: usize, masters: usize) -> PathBuf {
     })
 }
 
-/// `keys*.monitor` would pass them to `plan` together with the new sample.
-fn warn_of_older_logs(sample: &Path, new: &[Saved]) {
-    let start = format!(
-        "{}.",
-        sample.file_stem().unwrap_or_default().to_string_lossy()
-    );
-    for entry in files::folder_of(sample)
-        .read_dir()
-        .into_iter()
-        .flatten()
-        .flatten()
-    {
-        let (path, name) = (sample.with_file_name(entry.file_name()), entry.file_name());
-        let is_log = name
-            .to_str()
-            .is_some_and(|name| name.starts_with(&start) && name.ends_with(".monitor"));
-        if is_log && new.iter().all(|file| file.path != path) {
-            terminal::warning(&format!(
-                "{} is from an earlier capture; do not use it with this sample.",
-                path.display()
-            ));
-        }
-    }
-}
-
 /// Says what the logs have cost the servers.
 pub(super) fn cost(cost: &LogCost) -> String {
     let evictions = match cost.evicted_keys {
@@ -156,10 +140,13 @@ pub(super) fn cost(cost: &LogCost) -> String {
             format::count(writes)
         )
     });
+    let throughput = cost
+        .throughput_share
+        .map(|share| format!(", at {:.0}% of the throughput before it", 100.0 * share));
     format!(
-        "The log ran for {}, with up to about {} buffered. {evictions}{}.",
+        "The log ran for {}{}. {evictions}{}.",
         format::seconds(cost.seconds),
-        format::bytes(cost.backlog_bytes as f64),
+        throughput.unwrap_or_default(),
         refused.unwrap_or_default()
     )
 }

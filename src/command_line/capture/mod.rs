@@ -3,7 +3,6 @@
 mod files;
 mod logs;
 
-use std::fs::File;
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
@@ -25,7 +24,7 @@ use crate::requests::trace::decompressed;
 use crate::requests::workload;
 use crate::requests::workload::objectives;
 use crate::stored::write::Saved;
-use crate::support::input::BadInput;
+use crate::support::input::{self, BadInput};
 use crate::support::shell;
 
 /// Time between two updates of the progress line in the terminal.
@@ -120,7 +119,7 @@ pub(super) fn run(arguments: &Arguments) -> anyhow::Result<Exit> {
 fn convert(arguments: &Arguments, dump: &Path) -> anyhow::Result<Exit> {
     super::file_kind::check(dump)?;
     let dump_name = dump.display();
-    let file = File::open(dump).map_err(|error| {
+    let file = input::open(dump).map_err(|error| {
         BadInput(format!(
             "cannot read {dump_name}: {error}; give the path of an RDB file, or the address of a server, as in redis://{dump_name}"
         ))
@@ -175,7 +174,7 @@ fn sample(arguments: &Arguments, endpoint: &Endpoint, interrupt: &StopFlag) -> a
             &path,
         )
     };
-    let (capture, logs) = match arguments.with_log {
+    let (mut capture, logs) = match arguments.with_log {
         true => logs::beside(&topology, (&path, arguments.length()), interrupt, sample)?,
         false => (sample()?, Vec::new()),
     };
@@ -190,6 +189,7 @@ fn sample(arguments: &Arguments, endpoint: &Endpoint, interrupt: &StopFlag) -> a
         .iter()
         .for_each(|cost| terminal::note(&logs::cost(cost)));
     drop(reserved);
+    capture.logs = Some(logs.iter().filter_map(files::identify_log).collect());
     let saved = files::save_sample(&path, &capture)?;
     let text = match capture.activity.and_then(|activity| activity.slowed_to) {
         Some(share) => format!(

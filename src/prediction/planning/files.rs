@@ -1,17 +1,20 @@
 //! Tells apart the files that `cachebench plan` gets, and joins the samples and outputs of INFO among them.
 
 use std::collections::HashSet;
-use std::io::Read;
+use std::io::{BufRead, Read};
 use std::path::{Path, PathBuf};
 
+use super::stale_logs::{self, GivenLog, Relation};
 use crate::model::stats::format;
 use crate::prediction::capture::info::{self, Saved};
 use crate::prediction::capture::names::WHOLE;
 use crate::prediction::capture::rdb;
 use crate::prediction::sizing::capture::Capture;
 use crate::prediction::sizing::{contents, key_sample};
+use crate::requests::trace::LogStart;
 use crate::support::input::BadInput;
 use crate::support::input::{decode, read_text};
+use crate::support::{input, json};
 
 /// Far more than any output of INFO has.
 const INFO_BYTES_MAX: usize = 4 << 20;
@@ -23,6 +26,8 @@ const SAME_KEYS: f64 = 1.3;
 pub(crate) struct Files {
     /// Logs, traces and workloads.
     pub(crate) logs: Vec<PathBuf>,
+    /// The logs of other captures, which were taken out of `logs`.
+    pub(crate) stale_logs: Vec<PathBuf>,
     samples: Vec<(PathBuf, Capture)>,
     infos: Vec<String>,
     is_for_contents: bool,
@@ -86,6 +91,84 @@ impl Files {
         Ok(())
     }
 
+    /// Leaves out the logs of other captures. Returns warnings about all logs that do not fit.
+    pub(crate) fn leave_out_stale_logs(&mut self) -> Vec<String> {
+        let read = |path: &PathBuf| {
+            let start = LogStart::read(input::open(path).ok()?)?;
+            Some(GivenLog {
+                path: path.clone(),
+                start,
+            })
+        };
+        // Beside a sample of the running server, the time of a backup says nothing about a log.
+        let has_live = self.samples.iter().any(|(_, capture)| !capture.is_dump());
+        let samples = self
+            .samples
+            .iter()
+            .filter(|(_, capture)| capture.is_dump() != has_live);
+        let logs = self.logs.iter().filter(|_| !self.samples.is_empty());
+        let given: Vec<_> = logs.filter_map(read).collect();
+        let closest = |log: &GivenLog| {
+            let relations = samples.clone().map(|(path, capture)| {
+                (
+                    log.relation(path, capture, &given),
+                    log.describe(path, capture),
+                )
+            });
+            relations.min()
+        };
+        let relations: Vec<_> = given.iter().filter_map(closest).collect();
+        let stale = relations
+            .iter()
+            .filter(|(relation, _)| *relation == Relation::Stale);
+        // If nothing else shows any traffic, there is no prediction without the stale logs.
+        let can_leave_out = self.is_for_contents
+            || stale.count() < self.logs.len()
+            || samples
+                .clone()
+                .all(|(_, capture)| capture.sample.hit_ratio.is_some());
+        let mut warnings = Vec::new();
+        for (log, (relation, age)) in given.iter().zip(relations) {
+            match relation {
+                // A prediction decides later whether it can do without a slowed log.
+                Relation::Fits if self.is_for_contents => {
+                    if let Some(slowdown) = samples
+                        .clone()
+                        .find_map(|(_, capture)| log.slowdown(capture))
+                    {
+                        self.stale_logs.push(log.path.clone());
+                        warnings.push(format!(
+                            "{} {slowdown}, so it is left out",
+                            log.path.display()
+                        ));
+                    }
+                }
+                Relation::Fits => {}
+                Relation::Stale if can_leave_out => {
+                    self.stale_logs.push(log.path.clone());
+                    warnings.push(format!(
+                        "{age} and is not part of that capture, so it is left out"
+                    ));
+                }
+                Relation::Stale | Relation::Distant => warnings.push(format!(
+                    "{age}; both are used, so the result is wrong if the traffic has changed"
+                )),
+            }
+        }
+        for (path, capture) in samples {
+            let missing = stale_logs::missing(capture, &given);
+            if (1..capture.logs.as_ref().map_or(0, Vec::len)).contains(&missing.len()) {
+                warnings.push(format!(
+                    "{} was also captured with {}; give the logs of all its servers",
+                    path.display(),
+                    missing.join(", ")
+                ));
+            }
+        }
+        self.logs.retain(|log| !self.stale_logs.contains(log));
+        warnings
+    }
+
     pub(crate) fn samples(&self) -> usize {
         self.samples.len()
     }
@@ -110,7 +193,8 @@ impl Files {
                 )));
             }
         }
-        let mut notes = Vec::new();
+        let left_out = |log: &PathBuf| format!("The stale log {} is not used.", log.display());
+        let mut notes = self.stale_logs.iter().map(left_out).collect();
         // A dump shows the memory better than a sample does, but it may lack idle times.
         let mut keys = samples.iter().flat_map(|(_, sample)| &sample.weighted);
         let prefers_dumps =
@@ -164,13 +248,13 @@ fn is_rdb(begin: &[u8]) -> bool {
     })
 }
 
-/// Whether a file that begins like this is surely a sample, an RDB file or an output of INFO, and no trace.
-pub(crate) fn describes_server(begin: &[u8]) -> bool {
+/// Whether `file`, whose first bytes are `begin`, is surely a sample, an RDB file or an output of
+/// INFO, and no trace.
+pub(crate) fn describes_server(begin: &[u8], file: Box<dyn BufRead + Send>) -> bool {
     let text = decode(begin).unwrap_or_default();
-    let is_sample = text.trim_start().starts_with('{')
-        && ["\"cachebench.capture/", "\"dataset_bytes\""]
-            .iter()
-            .any(|field| text.contains(field));
+    let decoded = input::decoded(file, begin.len() as u64).ok();
+    let schema = decoded.and_then(|(_, mut text)| json::text_field(&mut text, "schema"));
+    let is_sample = schema.is_some_and(|schema| schema.starts_with("cachebench.capture/"));
     is_sample || is_rdb(begin) && !begin.is_ascii() || info::is_info(&text)
 }
 

@@ -7,4 +7,5 @@ pub(crate) mod log;
 pub(crate) mod patterns;
 pub(crate) mod policy;
 mod sizes;
+pub(crate) mod stale_logs;
 pub(crate) mod steady_workload;

@@ -6,7 +6,9 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::key_sample::{KeySample, SampledKey};
+use super::reading::FIGURE_ERROR_MAX;
 use crate::model::server_memory::{ServerMemory, ServerVersion};
+use crate::model::stats::format;
 use crate::support::sort::CompactSort as _;
 
 /// Maximum number of patterns with a model of their own, apart from those that options name.
@@ -35,6 +37,9 @@ pub(crate) struct Capture {
     /// What happened on the servers during the logs of `--with-log`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) log_cost: Option<LogCost>,
+    /// The logs of `--with-log`. Absent for an RDB file, and in the files of older versions.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) logs: Option<Vec<CapturedLog>>,
     /// Whether the server has rejected MEMORY USAGE. Each key then has the mean memory of all keys, or 0 if that is hidden too.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub(crate) lacks_sizes: bool,
@@ -56,6 +61,15 @@ pub(crate) struct Capture {
     /// The keys from which `cachebench report` adds up memory; empty for other commands. They are never written.
     #[serde(skip)]
     pub(crate) weighted: Vec<WeightedKey>,
+}
+
+/// A log that was recorded together with a sample.
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
+pub(crate) struct CapturedLog {
+    /// The name under which the log was saved, without its folder.
+    pub(crate) file: String,
+    /// The time of its first command in microseconds since the Unix epoch, which identifies it.
+    pub(crate) started_us: u64,
 }
 
 /// A sampled key that stands for `weight` keys of the server. Its memory is counted like MEMORY USAGE.
@@ -147,6 +161,9 @@ pub(crate) struct LogCost {
     pub(crate) refused_writes: Option<u64>,
     /// The share of their usual commands that the clients sent during the log, if it was ended for slowing them down.
     pub(crate) slowed_to: Option<f64>,
+    /// The same share, whatever has changed it; for several servers the lowest. Absent if unknown.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) throughput_share: Option<f64>,
 }
 
 impl LogCost {
@@ -172,7 +189,23 @@ impl LogCost {
                 .into_iter()
                 .chain(other.slowed_to)
                 .min_by(f64::total_cmp),
+            throughput_share: (self
+                .throughput_share
+                .into_iter()
+                .chain(other.throughput_share))
+            .min_by(f64::total_cmp),
         }
+    }
+
+    /// Says how much the log has slowed the clients down, if its rates are not the usual ones.
+    pub(crate) fn slowdown(&self) -> Option<String> {
+        let share = self
+            .slowed_to
+            .filter(|share| *share < 1.0 - FIGURE_ERROR_MAX)?;
+        Some(format!(
+            "slowed the clients down to {} of their usual traffic",
+            format::percent(share)
+        ))
     }
 }
 
@@ -214,6 +247,7 @@ impl From<KeySample> for Capture {
             slot_share: None,
             unreached_replicas: Vec::new(),
             log_cost: None,
+            logs: None,
             lacks_sizes: false,
             network_bytes_per_s: None,
             hot_keys: Vec::new(),

@@ -43,6 +43,7 @@ pub use decompress::{decompressed, is_compressed};
 pub(crate) use exchange::{ErrorCode, Exchange, Outcome, Reply};
 use fault::{Fault, quoted_start, shown};
 pub(crate) use monitor::LOGS_MAX;
+pub(crate) use monitor::start::LogStart;
 pub use monitor::ttl_option;
 pub use operation::Kind;
 pub(crate) use recognize::is_workload;

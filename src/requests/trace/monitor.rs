@@ -4,6 +4,7 @@ mod clock;
 mod line;
 mod long_command;
 mod sampling;
+pub(super) mod start;
 
 use std::ops::Range;
 

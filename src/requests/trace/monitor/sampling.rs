@@ -128,6 +128,14 @@ impl SamplingFilter {
         true
     }
 
+    /// Sees the next command without holding it. Returns whether `address` is a sampler.
+    pub(super) fn finds_sampler(&mut self, address: u64, words: &[Vec<u8>]) -> bool {
+        self.see(address, Step::of(words));
+        self.clients
+            .get(&address)
+            .is_some_and(|client| client.is_sampler)
+    }
+
     /// Returns the previous command from `address`.
     #[inline]
     fn see(&mut self, address: u64, step: Option<Step>) -> Option<Step> {
