@@ -100,7 +100,7 @@ pub(super) fn run(arguments: &Arguments) -> anyhow::Result<Exit> {
 }
 
 /// Writes a new file completely, or not at all.
-pub(super) fn create(path: &Path, text: &str) -> std::io::Result<()> {
+fn create(path: &Path, text: &str) -> std::io::Result<()> {
     path.parent().map_or(Ok(()), fs::create_dir_all)?;
     File::create_new(path)?
         .write_all(text.as_bytes())

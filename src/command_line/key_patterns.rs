@@ -17,6 +17,7 @@ use crate::requests::key_pattern::with_short_ids;
 use crate::requests::reactions::Reactions;
 use crate::requests::trace::recognize;
 use crate::requests::traces;
+use crate::stored::own_files::remove_stale;
 use crate::stored::write::write_file;
 use crate::support::input;
 use crate::support::input::BadInput;
@@ -230,6 +231,8 @@ pub(super) fn save(recording: &Recording, folder: &Path, names: NameArgs) -> Vec
         if let Err(error) = written {
             warn(&error.to_string());
         }
+    } else if let Err(error) = remove_stale(&folder.join(TABLES_FILE)) {
+        terminal::warning(&error.to_string());
     }
     all.tables
 }
@@ -241,11 +244,18 @@ pub(super) fn stored(recording: &Recording, folder: &Path, names: NameArgs) -> V
     let fits = file
         .metadata()
         .is_ok_and(|file| file.is_file() && file.len() <= BYTES_MAX);
-    let json = fits.then(|| std::fs::read(file).ok()).flatten();
+    let json = fits.then(|| std::fs::read(&file).ok()).flatten();
     let stored = json.and_then(|json| serde_json::from_slice::<Tables>(&json).ok());
-    let Some(mut stored) = stored.filter(|one| one.started_at == recording.started_at) else {
+    let Some(mut stored) = stored else {
         return Vec::new();
     };
+    if stored.started_at != recording.started_at {
+        terminal::warning(&format!(
+            "{} is from another run, so it is left out",
+            file.display()
+        ));
+        return Vec::new();
+    }
     if !stored.has_short_names {
         (stored.tables.iter_mut()).for_each(|table| names.apply(table));
     } else if names.show_names {

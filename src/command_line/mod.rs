@@ -54,6 +54,7 @@ mod signals;
 mod simulate;
 mod simulate_capture;
 mod size_objective;
+mod stale_files;
 mod terminal;
 mod time_left;
 mod trace_args;
@@ -67,6 +68,7 @@ use std::ffi::OsString;
 
 use clap::{Parser, Subcommand};
 
+use crate::stored::own_files;
 pub use exit_code::Exit;
 
 /// Benchmark Redis, Valkey and memcached: hit ratio, eviction, latency and memory
@@ -154,9 +156,11 @@ Exit codes:
 pub fn main(args: impl IntoIterator<Item = OsString>) -> Exit {
     let args: Vec<OsString> = args.into_iter().collect();
     password::remember(&args);
+    own_files::command::begin(terminal::warning);
     match parse(program_name::with_subcommand(args.clone())) {
         Ok(arguments) => {
             let result = dispatch(arguments.command);
+            stale_files::tell(&own_files::command::end());
             for text in crate::load::targets::take_unrestored() {
                 terminal::warning(&text);
             }

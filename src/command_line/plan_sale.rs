@@ -1,13 +1,15 @@
 //! Writes the sale of a plan as workloads, beside the plan's page.
 
-use std::fs;
+use std::io::{self, Write as _};
 use std::path::{Path, PathBuf};
 
 use anyhow::Context as _;
 
-use super::{fit, terminal};
+use super::terminal;
 use crate::prediction::sizing::plan::Planned;
 use crate::prediction::workload_writer::{Prediction, SALE_FILE, SMALL_SALE_FILE, Traffic};
+use crate::stored::own_files::set_aside;
+use crate::stored::write::write_file;
 
 /// Writes the workloads into `folder`, and returns their paths. If the sale is too large for one, a warning says so.
 pub(super) fn write(planned: &Planned, folder: &Path) -> anyhow::Result<Vec<PathBuf>> {
@@ -39,19 +41,13 @@ pub(super) fn put_aside(folder: &Path) -> anyhow::Result<()> {
     Ok(names.try_for_each(|name| save(&folder.join(name), None))?)
 }
 
-/// Writes `text` to `path`. Another file there gets a new name, because somebody may have edited it. That also happens without a
-/// `text`, so that the file is not taken for that of this plan.
-fn save(path: &Path, text: Option<&str>) -> std::io::Result<()> {
-    let exists = |path: &Path| fs::symlink_metadata(path).is_ok();
-    if exists(path) {
-        if text.is_some() && fs::read_to_string(path).ok().as_deref() == text {
-            return Ok(());
-        }
-        let mut names = (1..).map(|number| path.with_extension(format!("old-{number}.yaml")));
-        let old = names.find(|old| !exists(old)).unwrap_or_default();
-        fs::rename(path, &old)?;
-        let [path, old] = [path, &old].map(Path::display);
-        terminal::warning(&format!("{path} already existed and was renamed to {old}"));
+/// Without a `text`, a file at `path` is renamed, so that it is not taken for that of this plan.
+fn save(path: &Path, text: Option<&str>) -> io::Result<()> {
+    match text {
+        Some(text) => write_file(path, |out| out.write_all(text.as_bytes()))
+            .map(drop)
+            .map_err(|error| error.source),
+        None if path.is_file() => set_aside(path, "is not part of this plan"),
+        None => Ok(()),
     }
-    text.map_or(Ok(()), |text| fit::create(path, text))
 }

@@ -21,6 +21,7 @@ use crate::model::plan::{Endpoint, Protocol, Timeouts};
 use crate::prediction::record::{Listen, Notice, Output, RecordError, Recorder, Server, Settings};
 use crate::requests::workload;
 use crate::requests::workload::objectives;
+use crate::stored::own_files::{self, Signature};
 use crate::support::input::BadInput;
 use crate::support::system;
 
@@ -45,7 +46,7 @@ pub(super) struct Arguments {
     /// File for the trace [default: record-TIME.trace]. An earlier trace there is renamed to FILE.1, FILE.2 and so on
     #[arg(long, value_name = "FILE")]
     out: Option<PathBuf>,
-    /// Replace the output file if it exists
+    /// Replace an earlier trace in the output file. Any other content is kept under a new name
     #[arg(long)]
     overwrite: bool,
     /// The server: redis://[user:password@]host[:port], rediss://…[?ca=FILE] (TLS) or unix:///path. Clients still send their password
@@ -216,6 +217,14 @@ fn record(arguments: &Arguments) -> anyhow::Result<Ending> {
         .as_ref()
         .map_or_else(Server::embedded, Server::external)?;
     let recorder = Recorder::listen(arguments.listen.as_ref().unwrap_or(&Listen::Loopback(0)))?;
+    if arguments.overwrite {
+        own_files::before_overwriting(&path, Some(&Signature::Trace)).with_context(|| {
+            format!(
+                "cannot keep a copy of {}; choose another --out",
+                path.display()
+            )
+        })?;
+    }
     let output = Output::create(&path, arguments.overwrite)?;
     let (address, earlier, undo) = (
         recorder.address.clone(),

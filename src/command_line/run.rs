@@ -329,11 +329,16 @@ fn default_folder(name: &str) -> PathBuf {
 
 /// Removes temporary files that killed runs have left in the folders of `reports`.
 fn remove_temporary_files(reports: &Path) {
+    // Other programs may name their unfinished files like ours.
+    let endings = [
+        ".json", ".html", ".svg", ".png", ".hlog", ".yaml", ".csv", ".csv.gz", ".csv.zst",
+    ];
+    let is_result = |name: &str| endings.iter().any(|ending| name.ends_with(ending));
     // Abandoned temporary files do no harm, so errors are ignored.
     for entry in std::fs::read_dir(reports).into_iter().flatten().flatten() {
         let folder = entry.path();
-        write::remove_abandoned(&folder.join("plots"), |_| true);
-        write::remove_abandoned(&folder, |_| true);
+        write::remove_abandoned(&folder.join("plots"), is_result);
+        write::remove_abandoned(&folder, is_result);
     }
 }
 

@@ -136,13 +136,27 @@ pub mod read {
 
 /// Writes the result files of a run. Each file is either complete or missing, even if the process is killed.
 pub mod write {
+    use std::fs::{self, File};
+    use std::io::{self, BufWriter};
     use std::path::{Path, PathBuf};
 
     use crate::recording::model::Recording;
 
     pub use crate::stored::write::{
-        GATE_FILE, RECORDING_FILE, Saved, WriteError, folder_for, remove_abandoned, write_file,
+        GATE_FILE, RECORDING_FILE, Saved, WriteError, folder_for, remove_abandoned,
     };
+
+    /// Writes a file atomically: first to a temporary file in the same folder, which is synced and
+    /// then renamed. It replaces any file at `path`.
+    ///
+    /// # Errors
+    /// When the file cannot be written, synced or renamed. An existing file stays unchanged.
+    pub fn write_file(
+        path: &Path,
+        content: impl FnOnce(&mut BufWriter<File>) -> io::Result<()>,
+    ) -> Result<PathBuf, WriteError> {
+        crate::stored::write::write_atomically(path, content, |from, to| fs::rename(from, to))
+    }
 
     /// Writes `recording` into `folder`, which is created if necessary. If that fails, writes it into `fallback`.
     ///

@@ -212,7 +212,7 @@ fn regular_file(path: &Path) -> Result<File, String> {
              to stdin and give `-` as its path"
         ));
     }
-    File::open(path).map_err(refused)
+    input::opened::open_file(path).map_err(refused)
 }
 
 /// Returns a file with `text` that has no name, so that nothing is left behind even if the process is killed.

@@ -2,6 +2,7 @@
 //! a stored plan, the entries of `reads_by_space` and the sentences of old warnings mean.
 
 pub(crate) mod entries;
+pub(crate) mod own_files;
 pub(crate) mod plan;
 pub(crate) mod read;
 pub(crate) mod recording;

@@ -2,6 +2,7 @@
 
 use std::fs::{self, File, TryLockError};
 use std::io::{self, BufReader, BufWriter, Write};
+use std::os::fd::AsFd as _;
 use std::os::unix::fs::MetadataExt as _;
 use std::path::{Path, PathBuf};
 
@@ -10,7 +11,9 @@ use serde::Deserialize;
 use crate::model::recording::provenance::Provenance;
 use crate::model::recording::records::{Outcome, Recording};
 use crate::model::recording::{latency, packed_columns};
+use crate::stored::own_files;
 use crate::stored::recording::{RecordingFile, StoredRecording};
+use crate::support::input::opened::FileId;
 
 /// The file name of a recording. All other result files can be created again from this file.
 pub const RECORDING_FILE: &str = "recording.json";
@@ -51,7 +54,7 @@ fn cure(error: &io::Error) -> &'static str {
 pub const GATE_FILE: &str = "gate.json";
 
 /// The subfolder for the results of an incomplete run, if the folder already contains those of a complete one.
-const INCOMPLETE_FOLDER: &str = "incomplete";
+pub(crate) const INCOMPLETE_FOLDER: &str = "incomplete";
 
 /// Returns the folder for the results of a run. The results of an incomplete run go to a subfolder if `folder` contains
 /// those of a complete run, because they may be a baseline that cannot be measured again.
@@ -158,16 +161,29 @@ fn write_json(
 }
 
 /// Writes a file atomically: first to a temporary file in the same folder, which is synced and then renamed.
+/// A file at `path` that is not ours to replace gets another name; see [`own_files`].
 ///
 /// # Errors
 /// When the file cannot be written, synced or renamed. The temporary file is removed, and an existing file stays
 /// unchanged.
-pub fn write_file(
+pub(crate) fn write_file(
     path: &Path,
     content: impl FnOnce(&mut BufWriter<File>) -> io::Result<()>,
 ) -> Result<PathBuf, WriteError> {
+    write_atomically(path, content, own_files::put_in_place)
+}
+
+/// Gives a complete temporary file its final path.
+type Rename = fn(&Path, &Path) -> io::Result<()>;
+
+/// Like [`write_file`], but `rename` decides what happens to an existing file.
+pub(crate) fn write_atomically(
+    path: &Path,
+    content: impl FnOnce(&mut BufWriter<File>) -> io::Result<()>,
+    rename: Rename,
+) -> Result<PathBuf, WriteError> {
     let temporary = temporary_name(path);
-    let written = write_and_rename(path, &temporary, content);
+    let written = write_and_rename(path, &temporary, content, rename);
     written.map(|()| path.to_owned()).map_err(|source| {
         // If removing the temporary file fails too, only the first error is reported.
         let _ = fs::remove_file(&temporary);
@@ -182,10 +198,10 @@ fn write_and_rename(
     path: &Path,
     temporary: &Path,
     content: impl FnOnce(&mut BufWriter<File>) -> io::Result<()>,
+    rename: Rename,
 ) -> io::Result<()> {
-    // A device or a pipe, as in `--junit /dev/stdout`, cannot be replaced by a file, so it is written directly.
-    if fs::metadata(path).is_ok_and(|found| !found.is_file() && !found.is_dir()) {
-        let mut out = BufWriter::with_capacity(1 << 16, File::options().write(true).open(path)?);
+    if let Some(stream) = open_stream(path)? {
+        let mut out = BufWriter::with_capacity(1 << 16, stream);
         content(&mut out)?;
         return out.flush();
     }
@@ -198,7 +214,30 @@ fn write_and_rename(
     let file = out.into_inner().map_err(io::IntoInnerError::into_error)?;
     file.sync_all()?;
     // The temporary file stays locked until it is renamed, so that no other process removes it as abandoned.
-    fs::rename(temporary, path)
+    rename(temporary, path)
+}
+
+/// A device or a pipe, as in `--junit /dev/stdout`, cannot be replaced, so it is written directly.
+fn open_stream(path: &Path) -> io::Result<Option<File>> {
+    if fs::metadata(path).is_ok_and(|found| !found.is_file() && !found.is_dir()) {
+        return File::options().write(true).open(path).map(Some);
+    }
+    Ok(standard_stream(path))
+}
+
+/// Returns stdout or stderr if it is redirected to a file, and `path` is a link to that file, as
+/// `/dev/stdout` is.
+pub(crate) fn standard_stream(path: &Path) -> Option<File> {
+    let target = FileId::at(path).filter(|_| path.is_symlink())?;
+    let streams = [
+        io::stdout().as_fd().try_clone_to_owned(),
+        io::stderr().as_fd().try_clone_to_owned(),
+    ];
+    streams
+        .into_iter()
+        .flatten()
+        .map(File::from)
+        .find(|stream| FileId::of(stream) == Some(target))
 }
 
 /// The ending of the names of temporary files.

@@ -22,10 +22,13 @@ fn the_first_plot_is_always_a_png_file_and_the_others_on_request() {
     let files = ["errors.svg", "errors.png", "search.svg", "search.png"]
         .map(|file| place.out().join("plots").join(file));
     let plot = place.text("out/plots/latency_by_percentile.svg");
-    for (file, text) in files.iter().zip([&plot, "", "<svg/>", ""]) {
+    for (file, text) in files
+        .iter()
+        .zip([plot.as_bytes(), &answer(), b"<svg/>", b"mine"])
+    {
         fs::write(file, text).unwrap();
     }
-    Ending::of(place.run().arg("--png")).must_be(0, &[]);
+    Ending::of(place.run().arg("--png")).must_be(0, &["Removed", "plots/errors.svg"]);
     assert_eq!(files.map(|file| file.exists()), [false, false, true, true]);
     assert_eq!(plots("png"), plots("svg"));
 

@@ -178,7 +178,9 @@ fn a_failed_capture_keeps_the_previous_file() {
     // The server had no traffic, so `plan` needs the rate from the user.
     assert!(told.contains("--traffic 2x --rate 10k/s"), "{output:?}");
     let mode = file.metadata().expect("a file").permissions().mode();
-    assert_eq!((mode & 0o777, files()), (0o600, 1));
+    assert_eq!((mode & 0o777, files()), (0o600, 2));
+    let kept = std::fs::read_to_string(file.with_extension("old-1.json"));
+    assert_eq!(kept.expect("a file"), "precious");
 }
 
 #[test]

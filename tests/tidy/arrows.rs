@@ -23,7 +23,7 @@ const ROOT: &[Arrows] = &[
     ("requests::traffic", &["model::plan", "support"]),
     ("requests::trace", &["model::command_table", "model::plan", "requests::workload::bytes", "requests::workload::duration", "support"]),
     ("requests::phase", &["model", "requests::traffic", "support"]),
-    ("stored", &["model", "requests::workload::expression", "support"]),
+    ("stored", &["model", "requests::trace", "requests::workload::expression", "support"]),
     ("verdicts", &["model", "requests::traffic", "requests::workload", "support"]),
     ("load", &["model", "requests", "support", "verdicts"]),
     ("load::loadgen", &["model", "requests::key_uses", "requests::phase", "requests::reactions", "requests::trace", "requests::traffic", "support", "verdicts::survival"]),
@@ -41,7 +41,7 @@ const ROOT: &[Arrows] = &[
     ("prediction::record", &["load::loadgen", "load::targets", "model", "requests", "support"]),
     ("prediction::workload_writer", &["model", "prediction::execution", "prediction::sizing", "requests", "support"]),
     ("output", &["model", "prediction::sizing::answer", "prediction::sizing::contents", "prediction::sizing::details", "prediction::sizing::outlook", "prediction::usage::table", "requests::traffic",
-        "requests::workload::tolerance", "stored::write", "support", "verdicts::gate"]),
+        "requests::workload::tolerance", "stored::own_files", "stored::write", "support", "verdicts::gate"]),
     ("output::plot", &["model", "prediction::sizing::answer", "prediction::sizing::details", "prediction::sizing::outlook", "support", "verdicts::gate"]),
     ("command_line", &["load", "model", "output", "prediction", "requests", "stored", "support", "verdicts"]),
     // Its old paths lead to released ones, which are at the root of the crate.

@@ -12,7 +12,7 @@ use crate::prediction::capture::monitor::Recorded;
 use crate::prediction::planning::stale_logs::is_named_after;
 use crate::prediction::sizing::capture::{Capture, CapturedLog, LogCost};
 use crate::requests::trace::LogStart;
-use crate::stored::write::{Saved, WriteError, write_file};
+use crate::stored::write::{Saved, WriteError, standard_stream, write_file};
 
 /// A sampled key takes about half of this in the file.
 const SAMPLED_KEY_BYTES: u64 = 200;
@@ -23,6 +23,7 @@ pub(super) fn reserve(path: &Path, keys: u64) -> Result<Option<File>, WriteError
     if path
         .metadata()
         .is_ok_and(|found| !found.is_file() && !found.is_dir())
+        || standard_stream(path).is_some()
     {
         return Ok(None);
     }
@@ -102,7 +103,8 @@ pub(super) fn save_log(
     let written = write_private(path, |file| {
         let (_, result) = outcome.insert((file.try_clone()?, record(file)));
         let (recorded, _) = result.as_ref().map_err(|_| ErrorKind::Other)?;
-        match file.metadata()?.is_file() {
+        // Redirected output may have other text before the log.
+        match file.metadata()?.is_file() && standard_stream(path).is_none() {
             true => file.set_len(recorded.bytes),
             false => Ok(()),
         }

@@ -1,10 +1,10 @@
 //! Keeps the outputs of a gate from replacing its inputs. A candidate that replaced the baseline would pass the next time.
 
-use std::os::unix::fs::MetadataExt as _;
 use std::path::{Component, Path, PathBuf};
 
 use crate::stored::write::{GATE_FILE, RECORDING_FILE};
 use crate::support::input::BadInput;
+use crate::support::input::opened::FileId;
 
 /// The files that a gate reads.
 pub(super) struct Inputs<'a> {
@@ -50,12 +50,8 @@ impl Inputs<'_> {
 
 /// Whether writing `output` would reach `input`, which is a file or the folder of a recording.
 pub(super) fn is_same(output: &Path, input: &Path) -> bool {
-    let identity = |path: &Path| {
-        let file = path.metadata().ok().filter(std::fs::Metadata::is_file)?;
-        Some((file.dev(), file.ino()))
-    };
-    let input = identity(input).or_else(|| identity(&input.join(RECORDING_FILE)));
-    input.is_some() && input == identity(&resolved(output))
+    let input = FileId::at(input).or_else(|| FileId::at(&input.join(RECORDING_FILE)));
+    input.is_some() && input == FileId::at(&resolved(output))
 }
 
 /// The place that `path` names once its missing folders are created: `new/../old` is `old`.

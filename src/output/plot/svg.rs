@@ -214,11 +214,6 @@ impl Svg {
             |at| format!("{}{END}", &self.document[..at]),
         )
     }
-
-    /// Whether the text of a file is that of one of our plots.
-    pub(crate) fn is_ours(text: &str) -> bool {
-        text.contains(&super::theme::style_sheet())
-    }
 }
 
 #[cfg(test)]

@@ -9,6 +9,7 @@ use super::document::{detail, either, html, literal, prose};
 use super::{PAGE_FILE, ReportError, reactions};
 use crate::model::stats::format;
 use crate::prediction::usage::table::{KeyTable, NamedKey, PatternRow};
+use crate::stored::own_files::finish_report;
 use crate::stored::write::write_file;
 use crate::support::shell;
 use crate::support::sort::CompactSort as _;
@@ -43,9 +44,11 @@ pub(crate) fn describe(table: &KeyTable) -> Document {
 /// Writes the page of a trace, or of the contents of a cache.
 pub(crate) fn write(report: &Document, folder: &Path) -> Result<PathBuf, ReportError> {
     let page = html::render(report);
-    Ok(write_file(&folder.join(PAGE_FILE), |out| {
+    let page = write_file(&folder.join(PAGE_FILE), |out| {
         out.write_all(page.as_bytes())
-    })?)
+    })?;
+    finish_report(&page, std::slice::from_ref(&page), &|_| false)?;
+    Ok(page)
 }
 
 /// Adds the tables of the traces that a run or a simulation has replayed to its report.

@@ -45,11 +45,11 @@ pub(super) fn plots(recording: &Recording, headline: &Headline) -> Result<Vec<Pl
     Ok(plots)
 }
 
-/// The names of the plots that other recordings can have, but that are not among `plots`.
-pub(super) fn absent_plots(plots: &[Plot]) -> impl Iterator<Item = &'static str> {
+/// Whether the report of any recording can have a plot with this name.
+pub(super) fn is_plot_name(name: &str) -> bool {
     plot::names()
         .chain([CURVES, SIDE_BY_SIDE])
-        .filter(|name| plots.iter().all(|plot| plot.name != *name))
+        .any(|known| known == name)
 }
 
 /// Returns the metrics that the answer cites, each with its title.

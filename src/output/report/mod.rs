@@ -67,6 +67,7 @@ use crate::model::recording::records::{Outcome, Recording};
 use crate::output::plot::{Plot, PlotError};
 use crate::output::tables::write_tables_with_progress;
 use crate::prediction::usage::table::KeyTable;
+use crate::stored::own_files::finish_report;
 use crate::stored::write::{WriteError, write_file};
 
 pub use figures::Figures;
@@ -208,9 +209,6 @@ pub(crate) fn write_with_progress(
     for plot in &plots {
         files.extend(plot_files::write(&plot.svg, plot.name, folder, pngs)?);
     }
-    for name in layout::absent_plots(&plots) {
-        plot_files::remove(name, folder)?;
-    }
     let report = describe(recording, &Figures::new(recording), Some(&plots));
     let report = key_patterns::added_to(report, tables);
     let page = document::html::render(&report);
@@ -218,6 +216,7 @@ pub(crate) fn write_with_progress(
         out.write_all(page.as_bytes())
     })?;
     files.extend(plot_files::write_answer(&report, folder)?);
-    files.push(page);
+    files.push(page.clone());
+    finish_report(&page, &files, &layout::is_plot_name)?;
     Ok(files)
 }

@@ -5,6 +5,7 @@ use std::path::{Path, PathBuf};
 
 use super::document::Document;
 use crate::output::plot::Svg;
+use crate::stored::own_files::{self, PLOTS_FOLDER};
 use crate::stored::write::{WriteError, write_file};
 
 /// The file name of the first plot of a report.
@@ -17,44 +18,23 @@ pub(crate) enum Pngs {
     All,
 }
 
-/// Writes `plots/NAME.svg`, and `plots/NAME.png` if it is wanted. A PNG file that exists is renewed, so that it shows no older results.
+/// Writes `plots/NAME.svg`, and `plots/NAME.png` if it is wanted.
+/// The PNG file of an earlier report is renewed, so that it shows no older results.
 pub(super) fn write(
     svg: &Svg,
     name: &str,
     folder: &Path,
     pngs: Pngs,
 ) -> Result<Vec<PathBuf>, WriteError> {
-    let path = svg_path(name, folder);
+    let path = folder.join(PLOTS_FOLDER).join(format!("{name}.svg"));
     let mut files = vec![write_file(&path, |out| {
         out.write_all(svg.for_file().as_bytes())
     })?];
     let path = path.with_extension("png");
-    if pngs == Pngs::All || path.is_file() {
+    if pngs == Pngs::All || own_files::is_ours(&path) {
         files.extend(write_png(svg, &path)?);
     }
     Ok(files)
-}
-
-/// Removes the files of a plot that only an earlier report in `folder` had, because they would pass for current results.
-/// A user's own files with the same name stay.
-pub(super) fn remove(name: &str, folder: &Path) -> Result<(), WriteError> {
-    let path = svg_path(name, folder);
-    if !std::fs::read_to_string(&path).is_ok_and(|text| Svg::is_ours(&text)) {
-        return Ok(());
-    }
-    remove_picture(path.with_extension("png"))?;
-    remove_picture(path)
-}
-
-fn svg_path(name: &str, folder: &Path) -> PathBuf {
-    folder.join("plots").join(format!("{name}.svg"))
-}
-
-fn remove_picture(path: PathBuf) -> Result<(), WriteError> {
-    if !path.is_file() {
-        return Ok(());
-    }
-    std::fs::remove_file(&path).map_err(|source| WriteError { path, source })
 }
 
 /// Writes the first plot of `report` as [`ANSWER_FILE`]. Without a plot, it removes the picture of an earlier report.
@@ -65,7 +45,7 @@ pub(super) fn write_answer(
     let path = folder.join(ANSWER_FILE);
     match report.first_plot() {
         Some(svg) => write_png(svg, &path),
-        None => remove_picture(path).map(|()| None),
+        None => own_files::remove_stale(&path).map(|()| None),
     }
 }
 

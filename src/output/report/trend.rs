@@ -23,6 +23,7 @@ use crate::model::stats::change_points::{ChangePoint, MEASUREMENTS_MIN, change_p
 use crate::output::plot;
 use crate::output::plot::PlotError;
 use crate::output::plot::Svg;
+use crate::stored::own_files;
 use crate::stored::write::write_file;
 use crate::verdicts::gate::comparable::{matching_variants, plan_differences};
 use crate::verdicts::gate::exact::nondeterminism_reason_of_pair;
@@ -278,8 +279,9 @@ pub(crate) fn write_history(
     ];
     let answer = file.with_file_name(plot_files::ANSWER_FILE);
     files.extend(plot_files::write_png(&svg, &answer)?);
-    if pngs == Pngs::All {
-        files.extend(plot_files::write_png(&svg, &file.with_extension("png"))?);
+    let png = file.with_extension("png");
+    if pngs == Pngs::All || own_files::is_ours(&png) && !files.contains(&png) {
+        files.extend(plot_files::write_png(&svg, &png)?);
     }
     Ok(files)
 }

@@ -6,12 +6,16 @@ pub(crate) mod survival;
 pub(crate) mod timeline;
 use crate::model::plan::SurvivalCsv;
 use crate::model::recording::records::Recording;
+use crate::stored::own_files::remove_stale;
 use crate::stored::write::{WriteError, write_file};
 use flate2::Compression;
 use flate2::write::GzEncoder;
 use std::borrow::Cow;
-use std::fs;
 use std::path::{Path, PathBuf};
+
+const LATENCY_FILE: &str = "latency.hlog";
+const TIMELINE_FILE: &str = "timeline.csv";
+const LOST_WRITES_FILE: &str = "lost_writes.csv";
 
 /// Returns `text` as a field of a table, in quotes if it contains special characters. Where a spreadsheet would run the
 /// text as a formula, a `'` stands before it.
@@ -31,7 +35,7 @@ pub(crate) fn field(text: &str) -> Cow<'_, str> {
 }
 
 /// Writes `latency.hlog`, `timeline.csv`, `survival.csv` and `lost_writes.csv`, if there is data for them. Returns the
-/// paths of the written files.
+/// paths of the written files. The other tables of an earlier run are removed.
 ///
 /// # Errors
 /// When a file cannot be written.
@@ -57,12 +61,12 @@ pub(crate) fn write_tables_with_progress(
     let mut files = Vec::new();
     let mut phases = repetitions().flat_map(|repetition| &repetition.phases);
     if phases.any(|phase| phase.latency.count > 0) {
-        files.push(write_file(&folder.join("latency.hlog"), |out| {
+        files.push(write_file(&folder.join(LATENCY_FILE), |out| {
             hlog::write(recording, out)
         })?);
     }
     if repetitions().any(|repetition| !repetition.timeline.is_empty()) {
-        files.push(write_file(&folder.join("timeline.csv"), |out| {
+        files.push(write_file(&folder.join(TIMELINE_FILE), |out| {
             timeline::write(recording, out)
         })?);
     }
@@ -71,14 +75,23 @@ pub(crate) fn write_tables_with_progress(
     }
     let read_back = repetitions().filter_map(|repetition| repetition.read_back.as_ref());
     if read_back.map(|record| record.lost).any(|lost| lost > 0) {
-        files.push(write_file(&folder.join("lost_writes.csv"), |out| {
+        files.push(write_file(&folder.join(LOST_WRITES_FILE), |out| {
             lost_writes::write(recording, out)
         })?);
+    }
+    let names = [LATENCY_FILE, TIMELINE_FILE, LOST_WRITES_FILE]
+        .into_iter()
+        .chain(SurvivalCsv::FILES.map(|(_, name)| name));
+    for path in names
+        .map(|name| folder.join(name))
+        .filter(|path| !files.contains(path))
+    {
+        remove_stale(&path)?;
     }
     Ok(files)
 }
 
-/// Writes the survival table in the form that the plan asks for, if any. It replaces the table of an earlier run in every form.
+/// Writes the survival table in the form that the plan asks for, if any.
 fn write_survival(
     recording: &Recording,
     folder: &Path,
@@ -100,15 +113,7 @@ fn write_survival(
             SurvivalCsv::Plain | SurvivalCsv::None => survival::write(recording, out, progress),
         })
     });
-    let written = written.transpose()?;
-    for (_, name) in SurvivalCsv::FILES
-        .iter()
-        .filter(|(other, _)| *other != form)
-    {
-        // Usually there is no such file.
-        let _ = fs::remove_file(folder.join(name));
-    }
-    Ok(written)
+    written.transpose()
 }
 
 #[cfg(test)]

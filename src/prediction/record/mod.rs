@@ -59,7 +59,7 @@ pub(crate) enum RecordError {
     Listen { address: Listen, source: io::Error },
     #[error("cannot write {}: {source}; choose another file with --out", path.display())]
     Output { path: PathBuf, source: io::Error },
-    #[error("{} exists and is not a trace; choose another file with --out, or add --overwrite", .0.display())]
+    #[error("{} exists and is not a trace; choose another file with --out, or add --overwrite, which keeps its content under a new name", .0.display())]
     NoTrace(PathBuf),
     #[error("another recording is writing {}; choose another file with --out", .0.display())]
     InUse(PathBuf),

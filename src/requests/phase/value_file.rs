@@ -27,7 +27,7 @@ pub(crate) fn read(file: &ValueFile) -> Result<Texts, String> {
         ));
     }
     let mut bytes = Vec::new();
-    let opened = std::fs::File::open(&file.path);
+    let opened = crate::support::input::opened::open_file(&file.path);
     opened
         .and_then(|opened| opened.take(most).read_to_end(&mut bytes))
         .map_err(unreadable)?;

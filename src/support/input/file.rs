@@ -1,6 +1,5 @@
 //! Opens a file or the standard input, and reads a whole text up to a limit.
 
-use std::fs::File;
 use std::io::{self, Read, Seek as _, SeekFrom, Write as _};
 use std::path::Path;
 use std::sync::{LazyLock, Mutex, PoisonError};
@@ -45,7 +44,7 @@ pub(crate) fn is_stdin(path: &Path) -> bool {
 pub(crate) fn open(path: &Path) -> io::Result<Box<dyn Read + Send>> {
     Ok(match is_stdin(path) {
         true => Box::new(Stdin { position: 0 }),
-        false => Box::new(File::open(path)?),
+        false => Box::new(super::opened::open_file(path)?),
     })
 }
 

@@ -6,6 +6,7 @@ mod encoding;
 mod file;
 pub(crate) mod heading;
 pub(crate) mod number;
+pub(crate) mod opened;
 pub(crate) mod table;
 
 pub(crate) use encoding::{BYTE_ORDER_MARK, decode, decoded, is_utf16};

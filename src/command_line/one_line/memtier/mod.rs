@@ -21,6 +21,7 @@ use super::{OwnArgs, positive, totals};
 use crate::command_line::exit_code::Exit;
 use crate::command_line::{signals, terminal};
 use crate::model::recording::records::Recording;
+use crate::stored::own_files;
 use commands::Commands;
 use numbers::{Pattern, Percentiles, Requests, Sizes};
 
@@ -351,7 +352,11 @@ pub(in crate::command_line) fn run(arguments: &Arguments) -> anyhow::Result<Exit
     let _open: Vec<File> = files
         .into_iter()
         .flatten()
-        .map(|file| File::create(file).with_context(|| cannot_write(file)))
+        .map(|file| {
+            own_files::before_overwriting(file, None)
+                .and_then(|()| File::create(file))
+                .with_context(|| cannot_write(file))
+        })
         .collect::<Result<_, _>>()?;
     let table = |recording: &Recording| {
         let tables = output::Tables::new(recording, &runs, arguments);
@@ -378,7 +383,9 @@ pub(in crate::command_line) fn run(arguments: &Arguments) -> anyhow::Result<Exit
 }
 
 fn write(file: &Path, text: &str) -> anyhow::Result<()> {
-    std::fs::write(file, format!("{text}\n")).with_context(|| cannot_write(file))
+    std::fs::write(file, format!("{text}\n")).with_context(|| cannot_write(file))?;
+    own_files::after_overwriting(file);
+    Ok(())
 }
 
 fn cannot_write(file: &Path) -> String {

@@ -48,8 +48,11 @@ pub(crate) fn all(answer: &Answer) -> Result<Vec<Plot>, PlotError> {
 
 pub(crate) fn with_details(answer: &Answer, details: &Details) -> Result<Vec<Plot>, PlotError> {
     let start = details.start.as_ref().map(|one| start::draw(answer, one));
-    let mut plots = Vec::from_iter(start.map(|svg| Plot { name: "start", svg }));
-    let name = "hit_ratio_by_memory";
+    let mut plots = Vec::from_iter(start.map(|svg| Plot {
+        name: START_PLOT,
+        svg,
+    }));
+    let name = MEMORY_PLOT;
     plots.extend(hit_ratio_by_memory::draw(answer, details)?.map(|svg| Plot { name, svg }));
     for (name, draw) in PLOTS {
         if let Some(svg) = draw(answer)? {
@@ -61,6 +64,16 @@ pub(crate) fn with_details(answer: &Answer, details: &Details) -> Result<Vec<Plo
 
 /// Draws the curve of a model with today's server, which is not on it.
 pub(crate) fn of_mismatch(mismatch: &Mismatch) -> Vec<Plot> {
-    let name = "today";
+    let name = MISMATCH_PLOT;
     Vec::from_iter(hit_ratio_by_memory::draw_mismatch(mismatch).map(|svg| Plot { name, svg }))
+}
+
+const START_PLOT: &str = "start";
+const MEMORY_PLOT: &str = "hit_ratio_by_memory";
+const MISMATCH_PLOT: &str = "today";
+
+/// Whether the report of any plan can have a plot with this name.
+pub(crate) fn is_plot_name(name: &str) -> bool {
+    [START_PLOT, MEMORY_PLOT, MISMATCH_PLOT].contains(&name)
+        || PLOTS.iter().any(|(known, _)| *known == name)
 }

@@ -30,6 +30,7 @@ use crate::model::recording::starved::suffers;
 use crate::model::stats::format;
 use crate::output::plot;
 use crate::output::plot::{Plot, PlotError};
+use crate::stored::own_files::finish_report;
 use crate::stored::write::write_file;
 use crate::support::sort::CompactSort as _;
 use crate::verdicts::gate::comparable::{Difference, differences, matching_variants};
@@ -405,7 +406,12 @@ pub(crate) fn write(
         out.write_all(page.as_bytes())
     })?;
     files.extend(plot_files::write_answer(&report, folder)?);
-    files.push(page);
+    files.push(page.clone());
+    finish_report(&page, &files, &|name| {
+        name.split_once('-').is_some_and(|(number, plot)| {
+            number.parse::<u8>().is_ok() && super::layout::is_plot_name(plot)
+        })
+    })?;
     Ok(files)
 }
 

@@ -28,6 +28,7 @@ use super::figures::ExpectationFigures;
 use super::plot_files::{self, Pngs};
 use crate::model::recording::records::{Outcome, Recording};
 use crate::output::plot;
+use crate::stored::own_files::finish_report;
 use crate::stored::write::write_file;
 use crate::verdicts::gate::Contested;
 use crate::verdicts::gate::exact::{ExactGate, nondeterminism_reason_of_pair};
@@ -232,7 +233,8 @@ pub(crate) fn write_page(
     if report.first_plot().is_some() {
         files.extend(plot_files::write_answer(&report, folder)?);
     }
-    files.push(page);
+    files.push(page.clone());
+    finish_report(&page, &files, &|name| name == "pairs")?;
     Ok(files)
 }
 

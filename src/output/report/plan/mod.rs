@@ -21,6 +21,7 @@ use super::plot_files::{self, Pngs};
 use crate::output::plot::{self, Plot};
 use crate::prediction::sizing::answer::Answer;
 use crate::prediction::sizing::details::Details;
+use crate::stored::own_files::finish_report;
 use crate::stored::write::write_file;
 
 /// The file name of the HTML page.
@@ -65,5 +66,8 @@ pub(crate) fn write_page(
         files.extend(plot_files::write(&plot.svg, plot.name, folder, pngs)?);
     }
     files.extend(plot_files::write_answer(document, folder)?);
+    finish_report(&folder.join(name), &files, &|plot| {
+        name == PAGE_FILE && plot::plan::is_plot_name(plot)
+    })?;
     Ok(files)
 }

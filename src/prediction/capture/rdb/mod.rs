@@ -141,6 +141,7 @@ pub(crate) fn read(mut file: impl Read, is_weighted: bool) -> Result<Capture, Rd
     let described = sample.sampled.iter().zip(&names).zip(&contents);
     Ok(Capture {
         log_cost: None,
+        logs: None,
         unreached_replicas: Vec::new(),
         kinds: names::kinds(
             described

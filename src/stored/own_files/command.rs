@@ -1,0 +1,82 @@
+//! What the running command has done to files. Programs that use the library run no command, and
+//! nothing is remembered for them.
+
+use std::collections::BTreeSet;
+use std::path::{Path, PathBuf};
+use std::sync::{Mutex, PoisonError};
+
+use crate::support::input::opened::{self, FileId};
+
+/// The files that a command has changed.
+#[derive(Debug, Default)]
+pub(crate) struct FileChanges {
+    pub(crate) written: BTreeSet<PathBuf>,
+    pub(crate) removed: Vec<PathBuf>,
+}
+
+struct RunningCommand {
+    changes: FileChanges,
+    written_ids: BTreeSet<FileId>,
+    warnings: BTreeSet<String>,
+    warn: fn(&str),
+}
+
+static RUNNING: Mutex<Option<RunningCommand>> = Mutex::new(None);
+
+fn with_running<T>(action: impl FnOnce(&mut RunningCommand) -> T) -> Option<T> {
+    RUNNING
+        .lock()
+        .unwrap_or_else(PoisonError::into_inner)
+        .as_mut()
+        .map(action)
+}
+
+/// Begins a command. `warn` is told at once of each kept file, because the command may be killed.
+pub(crate) fn begin(warn: fn(&str)) {
+    opened::begin();
+    *RUNNING.lock().unwrap_or_else(PoisonError::into_inner) = Some(RunningCommand {
+        changes: FileChanges::default(),
+        written_ids: BTreeSet::new(),
+        warnings: BTreeSet::new(),
+        warn,
+    });
+}
+
+pub(crate) fn end() -> FileChanges {
+    let running = RUNNING
+        .lock()
+        .unwrap_or_else(PoisonError::into_inner)
+        .take();
+    running.map(|command| command.changes).unwrap_or_default()
+}
+
+/// Results that the command has only read back to check them are no input.
+pub(super) fn is_input(path: &Path) -> bool {
+    let is_older = |id| with_running(|command| !command.written_ids.contains(&id)) == Some(true);
+    opened::contains(path) && FileId::at(path).is_some_and(is_older)
+}
+
+pub(super) fn note_written(path: &Path) {
+    with_running(|command| {
+        command.written_ids.extend(FileId::at(path));
+        command.changes.written.insert(path.to_owned());
+    });
+}
+
+pub(super) fn note_removed(path: &Path) {
+    with_running(|command| command.changes.removed.push(path.to_owned()));
+}
+
+/// Warns once, although several steps of a report may come across the same file.
+pub(super) fn warn(text: &str) {
+    if let Some(warn) = with_running(|command| {
+        command
+            .warnings
+            .insert(text.to_owned())
+            .then_some(command.warn)
+    })
+    .flatten()
+    {
+        warn(text);
+    }
+}
