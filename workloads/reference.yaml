@@ -44,7 +44,9 @@ seed: 42                        # (default) the same seed gives the same request
 #       protocol: resp2                           (default) or resp3
 #       client_name: cachebench                   (default) the name in CLIENT LIST
 #       allow: [config, flush, cluster]           (default: nothing) permissions. config: CONFIG SET; changes are undone at the end.
-#                                                 flush: empty the database, and send commands that affect all of its keys.
+#                                                 flush: empties the database, including other applications' keys.
+#                                                 scripts: load and call scripts and functions
+#                                                 modules: send commands that cachebench does not know
 #                                                 cluster: failovers and slot migrations. Keys always get cachebench's own prefix
 #                                                 evict: write even if other applications' keys could be evicted
 #                                                 overwrite: change `existing` keys, which have no prefix

@@ -1,5 +1,6 @@
 //! `cachebench check`: validates workloads, and the traces that they replay, and prints their plans.
 
+use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
 use schemars::JsonSchema;
@@ -12,6 +13,7 @@ use crate::load::runner::needs::Needs;
 use crate::load::runner::trace_summary::{TraceSummary, summaries};
 use crate::model::plan::Plan;
 use crate::requests::check_traces::look;
+use crate::requests::workload::permission::flush;
 use crate::requests::workload::{Problems, describe, warnings};
 use crate::support::input::BadInput;
 
@@ -87,8 +89,14 @@ fn with_traces(mut plan: Plan) -> anyhow::Result<Checked> {
         .map_err(BadInput)?;
     let look = look(&plan).map_err(BadInput)?;
     let too_large = resources::warnings(&plan, &Needs::of(&plan), Path::new(run::REPORTS_FOLDER));
-    let advice = warnings(&plan)
+    let flushes: BTreeSet<_> = plan
+        .own_plans()
+        .iter()
+        .filter_map(|own| flush::warning(own, |_| None))
+        .collect();
+    let advice = flushes
         .into_iter()
+        .chain(warnings(&plan))
         .chain(crate::load::targets::missing_policies(&plan))
         .chain(look.remarks)
         .chain(too_large)

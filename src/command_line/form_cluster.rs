@@ -60,7 +60,8 @@ impl Node {
         let keys: u64 = self.ask("DBSIZE")?;
         if keys > 0 || !info.contains("cluster_known_nodes:1\r") {
             let message = format!(
-                "{} has keys or belongs to a cluster already; use a new server, or send it FLUSHALL and CLUSTER RESET",
+                "{} has keys or belongs to a cluster already; use a new server, or send it \
+                 FLUSHALL and CLUSTER RESET, which delete all its keys and take it out of its cluster",
                 self.address
             );
             return Err(BadInput(message).into());

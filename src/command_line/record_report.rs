@@ -8,9 +8,12 @@ use crate::model::plan::Endpoint;
 use crate::model::stats::format;
 use crate::prediction::record::{Listen, Notice, Server, Summary, Totals};
 use crate::support::shell;
-use crate::support::words::counted;
+use crate::support::words::{counted, monitor_risk};
 
-const FOR_CLUSTERS: &str = "To record a whole cluster, use `cachebench capture URL --monitor`";
+const FOR_CLUSTERS: &str = concat!(
+    "To record a whole cluster, use `cachebench capture URL --monitor`. ",
+    monitor_risk!()
+);
 
 /// Warns about a server or an address with which the recording may not do what the user expects.
 pub(super) fn warn_about(server: &Server, endpoint: Option<&Endpoint>, address: &Listen) {
@@ -153,8 +156,8 @@ fn warnings(totals: &Totals) -> impl Iterator<Item = String> {
         (
             totals.hidden_scripts,
             "call",
-            "of scripts cannot be replayed, because the server does not show their commands to a proxy; record without --to, or use \
-             `cachebench capture URL --monitor`"
+            concat!("of scripts cannot be replayed, because the server does not show their commands to a proxy; record without --to, or use \
+             `cachebench capture URL --monitor`. ", monitor_risk!())
                 .to_owned(),
         ),
         (

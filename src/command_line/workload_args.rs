@@ -27,9 +27,12 @@ pub(super) struct WorkloadArgs {
     target: Option<String>,
     #[command(flatten)]
     password: PasswordArgs,
-    /// What cachebench may do with the external server given as --target: `config` allows CONFIG SET, `flush` allows FLUSHALL and
-    /// FLUSHDB, `cluster` allows failovers and moving hash slots, `evict` allows writes that could evict other applications'
-    /// keys, `overwrite` allows changing `existing` keys; combine them as in --allow config,flush
+    /// What cachebench may do with the external server given as --target, as in --allow
+    /// config,scripts: `scripts` allows scripts and functions, `modules` commands that cachebench
+    /// does not know, `config` CONFIG SET, and `cluster` failovers and moving hash slots. Three
+    /// permissions cost other applications' data: `evict` allows writes that could evict their
+    /// keys, `overwrite` allows changing `existing` keys, and `flush` empties the database before
+    /// and after the run
     #[arg(long, value_name = "PERMISSION", value_delimiter = ',')]
     allow: Vec<String>,
     /// Prefix for all keys on an external server, such as team: for a user whose ACL allows only ~team:*

@@ -2,6 +2,14 @@
 
 use std::time::Duration;
 
+/// Ends every advice to log a server's commands. It is a macro so that `concat!` accepts it.
+macro_rules! monitor_risk {
+    () => {
+        "MONITOR slows the server down, and can make a full one evict keys"
+    };
+}
+pub(crate) use monitor_risk;
+
 /// Joins names for a message: `a`, `a or b`, `a, b or c`.
 pub(crate) fn or_list<T: AsRef<str>>(names: &[T]) -> String {
     match names {

@@ -510,9 +510,9 @@ fn commands_that_may_touch_the_data_of_others() {
         r#"keys: { count: 10000 }
 target: redis://localhost:6379
 phases:
-  - mix: { count: 5, operations: { get: 50%, "KEYS *": 50% } }"#,
+  - mix: { count: 5, operations: { get: 50%, "FLUSHDB": 50% } }"#,
         r#"
-w.yaml:2:9: `KEYS` affects all keys of the database, but redis://localhost:6379/0 may contain the data of other users; to permit it, write target: { endpoint: { url: …, allow: [flush] } }
+w.yaml:2:9: `FLUSHDB` deletes keys whatever their names, but redis://localhost:6379/0 may contain the data of other users; use a server of your own, as in --target embedded. Or, to permit it, write target: { endpoint: { url: …, allow: [flush] } }. With `flush`, the run empties the database: other applications lose their keys
   |
 2 | target: redis://localhost:6379
   |         ^^^^^^^^^^^^^^^^^^^^^^
@@ -1324,7 +1324,7 @@ events:
   - { phase: save, at: 1s, kill: master 9 }
   - { phase: save, at: 1s, failover: replica 9 }"#,
         r#"
-w.yaml:3:9: `events` move hash slots or trigger failovers, but redis://localhost:6379/0 may contain the data of other users; to permit it, write target: { endpoint: { url: …, allow: [cluster] } }
+w.yaml:3:9: `events` move hash slots or trigger failovers, but redis://localhost:6379/0 may contain the data of other users; to permit it, write target: { endpoint: { url: …, allow: [cluster] } }. With `cluster`, roles and slots change for all clients, and a failover can lose their latest writes
   |
 3 | target: { endpoint: { url: "redis://localhost", cluster: true } }
   |         ^
@@ -1414,7 +1414,7 @@ phases: [ save: { keys: all } ]
 target: redis://cache.example:6380/2
 compare: { maxmemory-policy: [allkeys-lru, allkeys-lfu] }"#,
         r#"
-w.yaml:3:9: `compare` sets directives, which needs CONFIG SET, but redis://cache.example:6380/2 may contain the data of other users; to permit it, write target: { endpoint: { url: …, allow: [config] } }
+w.yaml:3:9: `compare` sets directives, which needs CONFIG SET, but redis://cache.example:6380/2 may contain the data of other users; to permit it, write target: { endpoint: { url: …, allow: [config] } }. With `config`, the directives apply to all clients until the run ends
   |
 3 | target: redis://cache.example:6380/2
   |         ^^^^^^^^^^^^^^^^^^^^^^^^^^^^
@@ -1433,7 +1433,7 @@ w.yaml:3:9: `url` is missing; write it, as in endpoint: { url: redis://localhost
   |
 3 | target: { endpoint: { allow: [flsh] } }
   |         ^
-w.yaml:3:31: unknown permission `flsh`; known: flush, config, cluster, evict, overwrite; did you mean `flush`?
+w.yaml:3:31: unknown permission `flsh`; known: flush, config, cluster, evict, overwrite, scripts, modules; did you mean `flush`?
   |
 3 | target: { endpoint: { allow: [flsh] } }
   |                               ^^^^
@@ -1653,7 +1653,9 @@ fn targets_from_the_command_line() {
         &format!("{GOOD}capacity: {{ bytes: 9mb }}\n"),
         &target("redis://host"),
         "--target: `capacity` sets maxmemory, which needs CONFIG SET, but redis://host:6379/0 may contain the data of other users; to permit \
-         it, add --allow config. On a hosted service or another server without CONFIG, run the example `hosted_flood`, or write \
+         it, add --allow config. With `config`, the directives apply to all clients until the run ends. \
+         `capacity` also needs a server without other applications' keys. \
+         On a hosted service or another server without CONFIG, run the example `hosted_flood`, or write \
          `capacity: { keys: N, scale: true }` and compare no directives",
     );
     let simulated = Overrides {
@@ -1672,7 +1674,7 @@ fn targets_from_the_command_line() {
     refused_with(
         GOOD,
         &allow,
-        "--allow: unknown permission `flsh`; known: flush, config, cluster, evict, overwrite; did you mean `flush`?\n  |\n1 | flsh\n  | ^^^^",
+        "--allow: unknown permission `flsh`; known: flush, config, cluster, evict, overwrite, scripts, modules; did you mean `flush`?\n  |\n1 | flsh\n  | ^^^^",
     );
 }
 
@@ -2251,7 +2253,7 @@ origin:
     update: UPDATE a SET b = 1 WHERE id = $1
 phases: [ read ]"#,
         r#"
-w.yaml:6:13: `update` changes rows of a database that other users may need; to permit it, write allow: [update]
+w.yaml:6:13: `update` changes rows of a database that other users may need; to permit it, write allow: [update]. The old values are lost, so prefer a copy of the database
   |
 6 |     update: UPDATE a SET b = 1 WHERE id = $1
   |             ^^^^^^^^^^^^^^^^^^^^^^^^^^^^^^^^

@@ -206,7 +206,8 @@ fn sample(arguments: &Arguments, endpoint: &Endpoint, interrupt: &StopFlag) -> a
 fn warn_of_full(server: &str) {
     terminal::warning(&format!(
         "{server} is almost full and cannot evict. It keeps about 200 KiB of latency statistics for the sampling commands, which can \
-         make it refuse writes. Raise its `maxmemory`, or free that memory with CONFIG RESETSTAT."
+         make it refuse writes. Raise its `maxmemory`, or free that memory with CONFIG RESETSTAT, \
+         which also resets the counters that your monitoring reads."
     ));
 }
 

@@ -54,12 +54,14 @@ struct OwnArgs {
     /// Leave the written keys on the server. The next run finds them, and deletes them at its end unless it has this option too
     #[arg(long)]
     keep_keys: bool,
-    /// Use the keys that the commands name, without cachebench's prefix, and delete none. Writing needs --allow overwrite
+    /// Use the keys that the commands name, without cachebench's prefix, and delete none. Writing needs --allow overwrite,
+    /// and replaces other applications' values under these names
     #[arg(long)]
     no_prefix: bool,
-    /// What cachebench may do on the server: `overwrite` allows writes with --no-prefix, `evict` allows writes that could evict
-    /// other applications' keys, `flush` allows emptying the database, which scripts and commands such as SCAN need without
-    /// --no-prefix
+    /// What cachebench may do on the server: `scripts` allows scripts and functions, and `modules`
+    /// commands that cachebench does not know. Three permissions cost other applications' data:
+    /// `evict` allows writes that could evict their keys, `overwrite` allows changing them with
+    /// --no-prefix, and `flush` empties the database after the run
     #[arg(long, value_name = "PERMISSION", value_delimiter = ',')]
     allow: Vec<String>,
     #[command(flatten)]
@@ -151,6 +153,7 @@ impl OwnArgs {
         let own = [
             ("target", "the server"),
             ("highest", "--highest-rate"),
+            ("existing", "--no-prefix"),
             ("phases", "the test"),
             ("mix", "the test"),
         ];
@@ -169,18 +172,9 @@ impl OwnArgs {
             .map_err(|error| error.to_string())
         };
         let support = &targets::directive_support;
-        let load = |overrides: &Overrides| {
-            workload::load_with_support("--print-workload", text, overrides, &read, support)
-                .map_err(|problems| problems.in_options(&options))
-        };
-        let mut plan = load(&overrides).inspect_err(|_| {
-            let mut with_flush = overrides.clone();
-            with_flush.allow.push("flush".to_owned());
-            if !self.no_prefix && load(&with_flush).is_ok() {
-                warn("--allow flush empties the database at the end of the run. With --no-prefix instead, cachebench deletes nothing; \
-                      SCAN then needs no permission, and scripts need --allow overwrite");
-            }
-        })?;
+        let mut plan =
+            workload::load_with_support("--print-workload", text, &overrides, &read, support)
+                .map_err(|problems| problems.in_options(&options))?;
         plan.change_all(|own| {
             if let Target::Endpoint(endpoint) = &mut own.target {
                 endpoint.password_env.clear();

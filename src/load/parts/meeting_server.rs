@@ -131,7 +131,8 @@ impl MeetingServer {
         info.evicts().then(|| {
             format!(
                 "the meeting server {} evicts keys when its `maxmemory` is reached, also those with the results of the parts. Give --meet \
-                 another port on the machine of part 1, or set `maxmemory-policy noeviction` on this server",
+                 another port on the machine of part 1, or set `maxmemory-policy noeviction` on this server, \
+                 which then rejects the writes of all clients when it is full",
                 self.url()
             )
         })

@@ -168,7 +168,7 @@ impl Cache {
     /// Deletes all pages from every node.
     fn flush(&self) -> Result<(), String> {
         for node in self.access.nodes() {
-            let flushed = Control::open(&node).and_then(|mut node| node.ask::<()>(&["FLUSHALL"]));
+            let flushed = Control::open(&node).and_then(|mut node| node.ask::<()>(&["FLUSHDB"]));
             // A replica refuses to delete keys, and follows its master.
             match flushed {
                 Err(error) if !error.to_string().contains("READONLY") => {

@@ -33,8 +33,8 @@ const WAITED_MAX: f64 = 0.01;
 
 const FEWER_KEYS: &str = "use fewer or smaller keys";
 /// The advice for an owner who knows that there is room, or accepts the loss.
-const OR_EVICT: &str =
-    "To run anyway, add `--allow evict` to --target, or `evict` to `allow` in the workload";
+const OR_EVICT: &str = "To run anyway, add `--allow evict` to --target, or `evict` to `allow` in the workload; \
+     other applications can then lose their keys, or their writes can fail";
 
 /// Returns the server of `plan`, if keys of others on it must be protected.
 fn protected(plan: &Plan) -> Option<&Endpoint> {

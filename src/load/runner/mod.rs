@@ -62,7 +62,7 @@ use crate::model::plan::Plan;
 use crate::model::recording::records::{
     Outcome, Recording, Repetition, SCHEMA, Server, VariantRecord,
 };
-use crate::model::recording::warning::Warning;
+use crate::model::recording::warning::{self, Warning};
 use crate::requests::workload;
 use crate::verdicts::gate::expectations;
 use observer::Audience;
@@ -129,11 +129,13 @@ pub(crate) fn run_part(
     if parts.is_some() {
         Mode::Parts.check(plan).map_err(RunError::NotAllowed)?;
     }
+    let flushes = announce_flushes(plan, parts.as_deref(), observer, interrupt);
     let (plan, scaled) = &scale::to_server(plan.clone(), observer, interrupt)?;
     let started_at = jiff::Timestamp::now().to_string();
     let mut run = Run::new(plan, observer, interrupt);
     run.own_plans = OwnPlans::new(plan.matrix().clone(), plan.own_plans());
     run.parts = parts;
+    run.warnings = flushes;
     run.choose_shortcuts();
     run.warn(look.warnings());
     run.warn(scaled.iter().map(|text| Warning::remark(text)));
@@ -180,6 +182,34 @@ pub(crate) fn run_part(
     };
     recording.sum_up_warnings();
     Ok(recording.masked())
+}
+
+/// Tells the observer what the permission `flush` will delete on each target, and returns these
+/// warnings. Of several `parts`, only the first one cleans up.
+fn announce_flushes(
+    plan: &Plan,
+    parts: Option<&Meeting>,
+    observer: &mut dyn Observer,
+    interrupt: &StopFlag,
+) -> Vec<Warning> {
+    let mut warnings: Vec<Warning> = Vec::new();
+    if parts.is_some_and(|parts| !parts.is_first()) {
+        return warnings;
+    }
+    for own in plan.own_plans() {
+        let subject = own.target.name();
+        if warnings.iter().all(|told| told.subject != subject)
+            && let Some(text) = targets::flush_warning(own, interrupt)
+        {
+            observer.on(Event::Warning(&text));
+            warnings.push(Warning {
+                kind: warning::Kind::FlushAllowed,
+                subject,
+                ..Warning::remark(&text)
+            });
+        }
+    }
+    warnings
 }
 
 /// Adds to the plans of all variants what their traces and their servers tell.

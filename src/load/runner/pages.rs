@@ -13,7 +13,8 @@ use crate::support::words::counted;
 
 /// More size classes than these are counted instead of named.
 const CLASSES_MAX: usize = 4;
-const CURE: &str = "Restart the server, or use `--target spawn:memcached`, which starts a new one for each variant and repetition";
+const CURE: &str = "Use `--target spawn:memcached`, which starts a new server for each variant and \
+    repetition, or restart this one, which deletes all its items";
 
 #[derive(Default)]
 pub(super) struct PageLog {
@@ -121,8 +122,8 @@ fn about_left_pages(server: &Endpoint, left: &[(u64, u64)]) -> Option<Warning> {
     let why = match left.iter().all(|(_, pages)| *pages == 1) {
         true => "A size class keeps its last page until the server restarts",
         false => {
-            "The server did not move pages (`slabs reassign`), or a move could have cost other applications' keys; its `slab_automove` or a \
-             restart frees them"
+            "The server did not move pages (`slabs reassign`), or a move could have cost other applications' keys; its `slab_automove` frees them, \
+             and so does a restart, which deletes all items"
         }
     };
     (count > 0).then(|| {

@@ -88,7 +88,9 @@ fn fitting_keys(
     let limit = server.total_maxmemory()?;
     if limit == Some(0) {
         return Err(TargetError::NotAllowed(format!(
-            "{name} has no memory limit, so it would never evict a key; set its `maxmemory`, or remove `scale` and add --allow config"
+            "{name} has no memory limit, so it would never evict a key; remove `scale` and add \
+             --allow config, which limits an empty server until the run ends, or set its \
+             `maxmemory`, which can evict any application's keys"
         )));
     }
     let key_bytes = key_memory::data_bytes_per_key(plan).max(1);
@@ -119,7 +121,7 @@ fn fitting_keys(
     );
     match server.count_fitting_keys(&set, most, interrupt)? {
         Some(0) => Err(TargetError::NotAllowed(format!(
-            "{name} kept no key of this workload; use smaller values, or delete keys there"
+            "{name} kept no key of this workload; use smaller values, or an empty server"
         ))),
         Some(keys) => Ok(keys),
         None if most == possible => Err(too_many()),

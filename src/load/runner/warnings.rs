@@ -105,8 +105,9 @@ pub(super) fn unchosen_policy(policy: Option<&String>, target: &Target) -> Optio
     {
         return Some(format!(
             "the server was full and rejected writes (OOM). Its `maxmemory-policy`, {why}, so the results are not those of \
-             a cache that evicts. Choose another policy in the configuration of the server, or give the writes a `ttl` for a policy that \
-             begins with `volatile-`"
+             a cache that evicts. Give the writes a `ttl` if the policy begins with `volatile-`, or \
+             choose another policy in the configuration of the server, which can then evict other \
+             applications' keys too"
         ));
     }
     let place = match target {
@@ -469,7 +470,8 @@ pub(super) fn saved(before: &[Info], after: &[Info]) -> Option<String> {
     Some(format!(
         "the server saved its keys during the run (BGSAVE, BGREWRITEAOF or a new replica). Meanwhile it did not track \
          accesses, so {} may have evicted keys that were in use. Run the workload again when the server is not saving, or turn \
-         saving off with `save \"\"` and `appendonly no` in the server's configuration",
+         saving off with `save \"\"` and `appendonly no` in the server's configuration, \
+             after which a restart loses its data",
         told.text("maxmemory_policy")
     ))
 }

@@ -93,7 +93,8 @@ impl ChangedServer {
         match self.file {
             ConfigFile::Absent => commands.to_owned(),
             _ => format!(
-                "{commands}, and then CONFIG REWRITE if a failover or a client has rewritten its configuration file"
+                "{commands}, and then CONFIG REWRITE if a failover or a client has rewritten its configuration file \
+             (this replaces the settings in the file with the current ones)"
             ),
         }
     }

@@ -117,12 +117,14 @@ pub(super) fn restore(saved: Saved, address: &str, control: &mut Control) -> Opt
         Saved::Yes => control.ask::<()>(&["CONFIG", "REWRITE"]).err().map(|error| {
             format!(
                 "the configuration file of {address} was rewritten with the directives of a run, as in a failover, and could not be \
-                 restored: {error}. To keep them from coming back with a restart, send the server CONFIG REWRITE"
+                 restored: {error}. To keep them from coming back with a restart, send the server CONFIG REWRITE, \
+             which replaces the settings in the file with the current ones"
             )
         }),
         Saved::Maybe => Some(format!(
             "the statistics of {address} were reset or are hidden, so they do not show whether its configuration file has got the \
-             directives of a run. If a failover or a client has rewritten the file, send the server CONFIG REWRITE"
+             directives of a run. If a failover or a client has rewritten the file, send the server CONFIG REWRITE, \
+             which replaces the settings in the file with the current ones"
         )),
     }
 }

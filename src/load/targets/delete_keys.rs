@@ -11,7 +11,7 @@ use crate::load::loadgen::server_address::Peer;
 use crate::load::loadgen::{Access, LoadError, StopFlag};
 use crate::model::plan::clean_up::CleanUp;
 use crate::model::plan::{Endpoint, Plan};
-use crate::requests::workload::permission::{Footprint, footprint};
+use crate::requests::workload::permission::{Footprint, flush, footprint};
 
 /// The COUNT option of SCAN. The value is small, so that a SCAN does not block other clients for long.
 const KEYS_A_STEP: &str = "1000";
@@ -46,11 +46,8 @@ impl Clearing {
     /// Determines how to delete all keys that `plan` may write on `endpoint`.
     pub(super) fn of(plan: &Plan, endpoint: &Endpoint) -> Self {
         let way = match footprint(plan) {
-            // A flush empties all nodes of a cluster, so a cluster is flushed only if the run may write keys with any
-            // name.
-            Footprint::Database => Way::Database,
-            _ if endpoint.allow_flush && !endpoint.cluster => Way::Database,
-            Footprint::Prefix => Way::Matching,
+            _ if flush::is_used_to_clean_up(plan, endpoint) => Way::Database,
+            Footprint::Prefix | Footprint::Database => Way::Matching,
             Footprint::KeySpace => Way::KeySpace,
         };
         Self {

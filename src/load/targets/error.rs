@@ -158,7 +158,9 @@ fn advice(command: &str, reply: &str) -> &'static str {
         Some("MOVED") => {
             "this server is a node of a cluster: write `target: { endpoint: { url: …, cluster: true } }`"
         }
-        Some("OOM") => "the memory of the server is full: raise its `maxmemory`, or delete keys",
+        Some("OOM") => {
+            "the memory of the server is full: raise its `maxmemory`, or use another server"
+        }
         Some("LOADING") => "wait until the server has loaded its data, and run cachebench again",
         _ if command.starts_with("SCAN")
             && (reply == CLOSED || reply.starts_with("ERR unknown")) =>

@@ -18,7 +18,7 @@ use crate::load::loadgen::{Access, LoadError, StopFlag, name_lookup};
 use crate::model::plan::{
     Address, Capacity, Endpoint, Plan, Protocol, ReadFrom, Servers, Timeouts, Tls,
 };
-use crate::requests::workload::permission::{Refusal, WITHOUT_CONFIG, refusal, unknown_commands};
+use crate::requests::workload::permission::{WITHOUT_CONFIG, unknown_commands};
 
 /// The number of further connections that must reach the same keys. A balancer may send several in a row to one server.
 const CONNECTIONS_COMPARED: usize = 4;
@@ -55,22 +55,6 @@ impl ExternalServer {
     pub(super) fn cluster_control(&self) -> Option<ClusterControl> {
         self.hand.clone()
     }
-}
-
-/// Checks that the workload gives `endpoint` the permissions that `plan` needs, such as for FLUSHDB.
-pub(super) fn permit(plan: &Plan, endpoint: &Endpoint) -> Result<(), TargetError> {
-    let Some(Refusal { why, missing }) = refusal(plan) else {
-        return Ok(());
-    };
-    // If no permission would allow the plan, `why` says what to change.
-    if missing.is_empty() {
-        return Err(TargetError::NotAllowed(why));
-    }
-    let missing = missing.join(", ");
-    Err(TargetError::NotAllowed(format!(
-        "{why}, but {endpoint} may contain the data of other users; to permit it, write `target: {{ endpoint: {{ url: …, allow: \
-         [{missing}] }} }}`"
-    )))
 }
 
 /// Returns an error if `plan` contains administrative commands of server modules. cachebench does not know these

@@ -335,7 +335,11 @@ impl Reservation {
             keys,
             is_stored,
             is_lost: false,
-            may_empty: footprint(plan) == Footprint::Database,
+            may_empty: footprint(plan) == Footprint::Database
+                && plan
+                    .target
+                    .endpoint()
+                    .is_some_and(|server| server.allow_flush),
             is_emptied: false,
         });
         let (stop, stopped) = mpsc::channel();

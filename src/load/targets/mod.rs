@@ -25,6 +25,7 @@ mod existing_keys;
 pub(crate) mod external;
 mod failover_watch;
 mod fill;
+mod flush_warning;
 mod free_memory;
 mod free_port;
 mod guard;
@@ -68,6 +69,7 @@ pub(crate) use embedded::try_directive;
 pub(crate) use embedded::{SharedCore, directive_support};
 pub use error::TargetError;
 pub(crate) use failover_watch::{Failover, FailoverWatch};
+pub(crate) use flush_warning::flush_warning;
 pub use free_memory::Room;
 pub(crate) use free_memory::{Shared, Sharing, usable_limit};
 pub(crate) use guard::output_buffer::BufferAllowance;
@@ -92,6 +94,7 @@ use crate::model::plan::{
 };
 use crate::model::recording::records::Server;
 use crate::requests::phase::encode::Encoder;
+use crate::requests::workload::permission::{GivenIn, refusal_message};
 pub(crate) use cpu_times::CpuTimes;
 use delete_keys::Clearing;
 use embedded::Embedded;
@@ -225,13 +228,7 @@ pub fn left_behind() -> Vec<String> {
 ///
 /// [`TargetError::NotAllowed`] if a permission is missing. The message says how to give it.
 pub(crate) fn permit(plan: &Plan) -> Result<(), TargetError> {
-    match &plan.target {
-        Target::Endpoint(endpoint) => external::permit(plan, endpoint),
-        Target::Embedded { .. }
-        | Target::EmbeddedCluster { .. }
-        | Target::Spawn { .. }
-        | Target::SpawnCluster { .. } => Ok(()),
-    }
+    refusal_message(plan, GivenIn::Workload).map_or(Ok(()), |why| Err(TargetError::NotAllowed(why)))
 }
 
 /// Returns the name of the target that is stored in the recording. It contains no password.

@@ -75,6 +75,10 @@ pub(crate) struct Plan {
     pub(crate) allows_evict: bool,
     /// The permission `overwrite` there.
     pub(crate) allows_overwrite: bool,
+    /// The permission `scripts` there.
+    pub(crate) allows_scripts: bool,
+    /// The permission `modules` there.
+    pub(crate) allows_modules: bool,
     /// Whether the target has turned out to be a replica, on which the run only reads.
     pub(crate) is_on_replica: bool,
     /// The setting `key_prefix`. [`Self::key_prefix`] is the whole prefix.
@@ -130,6 +134,7 @@ impl Plan {
             scaling: _, chosen_prefix: _, found_keys: _, has_traces_with_replies: _,
             // These change no request of a phase.
             name: _, question: _, answer: _, expect: _, repeat: _, capacity_tolerance: _, allows_evict: _, allows_overwrite: _,
+            allows_scripts: _, allows_modules: _,
             clean_up: _, key_statistics: _, survival_csv: _, ignored_settings: _, warnings: _, read_back: _,
         } = self;
         let mut value_options = value_options.clone();
@@ -192,6 +197,7 @@ impl Plan {
             name: _, question: _, seed: _, nominal_rate: _, rate_source: _, timeouts: _, client: _, application: _, directives: _,
             capacity: _, capacity_tolerance: _, keys: _, values: _, settle: _, events: _, read_back: _, survival: _, variants: _,
             repeat: _, expect: _, servers: _, allows_evict: _, allows_overwrite: _, chosen_prefix: _, clean_up: _, scaling: _,
+            allows_scripts: _, allows_modules: _,
             key_traffic: _, existing_keys: _, has_traces_with_replies: _, key_statistics: _, survival_csv: _, answer: _,
             ignored_settings: _, warnings: _, unknown_settings: _,
         } = &mut self;
@@ -218,6 +224,7 @@ impl Plan {
             name: _, question: _, seed: _, nominal_rate: _, rate_source: _, timeouts: _, threads: _, client: _, capacity: _,
             capacity_tolerance: _, keys: _, values: _, settle: _, events: _, read_back: _, survival: _, repeat: _, expect: _,
             servers: _, allows_evict: _, allows_overwrite: _, is_on_replica: _, chosen_prefix: _, clean_up: _, scaling: _,
+            allows_scripts: _, allows_modules: _,
             key_traffic: _, existing_keys: _, value_options: _, has_traces_with_replies: _, key_statistics: _, survival_csv: _,
             answer: _, ignored_settings: _, warnings: _, unknown_settings: _,
         } = &mut self;

@@ -55,6 +55,7 @@ pub(crate) enum Kind {
     EmptyDatabase,
     EvictedByReads,
     EvictedOthers,
+    FlushAllowed,
     ForeignDeletions,
     HeldBack,
     IdlePages,

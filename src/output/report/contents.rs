@@ -350,7 +350,7 @@ fn growing(contents: &Contents) -> Section {
         })
         .column("for", |(_, growth)| format::long_seconds(growth.since_s));
     Section::new("What grows without a TTL")
-        .caption("The idle times of these keys are spread evenly, as when keys are written and then abandoned. Give them a TTL, or delete old ones.")
+        .caption("The idle times of these keys are spread evenly, as when keys are written and then abandoned. If the application no longer needs the old ones, give them a TTL, which deletes them for good.")
         .with(table)
 }
 
@@ -539,7 +539,7 @@ fn next_step(contents: &Contents) -> Option<String> {
             "For the memory limit and the misses, add the output of `redis-cli INFO`.".to_owned()
         }
         Some(_) if contents.patterns.iter().filter(is_large).any(is_rough) => {
-            "For smaller margins, capture with `--rate 1500`, or give a dump.rdb.".to_owned()
+            "For smaller margins, give a dump.rdb, or capture with `--rate 1500`, which loads the server more.".to_owned()
         }
         Some(counters) if counters.evicted_per_s > Some(0.0) => {
             "`cachebench simulate` of the same files predicts other sizes.".to_owned()

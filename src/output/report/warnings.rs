@@ -16,7 +16,9 @@ enum Weight {
 fn weight(warning: &Warning, is_about_keys: bool) -> Weight {
     let mut figures = warning.concerns.iter().flat_map(|one| &one.figures);
     match figures.clone().next() {
-        _ if warning.kind == Kind::EvictedOthers => Weight::HarmsOthers,
+        _ if matches!(warning.kind, Kind::EvictedOthers | Kind::FlushAllowed) => {
+            Weight::HarmsOthers
+        }
         None if !warning.concerns.is_empty() => Weight::Remark,
         Some(_) if is_about_keys && figures.all(|kind| *kind == FigureKind::Speed) => {
             Weight::AboutOtherFigures

@@ -37,7 +37,7 @@ pub(crate) fn note(plan: &Plan, answer: &Answer) -> Option<String> {
     };
     Some(format!(
         "The answer was computed for an LRU policy. With today's requests, allkeys-lfu has {} misses than allkeys-lru in a cache with \
-         this hit ratio. {advice}.",
+         this hit ratio. {advice}. Both policies also delete keys without a TTL.",
         match change < 0.0 {
             true => format!("{} fewer", format::percent(-change)),
             false => format!("{} more", format::percent(change)),

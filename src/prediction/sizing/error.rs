@@ -3,6 +3,7 @@
 use thiserror::Error;
 
 use crate::model::stats::format;
+use crate::support::words::monitor_risk;
 
 /// The data do not allow an answer.
 #[derive(Debug, Clone, PartialEq, Error)]
@@ -63,8 +64,9 @@ pub enum SizingError {
         "the sampled keys have no idle times{}; an RDB file contains idle times only if its server has an LRU policy, and a \
          running server reports them unless it has an LFU policy or blocks OBJECT. Record the requests as a further source: \
          with MONITOR (`cachebench capture redis://HOST --monitor`), or where that is blocked with the proxy `cachebench record`. \
-         With a policy such as `allkeys-lru`, you can add the RDB file of a backup instead",
-        with_policy(policy)
+         With a policy such as `allkeys-lru`, you can add the RDB file of a backup instead. {}",
+        with_policy(policy),
+        monitor_risk!()
     )]
     NoIdleTimes {
         /// The `maxmemory-policy` of the server; empty if unknown.
@@ -73,7 +75,8 @@ pub enum SizingError {
     /// The idle times of the sampled keys are those since the last write.
     #[error(
         "the server has the policy `{policy}`, with which idle times do not show when keys were last read. Record the requests \
-         with MONITOR (`cachebench capture redis://HOST --monitor`), and use the new file as the source"
+         with MONITOR (`cachebench capture redis://HOST --monitor`), and use the new file as the source. {}",
+        monitor_risk!()
     )]
     IdleSinceWrite {
         /// The `maxmemory-policy` of the server.

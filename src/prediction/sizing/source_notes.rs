@@ -10,14 +10,19 @@ use super::reading::{Attempt, FIGURE_ERROR_MAX, Reader};
 use super::today::RECORD;
 use crate::model::server_memory::unmeasured;
 use crate::model::stats::format;
+use crate::support::words::monitor_risk;
 
 /// Returns what must be said before any answer.
 pub(super) fn caveat(sources: &Sources<'_>) -> Option<String> {
     if sources.log.is_some_and(|log| {
         !log.is_of_server && !log.is_steady && log.keys.iter().all(|key| key.requests <= 1)
     }) {
-        let caveat = "Do not rely on this: no key occurs twice in the source, so it may be a list of keys and not traffic. Record the \
-                      server with `cachebench capture redis://HOST --with-log`.";
+        let caveat = concat!(
+            "Do not rely on this: no key occurs twice in the source, so it may be a list of keys and not traffic. Record the \
+                      server with `cachebench capture redis://HOST --with-log`. ",
+            monitor_risk!(),
+            "."
+        );
         return Some(caveat.to_owned());
     }
     let rough = (sources.log.is_none() && !sources.has_idle_times()).then(|| {
@@ -348,8 +353,9 @@ fn only_sample(reader: &Reader<'_>, attempt: &Attempt) -> Option<String> {
         format!(
             "A sample of keys does not show whether visitors repeat their own requests, which would lower the hit ratio. The \
              most popular key is assumed to get {} of the requests.{larger} To measure both, add a log with `cachebench capture \
-             redis://HOST --with-log`.",
-            format::percent(ASSUMED_HOTTEST)
+             redis://HOST --with-log`. {}.",
+            format::percent(ASSUMED_HOTTEST),
+            monitor_risk!()
         )
     })
 }

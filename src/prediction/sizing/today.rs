@@ -9,6 +9,7 @@ use super::evidence::{Known, Sources};
 use super::log::Log;
 use super::sampled_keys::check_rate;
 use crate::model::stats::format;
+use crate::support::words::monitor_risk;
 
 /// The time over which figures count as measured if no source says it.
 const MEASURED_S: f64 = 60.0;
@@ -22,8 +23,11 @@ const RECENT_KEYS: usize = 400;
 const REUSE_MIN: f64 = 1.12;
 
 /// What to do if the model cannot explain a sample.
-pub(super) const RECORD: &str = "record a log together with a sample (`cachebench capture redis://HOST \
-                                 --with-log --out keys.json`), and give both files";
+pub(super) const RECORD: &str = concat!(
+    "record a log together with a sample (`cachebench capture redis://HOST \
+                                 --with-log --out keys.json`), and give both files. ",
+    monitor_risk!()
+);
 
 /// Why there is no order: the sources contradict each other.
 #[derive(Debug, Clone, PartialEq, Error)]

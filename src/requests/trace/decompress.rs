@@ -6,6 +6,7 @@ use std::ops::Range;
 use xz4rust::{XzDecoder, XzError};
 
 use super::fault::Fault;
+use crate::support::words::monitor_risk;
 
 /// Maximum length in bytes of a line in a trace. The longest valid lines are MONITOR commands with large values.
 pub(super) const LONGEST_LINE: u64 = 64 << 20;
@@ -291,14 +292,19 @@ const OTHERS: [(&[u8], &str, &str); 15] = [
     (
         b"REDIS0",
         "a dump of keys, not of requests",
-        "record requests with redis-cli MONITOR, and write format: monitor",
+        RECORD_REQUESTS,
     ),
     (
         b"VALKEY0",
         "a dump of keys, not of requests",
-        "record requests with redis-cli MONITOR, and write format: monitor",
+        RECORD_REQUESTS,
     ),
 ];
+
+const RECORD_REQUESTS: &str = concat!(
+    "record requests with `cachebench capture URL --monitor`, and write format: monitor. ",
+    monitor_risk!()
+);
 
 /// Returns an error with advice if the file has a known type that is no trace, such as a tar archive.
 fn refuse_others(begin: &[u8]) -> Result<(), Fault> {

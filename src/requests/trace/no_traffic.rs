@@ -1,14 +1,21 @@
 //! Recognizes files that people take for traffic although they list keys, counters or packets.
 
 use crate::support::input::decode;
+use crate::support::words::monitor_risk;
 
 /// Those of pcap with microseconds and with nanoseconds, and that of pcapng. Each comes in both byte orders.
 const PCAP_MAGIC: [u32; 3] = [0xa1b2_c3d4, 0xa1b2_3c4d, 0x0a0d_0d0a];
 
-const PACKETS: &str = "the file is a packet capture (pcap), which cachebench does not read; record the commands with `cachebench capture \
-                       redis://HOST --with-log` or `cachebench record`, or convert them to a table with the headings time,key,size,op";
-const REDIS_KEYS: &str = "the file is a list of keys, not traffic, so no hit ratio or cache size follows from it; give the dump itself to \
-                          `cachebench report dump.rdb`, or record the server with `cachebench capture redis://HOST --with-log`";
+const PACKETS: &str = concat!(
+    "the file is a packet capture (pcap), which cachebench does not read; record the commands with `cachebench capture \
+                       redis://HOST --with-log` or `cachebench record`, or convert them to a table with the headings time,key,size,op. ",
+    monitor_risk!()
+);
+const REDIS_KEYS: &str = concat!(
+    "the file is a list of keys, not traffic, so no hit ratio or cache size follows from it; give the dump itself to \
+                          `cachebench report dump.rdb`, or record the server with `cachebench capture redis://HOST --with-log`. ",
+    monitor_risk!()
+);
 const MEMCACHED: &str = "the file is a list of keys or counters of memcached, not traffic, so no hit ratio or cache size follows from it; \
                          log the requests, for example with `watch fetchers mutations`, and convert them to a table with the headings \
                          time,key,size,op";

@@ -8,6 +8,7 @@ use super::{
     Fault, Format, TraceError, columns, decompress, lcs, located, monitor, oracle_general, recorded,
 };
 use crate::support::input::is_utf16;
+use crate::support::words::monitor_risk;
 
 /// Number of decompressed bytes by which a binary format is recognized.
 const BINARY_BEGIN: usize = 4096;
@@ -118,10 +119,11 @@ fn other_text(lines: &[&[u8]]) -> Option<&'static str> {
         lines,
         [[b'*', b'1'..=b'9', ..], [b'$', b'1'..=b'9', ..], ..]
     ) {
-        Some(
+        Some(concat!(
             "the file contains commands in the protocol RESP, as an append-only file does, and is no trace; record the traffic with \
-             redis-cli MONITOR",
-        )
+             `cachebench capture URL --monitor`. ",
+            monitor_risk!()
+        ))
     } else if is_workload(lines.iter().copied()) {
         Some("the file is a workload, not a trace; let its name end with .yaml")
     } else if are_properties(lines) {

@@ -1,14 +1,19 @@
 //! Protects the data on a server that was already running.
 //!
 //! All keys that a workload names get a prefix, so that they differ from other keys on the server. Commands that can
-//! affect other keys need a permission, and commands that affect the whole server are never sent.
+//! change other keys need a permission, and commands that affect the whole server are never sent.
 //! [`command_table`](crate::model::command_table) knows the keys of each command.
+
+mod advice;
+pub(crate) mod flush;
+mod needs;
+
+pub(crate) use advice::GivenIn;
 
 use crate::model::command_table::command_keys::{KnownArgument, arguments, known_arguments};
 use crate::model::command_table::{Command, Flag};
 use crate::model::plan::{
-    Action, Argument, ArgumentPart, Capacity, Endpoint, Operation, Phase, Plan, Target,
-    TransactionCommand,
+    Action, Argument, ArgumentPart, Capacity, Operation, Phase, Plan, TransactionCommand,
 };
 
 /// The text with which the keys of all workloads begin on a server that was already running.
@@ -36,8 +41,11 @@ impl Plan {
     pub(crate) fn generates_writes(&self) -> bool {
         let generated = self.loads().filter(|load| load.recorded.is_none());
         let mut operations = generated.flat_map(|load| &load.operations);
-        self.application.is_some()
-            || operations.any(|one| one.may_change_data() && !one.only_reads())
+        let stores = |operation: &Operation| {
+            operation.may_change_data() && !operation.only_reads()
+                || reach(operation) == Reach::LoadsCode
+        };
+        self.application.is_some() || operations.any(stores)
     }
 
     /// Like [`key_prefix`], after the `key_prefix` of the workload. That alone could also be the beginning of keys of others.
@@ -71,8 +79,18 @@ pub enum Footprint {
 enum Reach {
     /// Only the keys that the operation names, all of which have the prefix of the workload.
     Keys,
-    /// Possibly every key of the database. The text says why.
-    Database(&'static str),
+    /// Reads beyond the keys that it names, but changes nothing, as SCAN and EVAL_RO do.
+    ReadsAnything,
+    /// Whatever the called script or function does.
+    RunsCode,
+    /// Adds a script or a library of functions to the server.
+    LoadsCode,
+    /// Whatever a command does that the command table lacks.
+    UnknownCommand,
+    /// The keys that the operation names, some of which lack the prefix of the workload.
+    ForeignKeys,
+    /// Deletes keys whatever their names, as FLUSHDB does.
+    Flushes,
     /// More than the keys of the database, such as the configuration of the server. The text says what.
     Server(&'static str),
 }
@@ -80,28 +98,30 @@ enum Reach {
 /// The reason why `plan` cannot run on its target. The result is none if the plan can run. The server is not asked.
 #[must_use]
 pub(crate) fn refusal(plan: &Plan) -> Option<Refusal> {
-    let Target::Endpoint(endpoint) = &plan.target else {
-        return None;
-    };
-    if plan.reads_existing_keys() {
-        return refusal_for_existing_keys(plan, endpoint);
-    }
+    let endpoint = plan.target.endpoint()?;
     if let Some(why) = never_allowed(plan) {
         let missing = Vec::new();
         return Some(Refusal { why, missing });
     }
-    let needs = [
-        ("config", endpoint.allow_config, needs_config(plan)),
-        ("cluster", endpoint.allow_cluster, needs_cluster(plan)),
-        ("flush", endpoint.allow_flush, needs_flush(plan, endpoint)),
-    ];
-    let needs = needs.into_iter().filter(|(_, is_allowed, _)| !is_allowed);
-    let needs = needs.filter_map(|(name, _, why)| Some((name, why?)));
-    let (missing, why): (Vec<_>, Vec<_>) = needs.unzip();
+    let needs = needs::missing(plan, endpoint).into_iter();
+    let (missing, why): (Vec<_>, Vec<_>) =
+        needs.map(|need| (need.permission.name(), need.why)).unzip();
     (!missing.is_empty()).then(|| Refusal {
         why: why.join(", and "),
         missing,
     })
+}
+
+/// The [`refusal`] of `plan` as a message, with the next step and what that step can destroy.
+pub(crate) fn refusal_message(plan: &Plan, given_in: GivenIn) -> Option<String> {
+    let (endpoint, Refusal { why, missing }) = plan.target.endpoint().zip(refusal(plan))?;
+    if missing.is_empty() {
+        return Some(why);
+    }
+    let advice = advice::for_needs(plan, &needs::missing(plan, endpoint), given_in);
+    Some(format!(
+        "{why}, but {endpoint} may contain the data of other users; {advice}"
+    ))
 }
 
 /// Which keys a run of `plan` may leave on the server.
@@ -192,7 +212,12 @@ fn of_operation(operation: &Operation) -> Footprint {
             Footprint::KeySpace
         }
         Reach::Keys => Footprint::Prefix,
-        Reach::Database(_) | Reach::Server(_) => Footprint::Database,
+        Reach::ReadsAnything | Reach::LoadsCode => Footprint::KeySpace,
+        Reach::RunsCode
+        | Reach::UnknownCommand
+        | Reach::ForeignKeys
+        | Reach::Flushes
+        | Reach::Server(_) => Footprint::Database,
     }
 }
 
@@ -208,7 +233,7 @@ fn reach(operation: &Operation) -> Reach {
     if others.iter().all(is_own) {
         Reach::Keys
     } else {
-        Reach::Database("uses keys without the prefix of this workload")
+        Reach::ForeignKeys
     }
 }
 
@@ -219,7 +244,7 @@ fn command_with_keys(arguments: &[KnownArgument<'_>]) -> Result<&'static Command
         let is_known = matches!(arguments.first(), Some(KnownArgument::Text(name)) if Command::named(name).is_some());
         return Err(match is_known {
             true => Reach::Server("has an unknown subcommand"),
-            false => Reach::Database("is an unknown command, which could affect any key"),
+            false => Reach::UnknownCommand,
         });
     };
     let names_database = || matches!(arguments.get(3..), Some(options) if options.iter().any(|one| is_word(one, "db")));
@@ -227,15 +252,20 @@ fn command_with_keys(arguments: &[KnownArgument<'_>]) -> Result<&'static Command
         _ if command.has(Flag::OtherDatabases) => Err(Reach::Server("affects other databases")),
         "copy" if names_database() => Err(Reach::Server("affects other databases")),
         _ if command.has(Flag::Admin) => Err(Reach::Server("is a command for administrators")),
+        "script|load" | "function|load" => Err(Reach::LoadsCode),
+        "script|exists" | "script|show" | "function|list" | "function|stats" | "function|dump" => {
+            Err(Reach::ReadsAnything)
+        }
         _ if command.has(Flag::Scripting) && !command.has_keys() => {
             Err(Reach::Server("affects the scripts of all clients"))
         }
-        _ if command.has(Flag::Scripting) => {
-            Err(Reach::Database("runs a script, which could affect any key"))
+        _ if command.has(Flag::Readonly)
+            && (command.has(Flag::Scripting) || !command.has_keys()) =>
+        {
+            Err(Reach::ReadsAnything)
         }
-        _ if !command.has_keys() && (command.has(Flag::Write) || command.has(Flag::Readonly)) => {
-            Err(Reach::Database("affects all keys of the database"))
-        }
+        _ if command.has(Flag::Scripting) => Err(Reach::RunsCode),
+        _ if command.has(Flag::Write) && !command.has_keys() => Err(Reach::Flushes),
         _ => Ok(command),
     }
 }
@@ -266,34 +296,6 @@ pub fn keys_to_replay(words: &[Vec<u8>]) -> Option<Vec<usize>> {
     let is_about_keys = command.has(Flag::Write) || command.has(Flag::Readonly);
     let keys = command.keys(&arguments).ok()?;
     (is_about_keys && !waits && !keys.is_empty()).then_some(keys)
-}
-
-/// Commands that could change existing keys need the permission `overwrite`, and those that change all of them also `flush`.
-fn refusal_for_existing_keys(plan: &Plan, endpoint: &Endpoint) -> Option<Refusal> {
-    if let Some(why) = setting_for_own_keys(plan).or_else(|| never_sent(plan)) {
-        let missing = Vec::new();
-        return Some(Refusal { why, missing });
-    }
-    let missing_for = |operation: &Operation| {
-        let command = Command::find(&known_arguments(&operation.words));
-        let changes_all = command.is_some_and(|one| one.has(Flag::Write) && !one.has_keys());
-        let needs = [
-            ("overwrite", !plan.allows_overwrite),
-            ("flush", changes_all && !endpoint.allow_flush),
-        ];
-        let missing: Vec<_> = needs
-            .into_iter()
-            .filter_map(|(name, is_missing)| is_missing.then_some(name))
-            .collect();
-        let why = format!(
-            "`{}` could change the server and its existing keys",
-            operation.command()
-        );
-        (!missing.is_empty()).then_some(Refusal { why, missing })
-    };
-    plan.operations()
-        .filter(|one| !changes_nothing(one))
-        .find_map(missing_for)
 }
 
 /// A setting of `plan` that changes the server or needs keys that the run has written.
@@ -351,6 +353,9 @@ fn changes_nothing(operation: &Operation) -> bool {
 
 /// The reason why no permission allows `plan`, if there is one.
 fn never_allowed(plan: &Plan) -> Option<String> {
+    if plan.reads_existing_keys() {
+        return setting_for_own_keys(plan).or_else(|| never_sent(plan));
+    }
     let mut names = plan.keys.templates();
     if !names.all(|name| name.before.contains(PREFIX)) {
         return Some(format!(
@@ -368,65 +373,8 @@ fn never_sent(plan: &Plan) -> Option<String> {
              start a server, as in --target spawn:redis-server",
             operation.command()
         )),
-        Reach::Keys | Reach::Database(_) => None,
+        _ => None,
     })
-}
-
-fn needs_config(plan: &Plan) -> Option<String> {
-    let what = if plan
-        .variants
-        .iter()
-        .any(|variant| !variant.directives.is_empty())
-    {
-        "`compare` sets directives"
-    } else if plan.capacity != Capacity::AsConfigured {
-        "`capacity` sets maxmemory"
-    } else if !plan.directives.is_empty() {
-        "`directives` are set"
-    } else {
-        return None;
-    };
-    Some(format!("{what}, which needs CONFIG SET"))
-}
-
-fn needs_cluster(plan: &Plan) -> Option<String> {
-    let why = "`events` move hash slots or trigger failovers";
-    // Adding or removing a sharded server changes only the client.
-    let changes_servers = plan
-        .events
-        .iter()
-        .any(|event| event.deed.resize().is_none());
-    changes_servers.then(|| why.to_owned())
-}
-
-/// The reason why `plan` could affect keys of other users, if there is one.
-fn needs_flush(plan: &Plan, endpoint: &Endpoint) -> Option<String> {
-    let has_foreign_trace = |phase: &Phase| match &phase.action {
-        Action::Load(load) => {
-            let recorded = load.recorded.as_ref();
-            recorded.is_some_and(|recorded| !recorded.prefix.contains(PREFIX))
-        }
-        Action::Pause(_) => false,
-    };
-    if plan.phases.iter().any(has_foreign_trace) {
-        return Some(format!(
-            "a trace uses keys without the prefix `{PREFIX}` on {endpoint}"
-        ));
-    }
-    if plan
-        .application
-        .as_ref()
-        .is_some_and(|one| one.flushes_cache())
-    {
-        return Some(format!(
-            "the event `flush: cache` deletes all keys of {endpoint}"
-        ));
-    }
-    plan.operations()
-        .find_map(|operation| match reach(operation) {
-            Reach::Database(what) => Some(format!("`{}` {what}", operation.command())),
-            Reach::Keys | Reach::Server(_) => None,
-        })
 }
 
 #[cfg(test)]
@@ -501,16 +449,6 @@ mod tests {
             assert_eq!(reached(send).0, Reach::Keys, "{send}");
         }
         assert_eq!(reached("RENAME {key} b").1, Footprint::Prefix);
-        for send in [
-            "FLUSHDB",
-            "KEYS *",
-            "SCAN 0",
-            "RANDOMKEY",
-            "EVAL script 0",
-            "JSON.SET {key} $ 1",
-        ] {
-            assert!(matches!(reached(send).0, Reach::Database(_)), "{send}");
-        }
         for send in [
             "CONFIG SET a b",
             "config {value} a",

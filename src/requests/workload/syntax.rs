@@ -238,9 +238,8 @@ settings! {
         protocol: Protocol = "resp2";
         /// The name that CLIENT LIST shows for every connection. An empty text sets no name.
         client_name: String = "cachebench";
-        /// What cachebench may do on the server, as in `[config, flush]`: `flush` (FLUSHALL and FLUSHDB before each variant and
-        /// repetition), `config` (CONFIG SET), `cluster` (CLUSTER FAILOVER and moving hash slots) and `evict` (write even if other
-        /// applications' keys could be evicted, as on a server that hides its memory limit).
+        /// What cachebench may do on the server, as in `[config, scripts]`. `flush` empties the
+        /// database, and `evict` and `overwrite` can also cost other applications their data.
         allow: Vec<Spanned<Permission>> = [];
         /// Whether the address in `url` belongs to a node of a cluster. With `true`, the load goes to all nodes of that cluster. By
         /// default, cachebench asks the server. A workload with `events` must set it.
@@ -1062,7 +1061,8 @@ impl Workload {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Deserialize, JsonSchema)]
 #[serde(rename = "permission", rename_all = "snake_case")]
 pub(crate) enum Permission {
-    /// cachebench may send FLUSHALL and FLUSHDB.
+    /// cachebench empties the database before and after each repetition, which deletes other
+    /// applications' keys too. The workload may send FLUSHDB and FLUSHALL.
     Flush,
     /// cachebench may send CONFIG SET.
     Config,
@@ -1072,6 +1072,12 @@ pub(crate) enum Permission {
     Evict,
     /// cachebench may change `existing` keys, which have no prefix and stay as the run leaves them.
     Overwrite,
+    /// The workload may load and call scripts and functions. cachebench deletes only its own keys,
+    /// but does not check what the code does.
+    Scripts,
+    /// The workload may send commands that cachebench does not know, such as those of modules.
+    /// Their arguments get no prefix, and cachebench deletes only its own keys.
+    Modules,
 }
 
 /// What cachebench may do in a database that was already running.

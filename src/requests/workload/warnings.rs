@@ -33,6 +33,7 @@ fn of_one(plan: &Plan) -> Vec<String> {
         nothing_is_evicted(plan),
         latency_of_a_closed_loop(plan),
         sizes_are_unknown(plan),
+        keys_blocks_others(plan),
     ];
     let advice = advice.into_iter().flatten();
     let advice = advice.chain(plan.phases.iter().filter_map(keys_without_ttl));
@@ -42,6 +43,19 @@ fn of_one(plan: &Plan) -> Vec<String> {
     });
     let written = plan.ignored_settings.iter().chain(&plan.warnings).cloned();
     written.chain(unknown).chain(advice).collect()
+}
+
+fn keys_blocks_others(plan: &Plan) -> Option<String> {
+    let endpoint = plan.target.endpoint()?;
+    let mut commands = plan.operations().map(Operation::command);
+    commands
+        .any(|name| name.eq_ignore_ascii_case("keys"))
+        .then(|| {
+            format!(
+                "KEYS blocks all other clients of {endpoint}, and a long reply can make a full \
+             server evict keys; on a shared server, send SCAN instead"
+            )
+        })
 }
 
 fn keys_without_ttl(phase: &Phase) -> Option<String> {

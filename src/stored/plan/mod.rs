@@ -31,12 +31,20 @@ struct Later {
     /// The indices of the phases that learn from their trace what follows a miss.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     learning_phases: Vec<usize>,
+    /// Whether the run has the permission `scripts`.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    allows_scripts: bool,
+    /// Whether the run has the permission `modules`.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    allows_modules: bool,
 }
 
 impl Later {
-    fn of(phases: &[Phase]) -> Self {
-        let all = || phases.iter().enumerate();
+    fn of(plan: &Plan) -> Self {
+        let all = || plan.phases.iter().enumerate();
         Self {
+            allows_scripts: plan.allows_scripts,
+            allows_modules: plan.allows_modules,
             traces: all()
                 .filter_map(|(index, phase)| ExactTrace::if_needed(index, phase))
                 .collect(),
@@ -139,9 +147,9 @@ fn stored_single(plan: &Plan) -> frozen::Plan {
         keys, values, settle, phases, events, read_back, survival, variants, repeat, expect,
         rate_source, servers, allows_evict, allows_overwrite, is_on_replica, chosen_prefix, clean_up, scaling, key_traffic,
         existing_keys, value_options, has_traces_with_replies, key_statistics, survival_csv, answer, ignored_settings, warnings,
-        unknown_settings, found_keys: _, compared: _,
+        unknown_settings, found_keys: _, compared: _, allows_scripts: _, allows_modules: _,
     } = plan.clone();
-    let later = Later::of(&phases);
+    let later = Later::of(plan);
     let of_phases = notes::OfPhases::of(&phases);
     let rate = |source| (rate_source == source).then(|| notes::NOMINAL_RATE.to_owned());
     let is_hashed = value_options.files.iter().any(|file| file.xxh128.is_some());
@@ -208,6 +216,8 @@ fn single(stored: frozen::Plan) -> Plan {
     let Later {
         traces,
         learning_phases,
+        allows_scripts,
+        allows_modules,
     } = Later::take(&mut notes);
     let events = events
         .into_iter()
@@ -219,7 +229,7 @@ fn single(stored: frozen::Plan) -> Plan {
     #[rustfmt::skip]
     let mut plan = Plan {
         name, question, seed, nominal_rate, timeouts, threads, client, application, directives, capacity, capacity_tolerance, keys,
-        values, settle, read_back, survival, variants, repeat,
+        values, settle, read_back, survival, variants, repeat, allows_scripts, allows_modules,
         target: (&target).into(),
         phases: phases.iter().map(Into::into).collect(),
         events: events.collect(),

@@ -214,10 +214,7 @@ fn guessed_sizes_are_told() {
     let place = Place::with(&format!(
         "keys: {{ count: 1 }}\nphases: [ mix: {{ operations: {{ '{script}': 100% }}, count: 3 }} ]"
     ));
-    place.must_end(
-        0,
-        &format!("{} --allow flush", run(&shared).replace("/0", "/1")),
-    );
+    place.must_end(0, &format!("{} --allow scripts", run(&shared)));
     assert_eq!(warnings_with(&place, "each EVAL needs").len(), 1);
     shared.nodes[0].ask::<()>("ACL SETUSER default -memory");
     assert!(guesses(existing, "get").contains("refuses MEMORY USAGE"));
@@ -234,7 +231,7 @@ fn scripts_and_transactions_are_watched_too() {
             "keys: {{ count: 400 }}\nvalues: {{ fixed: 30kb }}\n\
              phases: [ mix: {{ operations: {operations}, order: sequential, count: 400, clients: 4, pipeline: 50 }} ]"
         ));
-        let line = format!("{} --allow flush", run(&shared).replace("/0", "/1"));
+        let line = format!("{} --allow scripts", run(&shared));
         place.must_end(1, &line).must_be(1, &["the next write"]);
         shared.assert_untouched(operations);
     }

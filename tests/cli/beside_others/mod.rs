@@ -1,5 +1,6 @@
 //! Tests runs on servers that have a memory limit and keys of others.
 
+mod advice;
 mod cases;
 mod drawn;
 mod servers;

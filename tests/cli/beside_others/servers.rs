@@ -5,7 +5,7 @@ use crate::common::wait::wait_until;
 use crate::common::{Kind, Server, free_port};
 
 pub(super) const MIB: u64 = 1 << 20;
-const VALUE_BYTES: usize = 900;
+pub(super) const VALUE_BYTES: usize = 900;
 
 /// A Redis or Valkey server, or the masters of a cluster.
 pub(super) struct Shared {
@@ -42,7 +42,7 @@ impl Shared {
         Some(Self::filled(nodes, keys))
     }
 
-    fn filled(nodes: Vec<Server>, keys: u32) -> Self {
+    pub(super) fn filled(nodes: Vec<Server>, keys: u32) -> Self {
         for node in &nodes {
             let mut connection = node.connect();
             for first in (0..keys).step_by(100) {

@@ -291,8 +291,8 @@ fn what_is_not_supported_is_refused_by_name_with_a_way() {
         ),
         ("bench embedded -t get,sett", ["`sett`", "lrange"]),
         (
-            "bench redis://cache.invalid scan 0",
-            ["empties the database", "--no-prefix"],
+            "bench redis://cache.invalid eval return 0",
+            ["runs a script", "--allow scripts"],
         ),
         (
             "bench embedded -n 1 lpush a b --highest-rate=p99<2ms",

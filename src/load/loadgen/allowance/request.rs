@@ -153,7 +153,8 @@ impl<'a> Request<'a> {
         if command.has(Flag::Pubsub) && command.name.ends_with("publish") {
             return Change::Publishes;
         }
-        let is_script = command.has(Flag::Scripting) && command.has_keys();
+        let is_script =
+            command.has(Flag::Scripting) && (command.has_keys() || command.name.ends_with("|load"));
         match command.growth(|option| self.has_option(option)) {
             _ if command.has(Flag::Readonly) => Change::Nothing,
             _ if is_script => Change::Unknown,

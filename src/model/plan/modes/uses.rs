@@ -41,6 +41,7 @@ pub(super) fn of(plan: &Plan) -> Vec<Use> {
     #[rustfmt::skip]
     let Plan {
         name, question, answer, seed, target, servers, is_on_replica, nominal_rate, rate_source, timeouts, allows_evict, allows_overwrite,
+        allows_scripts, allows_modules,
         chosen_prefix, clean_up, threads, client, application, directives, capacity, capacity_tolerance, scaling, keys, existing_keys,
         found_keys, values, value_options, key_traffic, settle, phases, events, read_back, survival: Survival { probe, groups },
         survival_csv, key_statistics, variants, compared, repeat, expect,
@@ -53,7 +54,13 @@ pub(super) fn of(plan: &Plan) -> Vec<Use> {
     uses.always(&row::TARGET, (target, servers, is_on_replica, rate_source));
     uses.target(plan);
     uses.add(&row::VIRTUAL_CLOCK, nominal_rate.is_some());
-    let access = (timeouts, allows_evict, allows_overwrite, chosen_prefix);
+    let allowed = [
+        allows_evict,
+        allows_overwrite,
+        allows_scripts,
+        allows_modules,
+    ];
+    let access = (timeouts, allowed, chosen_prefix);
     uses.always(&row::ACCESS, access);
     let has_dump = directives.iter().any(|one| one.name == "dbfilename");
     uses.add(&row::EARLIER_KEYS, has_dump || *clean_up != CleanUp::Always);

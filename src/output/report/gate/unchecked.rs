@@ -79,6 +79,7 @@ fn voided(warning: &Warning, recording: &Recording) -> Option<String> {
         // These explain what the server has really done, or how it was counted.
         Of::CoarseLruClock
         | Of::EvictedByReads
+        | Of::FlushAllowed
         | Of::LazyEviction
         | Of::LfuDecay
         | Of::LittleMemoryForKeys

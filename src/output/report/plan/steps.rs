@@ -78,6 +78,10 @@ fn settings(answer: &Answer, details: &Details) -> String {
             "Set `maxmemory {maxmemory}` on each node. The plan assumes `{policy}`, which also deletes keys without a TTL. If \
              you use a different policy today, keep it and plan again, for example with `--maxmemory-policy volatile-lru`."
         ),
+        Some(today) if policy.starts_with("allkeys-") && !today.starts_with("allkeys-") => format!(
+            "Set `maxmemory {maxmemory}` and `maxmemory-policy {policy}` on each node. Unlike \
+             today's `{today}`, this policy also deletes keys without a TTL."
+        ),
         _ => format!("Set `maxmemory {maxmemory}` and `maxmemory-policy {policy}` on each node."),
     }
 }

@@ -128,7 +128,8 @@ fn postgres(written: &PostgresOrigin, cx: &Context<'_>) -> Origin {
         .filter_map(Spanned::get)
         .any(|(permission, _)| *permission == OriginPermission::Update);
     if let Some(span) = written.update.span().filter(|_| !may_update) {
-        let message = "`update` changes rows of a database that other users may need; to permit it, write allow: [update]";
+        let message = "`update` changes rows of a database that other users may need; to permit it, write allow: [update]. \
+             The old values are lost, so prefer a copy of the database";
         cx.report(span, message);
     }
     // The password is kept apart, so that it is not recorded.
@@ -270,7 +271,8 @@ fn check_settings(plan: &Plan, workload: &Workload, cx: &Context<'_>) {
         matches!(origin, Some(Database::Postgres { update, .. }) if update.is_empty());
     if is_read_only && plan.loads().any(plan::Load::writes) {
         let message = "`set` changes a row of your database, but `origin` has no statement for that; write it, as in update: \"UPDATE products \
-            SET price = price + 1 WHERE id = $1\" with allow: [update], or remove `set`";
+            SET price = price + 1 WHERE id = $1\" with allow: [update], or remove `set`. \
+            Changed rows are not restored";
         cx.report(workload.phases.span().unwrap_or_default(), message);
     }
 }

@@ -82,7 +82,10 @@ impl plan::Endpoint {
             Permission::Config => self.allow_config = true,
             Permission::Cluster => self.allow_cluster = true,
             // The plan keeps these permissions.
-            Permission::Evict | Permission::Overwrite => {}
+            Permission::Evict
+            | Permission::Overwrite
+            | Permission::Scripts
+            | Permission::Modules => {}
         }
     }
 }

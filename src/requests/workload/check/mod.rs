@@ -101,6 +101,8 @@ pub(super) fn check(workload: &Workload, cx: &Context<'_>) -> Plan {
         servers: own_servers,
         allows_evict: false,
         allows_overwrite: false,
+        allows_scripts: false,
+        allows_modules: false,
         is_on_replica: false,
         chosen_prefix: workload.key_prefix.value(),
         clean_up,
@@ -138,7 +140,7 @@ fn complete(
     value_options::keep(plan, workload, cx);
     existing_keys::keep(plan, workload, cx);
     transactions::check_clients(plan, workload, cx);
-    target::set_allow_evict(plan, workload, cx);
+    target::set_permissions(plan, workload, cx);
     search::keep(plan, workload, cx);
     scaling::decide(plan, workload, cx);
     scaling::keep_floods(plan, workload);

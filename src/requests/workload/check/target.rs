@@ -126,8 +126,8 @@ pub(super) fn set_nominal_rate(plan: &mut Plan, workload: &Workload) {
     plan.nominal_rate = Some(given.map_or_else(|| nominal_rate::assumed(plan), |(rate, _)| rate.0));
 }
 
-/// Notes in the plan whether its server was given with the permission `evict`.
-pub(super) fn set_allow_evict(plan: &mut Plan, workload: &Workload, cx: &Context<'_>) {
+/// Notes in the plan the permissions of its server that an endpoint has no field for.
+pub(super) fn set_permissions(plan: &mut Plan, workload: &Workload, cx: &Context<'_>) {
     let is_allowed = |wanted| match (&cx.target, workload.target.get()) {
         (Some(_), _) => cx.permissions.contains(&wanted),
         (None, Some((Target::Map(TargetMap::Endpoint(endpoint)), _))) => {
@@ -137,12 +137,10 @@ pub(super) fn set_allow_evict(plan: &mut Plan, workload: &Workload, cx: &Context
         }
         (None, _) => false,
     };
-    if is_allowed(Permission::Evict) {
-        plan.allows_evict = true;
-    }
-    if is_allowed(Permission::Overwrite) {
-        plan.allows_overwrite = true;
-    }
+    plan.allows_evict = is_allowed(Permission::Evict);
+    plan.allows_overwrite = is_allowed(Permission::Overwrite);
+    plan.allows_scripts = is_allowed(Permission::Scripts);
+    plan.allows_modules = is_allowed(Permission::Modules);
 }
 
 /// The target `option` from the command line, with what still applies of the target in the file.
@@ -398,28 +396,13 @@ fn check_given_settings(plan: &Plan, cx: &Context<'_>) {
 
 /// Reports what the plan needs to do on a server that was already running but `allow` does not permit.
 pub(super) fn check_permissions(plan: &Plan, workload: &Workload, cx: &Context<'_>) {
-    let (plan::Target::Endpoint(endpoint), Some(refusal)) =
-        (&plan.target, permission::refusal(plan))
-    else {
-        return;
+    let given_in = match cx.target {
+        Some(_) => permission::GivenIn::CommandLine,
+        None => permission::GivenIn::Workload,
     };
-    let why = refusal.why;
-    let missing = refusal.missing.as_slice();
-    let cure = match &cx.target {
-        _ if missing.is_empty() => return cx.report(cx.target_span(workload), why),
-        Some(_) => format!("; to permit it, add --allow {}", missing.join(",")),
-        None => {
-            let missing = missing.join(", ");
-            format!(
-                "; to permit it, write target: {{ endpoint: {{ url: …, allow: [{missing}] }} }}"
-            )
-        }
-    };
-    let mut message = format!("{why}, but {endpoint} may contain the data of other users{cure}");
-    if missing.contains(&"config") && plan.capacity != plan::Capacity::AsConfigured {
-        message = format!("{message}. {}", permission::WITHOUT_CONFIG);
+    if let Some(message) = permission::refusal_message(plan, given_in) {
+        cx.report(cx.target_span(workload), message);
     }
-    cx.report(cx.target_span(workload), message);
 }
 
 /// Reports settings that are possible only on a cluster, or only on a single server.
