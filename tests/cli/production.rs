@@ -6,11 +6,15 @@ use std::process::{Command, Stdio};
 use std::thread;
 use std::time::Duration;
 
+use redis::Commands as _;
+use rustix::process::Signal;
+
 use crate::common::wait::{Deadline, wait_until};
 use crate::common::{Kind, Server, free_port};
 use crate::tool::{Ending, Place, through};
 
 const SESSIONS: u64 = 38_000;
+const CATALOGUE_BYTES: usize = 6 << 20;
 
 fn fill(server: &Server, keys: u64) {
     let script = format!(
@@ -102,13 +106,124 @@ fn a_log_over_a_slow_link_ends_before_it_costs_keys_or_writes() {
 }
 
 #[test]
-fn a_full_cache_loses_no_more_than_the_stated_bound() {
+fn a_slow_link_costs_a_full_cache_no_more_than_the_budget() {
     let Some((server, _, ending)) = capture_slowly("allkeys-lru", 0) else {
         return;
     };
-    ending.must_be(0, &["before the evicted keys exceed 4 MiB"]);
+    ending.must_be(0, &["the log can make it evict keys"]);
     let evicted = server.info("evicted_keys");
     assert!(evicted * 1000 < 4 << 20, "{evicted}");
+}
+
+/// Gives `server` a twentieth of a core while `work` runs, as the CPU limit of a container does.
+fn with_cpu_limit<T: Send>(server: &Server, work: impl FnOnce() -> T + Send) -> T {
+    thread::scope(|scope| {
+        let (work, mut used) = (scope.spawn(work), server.cpu());
+        while !work.is_finished() {
+            let period = Duration::from_millis(20);
+            thread::sleep(period);
+            let spent = server.cpu() - used;
+            used += spent;
+            if let Some(debt) = (20 * spent).checked_sub(period) {
+                server.signal(Signal::STOP);
+                thread::sleep(debt);
+                server.signal(Signal::CONT);
+            }
+        }
+        work.join().unwrap()
+    })
+}
+
+#[test]
+fn a_server_with_a_cpu_limit_is_measured_without_its_log() {
+    let Some(server) = Server::start(Kind::Redis, &[]) else {
+        return;
+    };
+    fill(&server, 1000);
+    let (place, mut connection) = (Place::with(""), server.connect());
+    let line = format!(
+        "capture {} --for 6s --with-log --out keys.json",
+        server.url()
+    );
+    let command = place.command(&line);
+    // Only the lookups during the log miss, so the hit ratio shows which time was measured.
+    let ending = with_cpu_limit(&server, || {
+        with_traffic(command, || {
+            let () = connection.set("page:1", vec![0_u8; 200_000]).unwrap();
+            let mut requests = redis::pipe();
+            let list: String = redis::cmd("CLIENT")
+                .arg("LIST")
+                .query(&mut connection)
+                .unwrap();
+            let is_logged = list.contains("flags=O");
+            for _ in 0..20 {
+                requests.exists(if is_logged { "missing" } else { "session:1" });
+            }
+            requests.exec(&mut connection).unwrap();
+            thread::sleep(Duration::from_millis(25));
+        })
+    });
+    ending.must_be(0, &["measured after the log had ended"]);
+    let capture = place.json("keys.json");
+    assert_eq!(capture["hit_ratio"], 1.0);
+    assert!(capture["activity"]["slowed_to"].is_null());
+}
+
+/// A server that has room for two catalogues, but not for the log of one.
+fn nearly_full_server() -> Option<Server> {
+    let server = Server::start(Kind::Redis, &["--maxmemory-policy", "allkeys-lru"])?;
+    fill(&server, SESSIONS);
+    let used = server.info("used_memory");
+    server.ask::<()>(&format!(
+        "CONFIG SET maxmemory {}",
+        used + 7 * CATALOGUE_BYTES as u64 / 3
+    ));
+    Some(server)
+}
+
+#[test]
+fn a_server_with_large_writes_gets_no_log() {
+    let Some(server) = nearly_full_server() else {
+        return;
+    };
+    let (place, mut connection) = (Place::with(""), server.connect());
+    wait_until("INFO to show the write", || {
+        let () = connection
+            .set("catalogue", vec![0_u8; CATALOGUE_BYTES])
+            .unwrap();
+        server.info("client_recent_max_input_buffer") >= CATALOGUE_BYTES as u64
+    });
+    let line = format!(
+        "capture {} --for 2s --with-log --out keys.json",
+        server.url()
+    );
+    place
+        .must_end(0, &line)
+        .must_be(0, &["has no log", "a single write"]);
+    assert!(!server.all_calls().contains_key("monitor"));
+}
+
+#[test]
+fn the_first_large_write_ends_a_log() {
+    let Some(server) = nearly_full_server() else {
+        return;
+    };
+    let (place, mut is_written) = (Place::with(""), false);
+    let line = format!(
+        "capture {} --for 20s --monitor --out keys.monitor",
+        server.url()
+    );
+    let ending = with_traffic(place.command(&line), || {
+        if !is_written && server.all_calls().contains_key("monitor") {
+            let () = server
+                .connect()
+                .set("catalogue", vec![0_u8; CATALOGUE_BYTES])
+                .unwrap();
+            is_written = true;
+        }
+        thread::sleep(Duration::from_millis(20));
+    });
+    ending.must_be(0, &["ended early"]);
 }
 
 #[test]
@@ -215,6 +330,37 @@ fn reads_on_replicas_are_traffic_and_replicated_writes_are_not() {
     let text = Vec::from_iter(plan.stdout.split_whitespace()).join(" ");
     let (before, _) = text.split_once("requests/s").unwrap();
     assert!(before.contains(&warning), "{}", plan.stdout);
+}
+
+#[test]
+fn a_replica_that_fails_ends_neither_the_capture_nor_the_other_logs() {
+    // The capture sends CONFIG GET when it begins to observe the usual traffic.
+    for last_command in ["config|get", "monitor"] {
+        let Some(master) = Server::start(Kind::Redis, &["--repl-diskless-sync-delay", "0"]) else {
+            return;
+        };
+        fill(&master, 100);
+        let (place, mut replica) = (Place::with(""), replica_of(&master, &[]));
+        let line = format!(
+            "capture {} --for 3s --with-log --out keys.json",
+            master.url()
+        );
+        let ending = with_traffic(place.command(&line), || {
+            if replica.is_running() {
+                replica.ask::<()>("GET session:1");
+                if replica
+                    .ask::<String>("INFO commandstats")
+                    .contains(last_command)
+                {
+                    replica.kill();
+                }
+            }
+            thread::sleep(Duration::from_millis(20));
+        });
+        ending.must_be(0, &["A replica could not be captured"]);
+        let seconds = place.json("keys.json")["log_cost"]["seconds"].as_f64();
+        assert!(seconds.unwrap() >= 3.0, "{}", ending.stderr);
+    }
 }
 
 #[test]

@@ -211,6 +211,12 @@ impl Server {
         let _ = self.child.wait();
     }
 
+    /// Sends a signal such as SIGSTOP to the server process.
+    pub(crate) fn signal(&self, signal: rustix::process::Signal) {
+        let process = rustix::process::Pid::from_child(&self.child);
+        rustix::process::kill_process(process, signal).expect("the server runs");
+    }
+
     /// Returns the server's URL.
     pub(crate) fn url(&self) -> String {
         format!("redis://127.0.0.1:{}/0", self.port)

@@ -40,6 +40,9 @@ pub struct Control {
     closing: BTreeSet<String>,
     /// The map of a master with replicas. After a failover, commands go to its new master.
     followed: Option<Arc<Map>>,
+    /// Whether the server has rejected INFO with several sections, as Redis 6 does. Each attempt
+    /// would count as an error in its statistics.
+    rejects_sections: bool,
     reply_limit: Duration,
     transferred_bytes: Arc<AtomicU64>,
 }
@@ -88,6 +91,7 @@ impl Control {
             connection: None,
             closing: BTreeSet::new(),
             followed,
+            rejects_sections: false,
             reply_limit: TIMEOUT,
             transferred_bytes: Arc::default(),
         })
@@ -299,9 +303,15 @@ impl Control {
     ///
     /// When the server does not reply.
     pub fn sampled_info(&mut self) -> Result<Info, TargetError> {
+        if self.rejects_sections {
+            return self.info();
+        }
         match self.ask::<String>(&["INFO", "memory", "stats", "keyspace", "cpu"]) {
             Ok(text) => Ok(self.read(&text)),
-            Err(TargetError::Command { .. }) => self.info(),
+            Err(TargetError::Command { .. }) => {
+                self.rejects_sections = true;
+                self.info()
+            }
             Err(error) => Err(error),
         }
     }
@@ -438,6 +448,15 @@ impl Info {
     #[must_use]
     pub fn text(&self, name: &str) -> &str {
         self.0.get(name).map_or("", String::as_str)
+    }
+
+    /// Returns the values of the fields whose names end with `suffix`.
+    pub(crate) fn values_ending(&self, suffix: &str) -> impl Iterator<Item = &str> {
+        let fields = self
+            .0
+            .iter()
+            .filter(move |(name, _)| name.ends_with(suffix));
+        fields.map(|(_, value)| value.as_str())
     }
 
     /// Whether the INFO reply contains the field `name`.

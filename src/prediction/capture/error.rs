@@ -3,6 +3,7 @@
 use std::path::PathBuf;
 
 use crate::load::targets::TargetError;
+use crate::support::words::monitor_risk;
 
 /// The rights that an ACL user needs for a capture.
 const RIGHTS: &str = "ACL SETUSER USER ~* +ping +info +select +randomkey +object +memory +pttl +type +monitor +cluster|slots +cluster|shards +readonly";
@@ -90,7 +91,11 @@ fn cure(command: &str, reply: &str) -> String {
     let other = match command {
         "MONITOR" => "record the commands with the proxy `cachebench record`",
         _ => {
-            "record the commands of all clients with --monitor, or with the proxy `cachebench record` if it lacks MONITOR too"
+            concat!(
+                "record the commands with the proxy `cachebench record`, or with --monitor (",
+                monitor_risk!(),
+                ")"
+            )
         }
     };
     format!(

@@ -5,7 +5,7 @@ use std::time::Instant;
 use super::bandwidth::Meter;
 use super::node::{Answers, Reads};
 use super::read_counts::ReadCounts;
-use super::topology::{REPLICA_TIMEOUT, Server, without_advice};
+use super::topology::{Server, without_advice};
 use crate::load::loadgen::resp::value::Value;
 use crate::load::targets::{Control, Info};
 
@@ -27,10 +27,7 @@ impl<'a> Replica<'a> {
     /// Errors name the replica and the reason.
     pub(super) fn connect(server: &'a Server) -> Result<Self, String> {
         let lost = |error| failure(server, &without_advice(&error));
-        let mut control = server
-            .connect()
-            .map_err(lost)?
-            .with_reply_limit(REPLICA_TIMEOUT);
+        let mut control = server.connect().map_err(lost)?;
         let info = control.info().map_err(lost)?;
         Ok(Self {
             server,

@@ -34,6 +34,9 @@ const COMMANDS_PER_KEY: u32 = 5;
 /// Number of keys of each pattern whose type is asked at the end.
 const TYPES_PER_PATTERN: u32 = 3;
 
+/// The time for clients to catch up after a harmful log: twice what they can have lost by its end.
+const RECOVERY: Duration = Duration::from_secs(1);
+
 /// How long and how fast keys are sampled.
 #[derive(Debug, Clone, Copy)]
 pub struct Pace {
@@ -104,6 +107,20 @@ pub(crate) fn capture_all(
 ) -> Result<Capture, CaptureError> {
     let mut sampler = Sampler::connect(endpoint, topology)?;
     sampler.run(pace, interrupt, on_progress)?;
+    while topology.is_disturbed()
+        && !interrupt.wait(RECOVERY)
+        && let Ok(mut again) = Sampler::connect(endpoint, topology)
+    {
+        topology.forget_disturbance();
+        let left = (pace.length + RECOVERY).saturating_sub(sampler.began.elapsed());
+        let length = left.max(pace.length / 4);
+        (again.sampled, again.origins) = (sampler.sampled, sampler.origins);
+        again.remarks.push(
+            "The rates and the hit ratio were measured after the log had ended, because it disturbed the server.".to_owned(),
+        );
+        sampler = again;
+        sampler.run(Pace { length, ..pace }, interrupt, on_progress)?;
+    }
     sampler.finish()
 }
 
@@ -221,7 +238,10 @@ impl<'a> Sampler<'a> {
         let mut due = Instant::now();
         let mut count_reads_at = due;
         let mut watched = 0;
-        while self.began.elapsed() < pace.length && !interrupt.is_stopped() {
+        while self.began.elapsed() < pace.length
+            && !interrupt.is_stopped()
+            && !self.topology.is_disturbed()
+        {
             let counts_reads = Instant::now() >= count_reads_at;
             if counts_reads {
                 count_reads_at = Instant::now() + Duration::from_secs(1) / GROUPS_PER_S;

@@ -1,7 +1,7 @@
 //! Finds the servers that the clients of a cache talk to: its masters, and their replicas, which may serve reads.
 
 use std::sync::Arc;
-use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::time::Duration;
 
 use super::CaptureError;
@@ -10,12 +10,14 @@ use crate::load::targets::{BufferAllowance, Control, Info, TargetError, external
 use crate::model::plan::Endpoint;
 
 /// The time limit for a replica. Hosted services announce addresses of their own network, to which nothing answers from outside.
-pub(super) const REPLICA_TIMEOUT: Duration = Duration::from_secs(2);
+const REPLICA_TIMEOUT: Duration = Duration::from_secs(2);
 
 pub(crate) struct Server {
     pub(super) access: Access,
     /// For a replica, the index of its master.
     pub(crate) master: Option<usize>,
+    /// Whether a log has changed its traffic since the sampler began to measure rates.
+    pub(super) is_disturbed: AtomicBool,
     own_commands: AtomicU64,
     own_bytes: Arc<AtomicU64>,
 }
@@ -25,6 +27,7 @@ impl Server {
         Self {
             access,
             master,
+            is_disturbed: AtomicBool::new(false),
             own_commands: AtomicU64::new(0),
             own_bytes: Arc::default(),
         }
@@ -36,7 +39,11 @@ impl Server {
 
     /// Opens a connection whose bytes count as those of the capture.
     pub(super) fn connect(&self) -> Result<Control, TargetError> {
-        Ok(Control::open(&self.access)?.counting(Arc::clone(&self.own_bytes)))
+        let control = Control::open(&self.access)?.counting(Arc::clone(&self.own_bytes));
+        Ok(match self.master {
+            Some(_) => control.with_reply_limit(REPLICA_TIMEOUT),
+            None => control,
+        })
     }
 
     /// Counts bytes that the capture has put on the network. Returns their number so far.
@@ -110,6 +117,19 @@ impl Topology {
             unreached,
             nearly_full,
         })
+    }
+
+    /// Whether the rates of the sample include a time in which a log did harm.
+    pub(crate) fn is_disturbed(&self) -> bool {
+        self.servers
+            .iter()
+            .any(|server| server.is_disturbed.load(Ordering::Relaxed))
+    }
+
+    pub(super) fn forget_disturbance(&self) {
+        for server in &self.servers {
+            server.is_disturbed.store(false, Ordering::Relaxed);
+        }
     }
 
     pub(crate) fn masters(&self) -> usize {

@@ -193,7 +193,12 @@ impl Files {
                 )));
             }
         }
-        let left_out = |log: &PathBuf| format!("The stale log {} is not used.", log.display());
+        let left_out = |log: &PathBuf| {
+            format!(
+                "The log {} is not used, because it does not show the traffic of the sample.",
+                log.display()
+            )
+        };
         let mut notes = self.stale_logs.iter().map(left_out).collect();
         // A dump shows the memory better than a sample does, but it may lack idle times.
         let mut keys = samples.iter().flat_map(|(_, sample)| &sample.weighted);

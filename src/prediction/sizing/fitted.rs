@@ -167,7 +167,14 @@ impl Fitted {
                 );
                 Ok(fitted)
             }
-            _ => Self::of_all(sources, traffic_factor),
+            _ => {
+                let mut fitted = Self::of_all(sources, traffic_factor)?;
+                let note = format!(
+                    "The log {flaw}. It is used anyway, because the sample alone is not enough."
+                );
+                fitted.notes.insert(0, note);
+                Ok(fitted)
+            }
         }
     }
 
@@ -581,16 +588,11 @@ fn beyond_chance(misses: Members, all_per_s: f64, seconds: f64) -> Members {
 /// Says why the log would make a plan from the sample worse.
 fn flaw_of_log(sources: &Sources<'_>, traffic_factor: f64) -> Option<String> {
     let log = sources.log.filter(|_| sources.capture.is_some())?;
+    if let Some(slowdown) = sources.capture?.log_cost.and_then(|cost| cost.slowdown()) {
+        return Some(slowdown);
+    }
     if log.check_length(traffic_factor).is_err() {
         return Some("has too few requests".to_owned());
-    }
-    if let Some(share) = sources.capture?.log_cost.and_then(|cost| cost.slowed_to)
-        && share < 1.0 - FIGURE_ERROR_MAX
-    {
-        return Some(format!(
-            "slowed the clients down to {} of their usual traffic",
-            format::percent(share)
-        ));
     }
     let share = Today::new(sources, Some(log)).ok()?.logged_share(sources)?;
     Some(format!(

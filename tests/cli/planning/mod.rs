@@ -421,6 +421,22 @@ fn a_capture_whose_log_has_overloaded_the_server_gives_only_sizes() {
 }
 
 #[test]
+fn a_report_leaves_out_a_log_that_slowed_the_clients_down() {
+    let shop = Shop::new(300.0, 5000, 0.9);
+    let today = shop.traffic(1.0, 80.0).recorded(1000.0, 30.0);
+    let (place, mut capture) = (place_with(&today, 1000), today.capture(1000));
+    let line = "1700000000.000001 [0 10.0.0.1:1] \"GET\" \"slowed:1\"\n";
+    save(&place, "keys.monitor", line);
+    capture["logs"] = json!([{ "file": "keys.monitor", "started_us": 1_700_000_000_000_001_u64 }]);
+    capture["log_cost"] =
+        json!({ "seconds": 1, "backlog_bytes": 0, "usually_evicted_keys": 0, "slowed_to": 0.2 });
+    save(&place, "keys.json", capture.to_string());
+    let report = place.must_end(0, "report keys.json keys.monitor --output-format json");
+    report.must_be(0, &["keys.monitor slowed the clients down to 20%"]);
+    assert!(!report.stdout.contains("slowed:"), "{}", report.stdout);
+}
+
+#[test]
 fn the_dump_of_an_idle_replica_gets_no_order() {
     let shop = Shop {
         ttl_s: 60.0,

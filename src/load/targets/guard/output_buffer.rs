@@ -41,6 +41,12 @@ impl BufferAllowance {
         }
     }
 
+    /// The share of its keys that such a buffer may cost a full server.
+    pub(crate) fn displaceable_share(info: &Info) -> f64 {
+        let used = info.count("used_memory").max(1);
+        (reading_bytes(used) as f64 / used as f64).min(1.0)
+    }
+
     pub(crate) fn bytes(self) -> u64 {
         match self {
             Self::Unlimited => u64::MAX,

@@ -2,12 +2,9 @@
 
 use std::io::Write as _;
 
-/// How the lines end that the watch of the server causes, twenty times per second. They time the log, but would make that of an
-/// idle server look like a recording.
-const OF_WATCH: [&[u8]; 2] = [
-    br#"] "INFO" "memory" "stats" "keyspace" "cpu""#,
-    br#"] "INFO""#,
-];
+/// Suffix of the lines that our own INFO polling produces. They time the log, but would make that
+/// of an idle server look like a recording.
+const INFO_POLL_SUFFIX: &[u8] = br#"] "INFO""#;
 
 #[derive(Debug, Default)]
 pub(super) struct Lines {
@@ -22,11 +19,11 @@ pub(super) struct Lines {
 }
 
 impl Lines {
-    pub(super) fn of_replica(master_port: &str, shift_s: f64) -> Self {
+    pub(super) fn on_replica(self, master_port: &str, shift_s: f64) -> Self {
         Self {
             master: Some(format!(":{master_port}] ")),
             shift_s,
-            ..Self::default()
+            ..self
         }
     }
 
@@ -40,9 +37,7 @@ impl Lines {
             {
                 self.is_replicated = line[..quote].ends_with(master.as_bytes());
             }
-            if self.is_replicated
-                || matches!(line, b"OK" | b"")
-                || OF_WATCH.iter().any(|end| line.ends_with(end))
+            if self.is_replicated || matches!(line, b"OK" | b"") || line.ends_with(INFO_POLL_SUFFIX)
             {
                 continue;
             }
@@ -106,7 +101,7 @@ mod tests {
         let replies = "+7.000001 [0 10.0.0.1:6379] \"eval\" \"x\" \"0\"\r\n+7.000002 [0 lua] \"set\" \"a\" \"1\"\r\n\
                        +7.000003 [0 10.0.0.9:46379] \"eval_ro\" \"x\" \"0\"\r\n+7.000004 [0 lua] \"get\" \"a\"\r\n";
         assert_eq!(
-            Lines::of_replica("6379", -1.5).text(replies.as_bytes()),
+            Lines::default().on_replica("6379", -1.5).text(replies.as_bytes()),
             b"5.500003 [0 10.0.0.9:46379] \"eval_ro\" \"x\" \"0\"\n5.500004 [0 lua] \"get\" \"a\"\n"
         );
     }
