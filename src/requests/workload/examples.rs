@@ -121,10 +121,15 @@ pub(crate) fn at(location: &Path) -> Option<&'static BuiltIn> {
 }
 
 impl BuiltIn {
+    /// The version of this example before [`CURRENT_SINCE`], if it was different.
+    pub(super) fn earlier(&self) -> Option<&'static Self> {
+        EARLIER.iter().find(|example| example.path == self.path)
+    }
+
     /// The name of this example as a release with this `behaviour` had it, if it has changed since.
     pub(crate) fn earlier_name(&self, behaviour: u32) -> Option<PathBuf> {
         let name = Path::new(EARLIER_FOLDER).join(self.path);
-        (behaviour < CURRENT_SINCE && named(&name).is_some()).then_some(name)
+        (behaviour < CURRENT_SINCE && self.earlier().is_some()).then_some(name)
     }
 
     /// Returns the path without `.yaml`, such as `ycsb/workloada`.

@@ -20,6 +20,7 @@ mod directives;
 pub(crate) mod examples;
 pub(crate) mod expression;
 mod from_yaml;
+mod give_way;
 mod given;
 mod guesses;
 mod json_schema;
@@ -137,15 +138,28 @@ pub(crate) fn load_with_support(
     read: &ReadFile<'_>,
     support: &DirectiveSupport<'_>,
 ) -> Result<Plan, Problems> {
-    let mut loader = Loader::new(file, text);
-    let plan = loader.plan(file, text, overrides, read, support);
-    match plan {
-        Some(plan) if loader.problems.count() == 0 => Ok(plan),
-        _ => Err(Problems::new(
-            loader.sources,
-            loader.problems.into_problems(),
-        )),
+    let load_without = |text: &str, keys: &[Span]| {
+        let mut loader = Loader::new(file, text);
+        let plan = loader.tree(file, text).and_then(|mut tree| {
+            give_way::remove(&mut tree, keys);
+            loader.plan(file, tree, overrides, read, support)
+        });
+        match plan {
+            Some(plan) if loader.problems.count() == 0 => Ok(plan),
+            _ => Err(Problems::new(
+                loader.sources,
+                loader.problems.into_problems(),
+            )),
+        }
+    };
+    // The text decides, so that the files in `workloads/` count as examples too.
+    if let Some(example) = examples::all().find(|example| example.text == text)
+        && let Ok(mut tree) = yaml::read(text, 0)
+    {
+        Loader::new(file, text).apply(&overrides.set, &mut tree);
+        return give_way::load(example, &tree, &load_without);
     }
+    load_without(text, &[])
 }
 
 /// What is the same for the checks of all variants of a workload.
@@ -186,12 +200,11 @@ impl Loader {
     fn plan(
         &mut self,
         file: &str,
-        text: &str,
+        mut tree: Node,
         overrides: &Overrides,
         read: &ReadFile<'_>,
         try_directive: &DirectiveSupport<'_>,
     ) -> Option<Plan> {
-        let mut tree = self.tree(file, text)?;
         if tree.content == Content::Nothing {
             let message = "the file is empty; write at least `keys` and `phases`";
             self.problems.report(Span::default(), message);

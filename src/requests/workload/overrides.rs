@@ -244,7 +244,7 @@ fn kind_of(item: &Node) -> Option<&str> {
 }
 
 /// The setting `name` of an item in a YAML list, as in `mix: { name: warm }`.
-fn name_of(item: &Node) -> Option<&str> {
+pub(super) fn name_of(item: &Node) -> Option<&str> {
     let Content::Map(entries) = &item.content else {
         return None;
     };

@@ -230,6 +230,10 @@ impl Problems {
         self
     }
 
+    pub(super) fn has_one_at(&self, span: Span) -> bool {
+        self.list.iter().any(|problem| problem.span == span)
+    }
+
     /// The number of problems.
     pub fn count(&self) -> usize {
         self.list.len()

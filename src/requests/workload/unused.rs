@@ -1,8 +1,10 @@
-//! Warnings about values of `--set` that have no effect. They are part of the plan, so the results keep them.
+//! Warnings about values of `--set`, and settings of examples, that have no effect.
+//! They are part of the plan, so the results keep them.
 
 use crate::model::plan::Plan;
 
 const OPTION: &str = "--set ";
+const EXAMPLE: &str = "the example's ";
 const NO_EFFECT: &str = " is ignored: ";
 
 /// `option` is the name of the source of the value, such as `--set seed`.
@@ -16,10 +18,27 @@ pub(crate) fn add(plan: &mut Plan, path: &str, why: &str) {
     plan.change_all(|own| own.warnings.push(text.clone()));
 }
 
+/// Adds the warning that the example's setting at `path` has given way to the user's options.
+pub(super) fn add_for_example(plan: &mut Plan, path: &str) {
+    let text = warning(
+        &format!("{EXAMPLE}`{path}`"),
+        "it does not fit your options",
+    );
+    plan.change_all(|own| own.warnings.push(text.clone()));
+}
+
+/// Adds the warning that `plan` is that of an example's earlier version.
+pub(crate) fn add_for_earlier_example(plan: &mut Plan) {
+    let text = format!(
+        "{EXAMPLE}earlier version is used, because the current one does not fit your options"
+    );
+    plan.change_all(|own| own.warnings.push(text.clone()));
+}
+
 /// The warnings of `plan` about such values.
 pub(crate) fn warnings(plan: &Plan) -> impl Iterator<Item = &str> {
     let all = plan.warnings.iter().map(String::as_str);
-    all.filter(|text| text.starts_with(OPTION))
+    all.filter(|text| text.starts_with(OPTION) || text.starts_with(EXAMPLE))
 }
 
 /// Why the value of `--set` for `path` has no effect, or `None` if it has one.
