@@ -49,6 +49,9 @@ pub const PAGE_TIME: RangeInclusive<Duration> = Duration::from_micros(500)..=Dur
 pub const THREADS: u64 = 256;
 /// The maximum number of requests in flight per connection.
 pub const PIPELINE: u64 = 10_000;
+/// The maximum number of commands in a batch of a log. With so many, the system calls cost less
+/// than the commands.
+pub(crate) const BATCH_COMMANDS: usize = 64;
 /// The maximum size of all values in flight in bytes: clients times pipeline times the largest value.
 pub const BYTES_IN_FLIGHT: u64 = 4 << 30;
 /// The maximum number of keys or hash fields in a request.

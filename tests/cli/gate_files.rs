@@ -179,7 +179,10 @@ fn a_log_in_batches_is_run_again_for_its_speed() {
         place.json(&format!("{options}/gate.json"))["notes"].to_string()
     };
     write_log(100);
-    place.must_end(0, "run traffic.log --quiet --out base");
+    place.must_end(
+        0,
+        "run traffic.log --set target.embedded.hz=50 --quiet --out base",
+    );
     place.must_end(0, "gate base --objective errors==0 --out hits");
     for folder in ["speed", "base"] {
         assert!(note(folder).contains("has run its workload again"));
@@ -189,6 +192,38 @@ fn a_log_in_batches_is_run_again_for_its_speed() {
     assert_eq!(
         ["base", "hits", "speed", "changed"].map(is_batched),
         [true, true, false, true]
+    );
+    // Batches miss this limit on every machine, but single commands might not.
+    let gate = "gate base --objective replay.latency.max<replay.latency.max --junit notes.xml";
+    place.must_end(0, gate);
+    place.must_end(4, &format!("{gate} --strict"));
+    let junit = place.text("notes.xml");
+    assert!(
+        junit.contains("only whole batches were measured"),
+        "{junit}"
+    );
+    assert!(junit.contains("`traffic.log` has changed"), "{junit}");
+}
+
+#[test]
+fn the_optimum_of_a_replay_is_judged_without_its_trace() {
+    let place = Place::with(
+        "keys: 2000\ncapacity: 60kb\npolicy: allkeys-lru\n\
+         phases: [ replay: { file: t.csv, format: csv, columns: { key: key, operation: op }, pipeline: 16 } ]",
+    );
+    let (mut rows, mut random) = ("key,op\n".to_owned(), 1_u64);
+    for row in 0..15_000 {
+        random = random * 48_271 % 2_147_483_647;
+        let operation = if row % 3 == 0 { "set" } else { "get" };
+        rows += &format!("k{},{operation}\n", random % 2000);
+    }
+    let trace = place.folder().join("t.csv");
+    fs::write(&trace, rows).unwrap();
+    place.must_end(0, "run workload.yaml --quiet --out base");
+    fs::remove_file(trace).unwrap();
+    place.must_end(
+        0,
+        "gate base --objective replay.ideal_hit_ratio>replay.hit_ratio",
     );
 }
 

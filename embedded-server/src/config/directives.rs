@@ -70,6 +70,18 @@ impl Directive {
         self.has_effect && !OTHERS.iter().any(|begin| self.name.starts_with(begin))
     }
 
+    /// Whether a value of the directive can make the server use files or the network, or permit
+    /// commands that do. Any free text counts, because it may be a path or an address.
+    #[must_use]
+    pub fn can_reach_outside(&self) -> bool {
+        const NAMES: [&str; 5] = ["appendonly", "daemonize", "port", "protected-mode", "save"];
+        const GROUPS: [&str; 4] = ["cluster-", "enable-", "shutdown-on-", "tls-"];
+        self.has_effect
+            && (matches!(self.kind, Kind::Text | Kind::HostName | Kind::IpAddress)
+                || NAMES.contains(&self.name)
+                || GROUPS.iter().any(|group| self.name.starts_with(group)))
+    }
+
     /// The default value of the directive, parsed according to its type.
     #[must_use]
     pub fn default_value(&self) -> Value {
@@ -435,6 +447,17 @@ mod tests {
             let parsed = directive.kind.parse(directive.default.as_bytes(), None);
             assert!(parsed.is_ok(), "{}: {parsed:?}", directive.name);
             assert!(by_name().contains(&index));
+        }
+    }
+
+    #[test]
+    fn directives_for_files_and_sockets_reach_outside() {
+        let reaches = |name| find(name).unwrap().1.can_reach_outside();
+        for name in ["dir", "logfile", "save", "slaveof", "port", "tls-port"] {
+            assert!(reaches(name), "{name}");
+        }
+        for name in ["hz", "maxmemory-policy", "memory-like", "syslog-ident"] {
+            assert!(!reaches(name), "{name}");
         }
     }
 

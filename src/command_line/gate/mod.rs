@@ -27,8 +27,8 @@ use crate::model::plan::{Expectation, Plan};
 use crate::model::recording::provenance::Provenance;
 use crate::model::recording::records::{Outcome, Recording};
 use crate::output::report::gate::{Basis, Explained, GateFigures, Parts, Passage};
-use crate::requests::workload::objectives;
 use crate::requests::workload::tolerance::Allowance;
+use crate::requests::workload::{objectives, unused};
 use crate::stored::read;
 use crate::stored::write::RECORDING_FILE;
 use crate::support::input::BadInput;
@@ -38,7 +38,6 @@ use crate::verdicts::gate::comparable;
 use crate::verdicts::gate::comparable::Aspect;
 use crate::verdicts::gate::traces::leeway::Leeway;
 use crate::verdicts::gate::{AbResult, exact, figures};
-use unmeasured::BATCHED;
 
 #[derive(Debug, clap::Args)]
 pub(super) struct Arguments {
@@ -91,8 +90,8 @@ pub(super) struct Arguments {
 
 /// What the gate checks.
 enum Subject {
-    /// The gate checks an existing recording. The text says what that lacks for the objectives.
-    Stored(Box<Recording>, Provenance, Option<String>),
+    /// The gate checks an existing recording. The notes say what that lacks for the objectives.
+    Stored(Box<Recording>, Provenance, Vec<String>),
     /// The gate runs the workload of such a recording again, for the reason in the text.
     Repeated(Box<Plan>, String),
     /// The gate runs a workload and checks its recording.
@@ -108,7 +107,7 @@ struct GateResult {
     contested: Option<AbResult>,
     whole_runs: Option<WholeRuns>,
     rerun: Option<baseline::Rerun>,
-    note: Option<String>,
+    notes: Vec<String>,
     /// Whether `folder` has the stored results that were run again, which `recording` must not replace.
     has_stored_results: bool,
     /// Why the A/B test ended early or did not run.
@@ -299,6 +298,9 @@ fn subject(arguments: &Arguments) -> anyhow::Result<Subject> {
         let mut plan = arguments
             .changes
             .load(earlier_example(arguments).as_ref().unwrap_or(file))?;
+        if objectives(&arguments.objective, &plan).is_err() {
+            plan = earlier_example_for_objectives(arguments).unwrap_or(plan);
+        }
         password::fill(&mut plan)?;
         let objectives = objectives(&arguments.objective, &plan)?;
         objectives::add_objectives(&mut plan, &objectives).map_err(BadInput)?;
@@ -316,25 +318,26 @@ fn subject(arguments: &Arguments) -> anyhow::Result<Subject> {
 fn stored_subject(file: &Path, texts: &[String]) -> anyhow::Result<Subject> {
     let (mut recording, provenance) = stored(file)?;
     let objectives = objectives(texts, &recording.plan)?;
-    let mut note = None;
+    let mut notes = Vec::new();
     if unmeasured::lacks_speed(&recording, &objectives) {
+        let lack = "The stored run has measured the speed of whole batches of its log, not that of single commands";
         match unmeasured::repeatable_plan(&recording) {
             Ok(mut plan) => {
                 objectives::add_objectives(&mut plan, &objectives).map_err(BadInput)?;
                 let note = format!(
-                    "{BATCHED}, so the gate has run its workload again on the embedded server."
+                    "{lack}, so the gate has run its workload again on the embedded server."
                 );
                 return Ok(Subject::Repeated(Box::new(plan), note));
             }
             Err(why) => {
-                note = Some(format!(
-                    "{BATCHED}. It was not run again, because {why}; give the gate the workload or the log instead."
+                notes.push(format!(
+                    "{lack}. It was not run again, because {why}; give the gate the workload or the log instead."
                 ))
             }
         }
     }
-    let note = unmeasured::demand(&mut recording, &objectives).or(note);
-    Ok(Subject::Stored(Box::new(recording), provenance, note))
+    notes.extend(unmeasured::demand(&mut recording, &objectives));
+    Ok(Subject::Stored(Box::new(recording), provenance, notes))
 }
 
 /// The version of a built-in example that the baseline was recorded with, if that is not today's. Errors are reported by the later steps.
@@ -348,6 +351,17 @@ fn earlier_example(arguments: &Arguments) -> Option<PathBuf> {
         "this example has changed since the baseline's release, so its earlier version is run; record a new baseline to use the current one",
     );
     Some(name)
+}
+
+/// The earlier version of a built-in example, if it has the phases that the objectives name.
+fn earlier_example_for_objectives(arguments: &Arguments) -> Option<Plan> {
+    let WorkloadSource::Example(example) = WorkloadSource::find(&arguments.subject).ok()? else {
+        return None;
+    };
+    let mut plan = arguments.changes.load(&example.earlier_name(0)?).ok()?;
+    objectives(&arguments.objective, &plan).ok()?;
+    unused::add_for_earlier_example(&mut plan);
+    Some(plan)
 }
 
 fn stored(file: &Path) -> anyhow::Result<(Recording, Provenance)> {
@@ -484,16 +498,16 @@ fn run_checks(arguments: &Arguments, subject: Subject) -> Result<GateResult, Run
         run::drive(plan, &mut Progress::new(plan, arguments.quiet), interrupt)
     };
     match subject {
-        Subject::Stored(recording, _, note) => Ok(GateResult {
+        Subject::Stored(recording, _, notes) => Ok(GateResult {
             recording: Some(*recording),
             folder: arguments.out.clone(),
-            note,
+            notes,
             ..GateResult::default()
         }),
         Subject::Repeated(plan, note) => Ok(GateResult {
             recording: Some(run(&plan, &interrupt)?),
             folder: arguments.out.clone(),
-            note: Some(note),
+            notes: vec![note],
             has_stored_results: (arguments.out.iter())
                 .any(|folder| inputs::is_same(&folder.join(RECORDING_FILE), &arguments.subject)),
             ..GateResult::default()
@@ -580,7 +594,7 @@ fn write_verdict(
     verdict
         .figures
         .notes
-        .extend(result.note.clone().into_iter().chain(notes));
+        .extend(result.notes.iter().cloned().chain(notes));
     if verdict.figures.workload.is_empty() {
         verdict.figures.workload = arguments
             .subject

@@ -1,41 +1,40 @@
 //! Objectives for stored results can ask for what their run has skipped to save time, because nothing asked for it then.
 
+use embedded_server::config::directives;
+
 use crate::load::runner::complete_optimums;
 use crate::model::command_table::{Command, Flag};
 use crate::model::plan::metric::{AnyMetric, FigureKind, PhaseMeasure};
-use crate::model::plan::{Directive, Expectation, MEMORY_LIKE, Plan, Target};
+use crate::model::plan::{Expectation, Plan, Target};
 use crate::model::recording::records::{Outcome, Recording};
 use crate::requests::check_traces;
 use crate::verdicts::gate;
 
-pub(super) const BATCHED: &str = "The stored run has measured the speed of whole batches of its log, not that of single commands";
-
 /// Evaluates the `objectives` for `recording`, and first finds the optimal hit ratios that they name. Returns a note if it cannot.
 pub(super) fn demand(recording: &mut Recording, objectives: &[Expectation]) -> Option<String> {
+    let completed = find_optimums(recording, objectives);
     gate::demand(recording, objectives);
+    completed.err().map(|why| {
+        format!("The stored run has only an upper bound of the optimal hit ratio. Its value is unknown, because {why}.")
+    })
+}
+
+fn find_optimums(recording: &mut Recording, objectives: &[Expectation]) -> Result<(), String> {
     let is_optimum = |metric| matches!(metric, AnyMetric::Phase(_, _, PhaseMeasure::IdealHitRatio));
+    let mut metrics = objectives.iter().flat_map(Expectation::metrics);
     let has_bound = recording.any_phase(|phase| !phase.requests_by_worker.is_empty());
-    if !has_bound
-        || !objectives
-            .iter()
-            .flat_map(Expectation::metrics)
-            .any(is_optimum)
-    {
-        return None;
+    if !has_bound || !metrics.any(is_optimum) {
+        return Ok(());
     }
-    if let Err(why) = check_unchanged(&recording.plan) {
-        return Some(format!(
-            "The stored run has only an upper bound of the optimal hit ratio. Its value is unknown, because {why}."
-        ));
-    }
+    check_unchanged(&recording.plan)?;
     for variant in &mut recording.variants {
-        let plan = recording.plan.of_label(&variant.label);
+        let mut plan = recording.plan.of_label(&variant.label).clone();
+        plan.expect.extend_from_slice(objectives);
         for (number, repetition) in (0..).zip(&mut variant.repetitions) {
-            complete_optimums(plan, number, repetition);
+            complete_optimums(&plan, number, repetition)?;
         }
     }
-    gate::demand(recording, &[]);
-    None
+    Ok(())
 }
 
 pub(super) fn lacks_speed(recording: &Recording, objectives: &[Expectation]) -> bool {
@@ -84,11 +83,9 @@ fn untrusted_part(plan: &Plan) -> Option<String> {
         .iter()
         .flat_map(|variant| &variant.directives)
         .chain(&plan.directives);
-    let directive = directives.map(|one| one.name.as_str()).find(|name| {
-        !Directive::steers_eviction(name)
-            && !Directive::limits_encoding(name)
-            && *name != MEMORY_LIKE
-    });
+    let directive = directives
+        .map(|one| one.name.as_str())
+        .find(|name| directives::find(name).is_none_or(|(_, known)| known.can_reach_outside()));
     let uses_keys = |command: &Command| {
         (command.has(Flag::Write) || command.has(Flag::Readonly))
             && !command.has(Flag::Admin)
@@ -119,7 +116,7 @@ mod tests {
                 Some("`appendonly`"),
             ),
             (
-                "target: { embedded: { clock: real, hash-max-listpack-entries: 64 } }\nphases: [ save ]",
+                "target: { embedded: { hz: 50, hash-max-listpack-entries: 64 } }\nphases: [ save ]",
                 None,
             ),
             (

@@ -16,11 +16,11 @@ use super::journal::Recorder;
 use super::key_history::KeyHistory;
 use super::progress::PhaseProgress;
 use super::pubsub::publisher::Publisher;
-use super::replay::Batching;
 use super::schedule::nanoseconds;
 use super::socket_counters;
 use super::value_bytes::ValueBytes;
 use super::worker::WorkerResult;
+use crate::model::limits;
 use crate::requests::phase::phase_traffic::Source;
 use crate::support::system::sleep_precisely;
 
@@ -151,7 +151,7 @@ impl State {
             engine.wanted = engine.sequences.as_ref().map(|_| Vec::new());
         }
         if engine.is_batched() {
-            engine.pipeline = Batching::COMMANDS_MAX;
+            engine.pipeline = limits::BATCH_COMMANDS;
         }
         // An open loop must not sleep past its schedule.
         self.coalesces = job.access.wire().is_memcached()

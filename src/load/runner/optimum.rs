@@ -49,9 +49,12 @@ impl NoOptimum {
 /// The work that the optimum of the phase with this index may take.
 pub(super) fn budget(plan: &Plan, phase: usize) -> Budget {
     let optimum = AnyMetric::Phase(phase, Part::Whole, PhaseMeasure::IdealHitRatio);
-    match plan.named_metrics().any(|metric| metric == optimum) {
-        true => Budget::Asked,
-        false => Budget::Detail,
+    // A gate can generate requests again to find the optimum later, but a trace may be gone.
+    let has_trace = plan.loads().any(|load| load.recorded.is_some());
+    if has_trace || plan.named_metrics().any(|metric| metric == optimum) {
+        Budget::Asked
+    } else {
+        Budget::Detail
     }
 }
 

@@ -8,7 +8,7 @@ use crate::model::plan::{Comparison, Expectation};
 use crate::model::recording::merge::leaves_out;
 use crate::model::recording::records::{Recording, Verdict};
 use crate::verdicts::gate::expectations::{holds, open_range};
-use crate::verdicts::gate::failed_latency;
+use crate::verdicts::gate::{batched_latency, failed_latency};
 
 pub(super) fn section(figures: &Figures) -> Section {
     let open = figures
@@ -54,12 +54,25 @@ pub(super) fn rows(recording: &Recording) -> Vec<ExpectationFigures> {
             .iter()
             .find(|expectation| expectation.text == verdict.text);
         let observed = observed(recording, verdict, expectation);
+        let variant = recording
+            .variants
+            .iter()
+            .find(|variant| variant.label == verdict.variant);
+        let is_of_batches = expectation
+            .zip(variant)
+            .is_some_and(|(expectation, variant)| {
+                batched_latency::is_inconclusive(&recording.plan, expectation, variant, verdict)
+            });
         ExpectationFigures {
             variant: verdict.variant.clone(),
             text: verdict.text.clone(),
             observed: match recording.excuse(verdict) {
+                _ if is_of_batches => format!(
+                    "{}only whole batches were measured: {observed}",
+                    ExpectationFigures::INCONCLUSIVE
+                ),
                 Some(one) if one.suffices => format!(
-                    "{}{observed}; {}",
+                    "{}the machine was too busy: {observed}; {}",
                     ExpectationFigures::INCONCLUSIVE,
                     one.text
                 ),

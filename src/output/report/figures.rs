@@ -218,8 +218,8 @@ pub(super) fn variants_of(recording: &Recording) -> Vec<VariantFigures> {
 }
 
 impl ExpectationFigures {
-    /// Begins the observed values of an expectation that was not met, but might have been on an idle machine.
-    pub(super) const INCONCLUSIVE: &str = "inconclusive, because the machine was too busy: ";
+    /// Begins the observed values of an expectation that was not met, but might have been.
+    pub(super) const INCONCLUSIVE: &str = "inconclusive, because ";
 
     pub(crate) fn is_inconclusive(&self) -> bool {
         self.observed.starts_with(Self::INCONCLUSIVE)

@@ -11,6 +11,7 @@
 pub(crate) mod ab;
 pub(crate) mod ab_decision;
 mod ab_result;
+pub(crate) mod batched_latency;
 pub(crate) mod behaviour;
 pub(crate) mod changes;
 pub(crate) mod comparable;

@@ -14,9 +14,6 @@ pub(crate) struct Batching {
 }
 
 impl Batching {
-    /// With so many commands in a batch, the system calls cost less than the commands.
-    pub(in crate::load::loadgen) const COMMANDS_MAX: usize = 64;
-
     fn keeps_order(self, logged: &Logged) -> bool {
         self.may_evict || logged.may_expire
     }

@@ -43,11 +43,19 @@ impl Run<'_> {
 
 /// Finds the optimal hit ratios that `plan` asks for, where the run of a stored `repetition` has found only their bounds. That needs no
 /// server. The traces of the plan must be unchanged.
-pub(crate) fn complete_optimums(plan: &Plan, number: u64, repetition: &mut Repetition) {
+///
+/// # Errors
+///
+/// The reason why the bounds remain.
+pub(crate) fn complete_optimums(
+    plan: &Plan,
+    number: u64,
+    repetition: &mut Repetition,
+) -> Result<(), String> {
     let phases = &repetition.phases;
     let taken = Vec::from_iter(phases.iter().map(|phase| phase.requests_by_worker.clone()));
     if taken.iter().all(Vec::is_empty) {
-        return;
+        return Ok(());
     }
     let sent = Sent {
         number,
@@ -64,10 +72,12 @@ pub(crate) fn complete_optimums(plan: &Plan, number: u64, repetition: &mut Repet
         .phases
         .iter()
         .map(census)
-        .eq(phases.iter().map(census))
+        .ne(phases.iter().map(census))
     {
-        *repetition = again;
+        return Err("this release generates other requests than the run has sent".to_owned());
     }
+    *repetition = again;
+    Ok(())
 }
 
 /// Returns whether an optimum is left out only because nothing asks for it.

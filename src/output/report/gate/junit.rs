@@ -81,7 +81,14 @@ fn suite(out: &mut Out, kind: Kind, figures: &GateFigures, is_strict: bool) -> i
         .with_attributes(counts(kind.name(), &checks, is_strict, 0).iter().map(pair));
     suite.write_inner_content(|out| {
         let mut checks = checks.iter();
-        checks.try_for_each(|check| case(out, check, &figures.workload, is_strict))
+        checks.try_for_each(|check| case(out, check, &figures.workload, is_strict))?;
+        // JUnit has no place for text outside a suite, and a note may explain a check of any kind.
+        if !figures.notes.is_empty() {
+            let notes = printable(&crate::support::mask::message(&figures.notes.join("\n")));
+            out.create_element("system-out")
+                .write_text_content(BytesText::new(&notes))?;
+        }
+        Ok(())
     })?;
     Ok(())
 }
