@@ -50,9 +50,8 @@ pub(super) struct Written {
 pub(super) fn run(arguments: &Arguments) -> anyhow::Result<Exit> {
     let (path, file) = (&arguments.out, arguments.out.display().to_string());
     if fs::symlink_metadata(path).is_ok() {
-        let message = format!(
-            "{file} exists already, so nothing was written; remove it, or name another file with --out"
-        );
+        let message =
+            format!("{file} exists already, so nothing was written; name another file with --out");
         return Err(BadInput(message).into());
     }
     let step = LongStep::begin("analysing the traffic", false);

@@ -550,7 +550,7 @@ fn commands_that_no_permission_covers() {
         ),
     ] {
         let text = format!(
-            "keys: {{ count: 9 }}\ntarget: {{ endpoint: {{ url: redis://host, allow: [flush, config, cluster] }} }}\nphases: [ save: {{ operations: '{command}' }} ]"
+            "keys: {{ count: 9 }}\ntarget: {{ endpoint: {{ url: redis://host, allow: [flush, config, cluster, scripts] }} }}\nphases: [ save: {{ operations: '{command}' }} ]"
         );
         let error = load("w.yaml", &text, &Overrides::default())
             .expect_err(command)

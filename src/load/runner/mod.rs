@@ -149,11 +149,8 @@ pub(crate) fn run_part(
         false => Vec::new(),
     };
     let parts = run.parts.as_ref().map(|parts| parts.records());
-    let measured = run
-        .variants
-        .iter()
-        .flat_map(|variant| &variant.repetitions)
-        .any(|repetition| !repetition.phases.is_empty());
+    let mut repetitions = run.variants.iter().flat_map(|variant| &variant.repetitions);
+    let measured = repetitions.any(|repetition| !repetition.phases.is_empty());
     let (outcome, server) = match (outcome, run.server) {
         (outcome, Some(server)) if measured => (outcome, server),
         (Err(RunEnd::Failed(error)), _) => return Err(error),

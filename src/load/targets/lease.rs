@@ -21,7 +21,7 @@ use crate::load::loadgen::resp::value::{FromReply, Value};
 use crate::load::loadgen::server_address::Peer;
 use crate::load::loadgen::{Access, LoadError, StopFlag};
 use crate::model::plan::{Endpoint, Plan};
-use crate::requests::workload::permission::{Footprint, footprint};
+use crate::requests::workload::permission::flush;
 
 /// Time between two renewals of a lease.
 const RENEWAL_INTERVAL: Duration = Duration::from_secs(1);
@@ -335,11 +335,7 @@ impl Reservation {
             keys,
             is_stored,
             is_lost: false,
-            may_empty: footprint(plan) == Footprint::Database
-                && plan
-                    .target
-                    .endpoint()
-                    .is_some_and(|server| server.allow_flush),
+            may_empty: flush::may_come_from_workload(plan),
             is_emptied: false,
         });
         let (stop, stopped) = mpsc::channel();

@@ -53,8 +53,7 @@ use crate::model::plan::{RateSource, Servers, ValueOptions};
 
 /// Checks `workload` and returns its plan.
 pub(super) fn check(workload: &Workload, cx: &Context<'_>) -> Plan {
-    let name = workload.name.get();
-    let name = name.map_or(cx.name.clone(), |(Title(name), _)| name.clone());
+    let name = (workload.name.get()).map_or(cx.name.clone(), |(Title(name), _)| name.clone());
     let values = values::values(&workload.values, cx);
     let mut traffic = traffic::Described::of(workload, cx);
     let keys = keys::keys(workload, &values, &traffic, cx);

@@ -18,6 +18,15 @@ pub(crate) fn is_used_to_clean_up(plan: &Plan, endpoint: &Endpoint) -> bool {
         && (!endpoint.cluster || footprint(plan) == Footprint::Database)
 }
 
+/// Whether an emptied database may be the permitted work of the workload's commands or scripts.
+pub(crate) fn may_come_from_workload(plan: &Plan) -> bool {
+    let is_allowed = plan
+        .target
+        .endpoint()
+        .is_some_and(|server| server.allow_flush);
+    is_allowed && footprint(plan) == Footprint::Database
+}
+
 /// Whether the workload sends FLUSHALL.
 pub(crate) fn reaches_all_databases(plan: &Plan) -> bool {
     plan.operations()

@@ -116,25 +116,28 @@ fn needs_cluster(plan: &Plan) -> Option<String> {
 
 #[cfg(test)]
 mod tests {
+    use crate::model::plan::Target;
+    use crate::requests::workload::parse;
     use crate::requests::workload::permission::refusal;
-    use crate::requests::workload::{Overrides, load};
 
-    /// The missing permissions; `never` if none would help.
+    /// The permissions that are missing beside those in `allow`.
     fn missing(is_existing: bool, send: &str, allow: &str) -> String {
         let text = format!(
             "keys: {{ count: 9, existing: {is_existing} }}\n\
-             target: {{ endpoint: {{ url: redis://host, allow: [{allow}] }} }}\n\
+             target: {{ endpoint: {{ url: redis://host, allow: [flush, overwrite, scripts] }} }}\n\
              phases: [ mix: {{ count: 1, operations: '{send}' }} ]"
         );
-        let unchecked = Overrides {
-            is_simulated: true,
-            ..Overrides::default()
-        };
-        match refusal(&load("w.yaml", &text, &unchecked).unwrap()) {
-            Some(refusal) if refusal.missing.is_empty() => "never".to_owned(),
-            Some(refusal) => refusal.missing.join(","),
-            None => String::new(),
+        let mut plan = parse(&text).unwrap();
+        [
+            plan.allows_overwrite,
+            plan.allows_scripts,
+            plan.allows_modules,
+            plan.allows_evict,
+        ] = ["overwrite", "scripts", "modules", "evict"].map(|name| allow.contains(name));
+        if let Target::Endpoint(endpoint) = &mut plan.target {
+            endpoint.allow_flush = allow.contains("flush");
         }
+        refusal(&plan).map_or_else(String::new, |refusal| refusal.missing.join(","))
     }
 
     #[test]
@@ -168,8 +171,6 @@ mod tests {
             ("FUNCTION LOAD s", "flush", "scripts"),
             ("JSON.DEL a", "scripts", "modules"),
             ("FLUSHDB", "scripts,modules,overwrite,evict", "flush"),
-            ("SCRIPT FLUSH", "scripts,flush", "never"),
-            ("FUNCTION DELETE a", "scripts,flush", "never"),
         ] {
             assert_eq!(missing(false, send, allow), expected, "{send}");
         }
