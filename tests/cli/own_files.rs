@@ -77,7 +77,9 @@ fn an_input_is_kept_under_any_spelling() {
     let place = Place::with_baseline(WORKLOAD, "");
     place.must_end(0, "run workload.yaml --out other");
     symlink("base", place.folder().join("link")).unwrap();
-    let recording = place.text("base/recording.json");
+    let recording = format!("{:#}", place.json("base/recording.json"));
+    save(&place, "base/recording.json", &recording);
+    makes_no_copy(&place, "gate link --objective errors==0 --out base");
     place
         .must_end(0, "merge link other --out new/../base")
         .must_be(0, &["is an input"]);

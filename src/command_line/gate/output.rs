@@ -15,8 +15,8 @@ use crate::output::report;
 use crate::output::report::gate::{Explained, GateFigures, junit, markdown};
 use crate::output::report::plot_files::Pngs;
 use crate::output::report::{document, gate};
-use crate::stored::write::{GATE_FILE, write_file};
-use crate::support::input::BadInput;
+use crate::stored::write::{GATE_FILE, RECORDING_FILE, write_file};
+use crate::support::input::{BadInput, opened};
 
 /// The options for the files that a gate writes.
 #[derive(Debug, clap::Args)]
@@ -194,10 +194,16 @@ fn keep_recording(
     let Some((recording, provenance)) = recording else {
         return folder;
     };
-    let saved = run::save(recording, provenance, &folder).map(|saved| {
-        kept.is_elsewhere = saved.instead.is_some();
-        vec![saved.path]
-    });
+    let file = folder.join(RECORDING_FILE);
+    // Stored results that are checked in their own folder stay as they are.
+    let saved = if opened::contains(&file) {
+        Ok(vec![file])
+    } else {
+        run::save(recording, provenance, &folder).map(|saved| {
+            kept.is_elsewhere = saved.instead.is_some();
+            vec![saved.path]
+        })
+    };
     let files = kept.note(saved);
     let folder = files
         .first()
