@@ -2,7 +2,6 @@
 
 use std::fs::{self, File, TryLockError};
 use std::io::{self, BufReader, BufWriter, Write};
-use std::os::fd::AsFd as _;
 use std::os::unix::fs::MetadataExt as _;
 use std::path::{Path, PathBuf};
 
@@ -230,8 +229,8 @@ fn open_stream(path: &Path) -> io::Result<Option<File>> {
 pub(crate) fn standard_stream(path: &Path) -> Option<File> {
     let target = FileId::at(path).filter(|_| path.is_symlink())?;
     let streams = [
-        io::stdout().as_fd().try_clone_to_owned(),
-        io::stderr().as_fd().try_clone_to_owned(),
+        rustix::stdio::stdout().try_clone_to_owned(),
+        rustix::stdio::stderr().try_clone_to_owned(),
     ];
     streams
         .into_iter()

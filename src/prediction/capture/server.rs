@@ -116,7 +116,7 @@ pub(crate) fn capture_all(
         let length = left.max(pace.length / 4);
         (again.sampled, again.origins) = (sampler.sampled, sampler.origins);
         again.remarks.push(
-            "The rates and the hit ratio were measured after the log had ended, because it disturbed the server.".to_owned(),
+            "The rates and the hit ratio were measured after the log had ended, because it may have changed them.".to_owned(),
         );
         sampler = again;
         sampler.run(Pace { length, ..pace }, interrupt, on_progress)?;

@@ -155,16 +155,9 @@ impl Files {
                 )),
             }
         }
-        for (path, capture) in samples {
-            let missing = stale_logs::missing(capture, &given);
-            if (1..capture.logs.as_ref().map_or(0, Vec::len)).contains(&missing.len()) {
-                warnings.push(format!(
-                    "{} was also captured with {}; give the logs of all its servers",
-                    path.display(),
-                    missing.join(", ")
-                ));
-            }
-        }
+        warnings.extend(
+            samples.filter_map(|(path, capture)| stale_logs::incomplete(path, capture, &given)),
+        );
         self.logs.retain(|log| !self.stale_logs.contains(log));
         warnings
     }

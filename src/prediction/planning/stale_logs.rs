@@ -41,7 +41,7 @@ pub(crate) fn is_named_after(sample: &Path, log: &Path) -> bool {
 }
 
 /// The names of the logs of `capture` that are not among the `given` ones.
-pub(super) fn missing<'a>(capture: &'a Capture, given: &[GivenLog]) -> Vec<&'a str> {
+fn missing<'a>(capture: &'a Capture, given: &[GivenLog]) -> Vec<&'a str> {
     let own = capture.logs.iter().flatten();
     own.filter(|own| {
         given
@@ -50,6 +50,20 @@ pub(super) fn missing<'a>(capture: &'a Capture, given: &[GivenLog]) -> Vec<&'a s
     })
     .map(|own| own.file.as_str())
     .collect()
+}
+
+/// Returns a warning if only some logs of the `capture` in the file `sample` are `given`.
+pub(super) fn incomplete(sample: &Path, capture: &Capture, given: &[GivenLog]) -> Option<String> {
+    let missing = missing(capture, given);
+    (1..capture.logs.as_ref()?.len())
+        .contains(&missing.len())
+        .then(|| {
+            format!(
+                "{} was also captured with {}; give the logs of all its servers",
+                sample.display(),
+                missing.join(", ")
+            )
+        })
 }
 
 impl GivenLog {
@@ -82,7 +96,9 @@ impl GivenLog {
             (Some(_), Some(_)) if is_named => gap_s > ROUNDING_S,
             (Some(_), _) => gap_s > CLOCK_ERROR_S,
         };
-        match (is_stale, is_distant) {
+        // Within the error of clocks, a sampler at another time may still be that of this sample.
+        let is_doubtful = sampled_us.is_some() && capture.logs.is_some() && gap_s > ROUNDING_S;
+        match (is_stale, is_distant || is_doubtful) {
             (true, _) => Relation::Stale,
             (false, true) => Relation::Distant,
             (false, false) => Relation::Fits,
@@ -174,6 +190,7 @@ mod tests {
         assert_eq!(relation(Some(&[0]), "a.gz", -5, true), Stale);
         assert_eq!(relation(Some(&[0]), "keys.2.monitor", -5, false), Stale);
         assert_eq!(relation(Some(&[]), "keys.monitor", -5, true), Stale);
+        assert_eq!(relation(Some(&[]), "other.log", -100, true), Distant);
     }
 
     #[test]

@@ -1,3 +1,5 @@
+//! Tests which files are replaced, kept or removed.
+
 use std::io::Write as _;
 use std::os::unix::fs::symlink;
 

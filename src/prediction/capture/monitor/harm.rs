@@ -11,6 +11,8 @@ use crate::model::stats::format;
 pub(crate) const USUAL_SHARE_MIN: f64 = 0.85;
 /// A round trip may take twice as long as usual, plus about one time slice of a busy machine.
 const ROUND_TRIP_SLACK_S: f64 = 0.005;
+/// A reply is prompt within twice the fastest round trip, plus this time for waking up.
+const JITTER_S: f64 = 0.001;
 /// The time that clients may lose beyond these two limits before the log ends.
 const LOST_S_MAX: f64 = 0.5;
 /// The length of the trial window at the start of a log. A change at that moment is unlikely to be
@@ -38,21 +40,36 @@ pub(super) struct Window {
     last: Observation,
     round_trips: u32,
     round_trips_s: f64,
+    /// The round trips that took at most `prompt_s`.
+    prompt_replies: u32,
+    prompt_s: f64,
 }
 
 impl Window {
-    fn after(first: Observation) -> Self {
+    fn new(first: Observation, prompt_s: f64) -> Self {
         Self {
             first,
             last: first,
             round_trips: 0,
             round_trips_s: 0.0,
+            prompt_replies: 0,
+            prompt_s,
         }
+    }
+
+    /// The window that begins where this one ends.
+    fn next(&self) -> Self {
+        Self::new(self.last, self.prompt_s)
+    }
+
+    fn prompt_share(&self) -> f64 {
+        f64::from(self.prompt_replies) / f64::from(self.round_trips.max(1))
     }
 
     pub(super) fn add(&mut self, now: Observation) {
         self.last = now;
         self.round_trips += 1;
+        self.prompt_replies += u32::from(now.round_trip_s <= self.prompt_s);
         self.round_trips_s += now.round_trip_s;
     }
 
@@ -87,7 +104,7 @@ impl Window {
 /// A change for the worse that ends a log.
 #[derive(Debug, Clone, Copy, PartialEq)]
 pub(super) enum Harm {
-    Throughput { share: f64 },
+    Throughput { share: f64, seconds: f64 },
     RoundTrip { usual_s: f64, now_s: f64 },
     Evictions { keys: u64 },
     RefusedWrites,
@@ -96,9 +113,9 @@ pub(super) enum Harm {
 impl std::fmt::Display for Harm {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         match *self {
-            Self::Throughput { share } => write!(
+            Self::Throughput { share, seconds } => write!(
                 f,
-                "the clients slowed down to {:.0}% of their usual commands",
+                "the clients slowed down to {:.0}% of their usual commands for {seconds:.1} s",
                 100.0 * share
             ),
             Self::RoundTrip { usual_s, now_s } => write!(
@@ -125,8 +142,6 @@ pub(super) struct Comparison {
     /// The time since the throughput, and since the round trips, were last within their limits.
     low_throughput: Window,
     long_round_trips: Window,
-    /// The round trips in `low_throughput` that waited for longer than two time slices.
-    held_up: u32,
     /// The most time that the clients lost by themselves before the log, as between two bursts.
     usual_lost_s: f64,
     extra_evictions: f64,
@@ -137,24 +152,26 @@ pub(super) struct Comparison {
 impl Comparison {
     /// `before` are the observations before the log, which may cost `lost_keys_max` keys.
     pub(super) fn new(before: &[Observation], lost_keys_max: f64) -> Self {
-        let mut usual = Window::after(before.first().copied().unwrap_or_default());
-        before.iter().skip(1).for_each(|seen| usual.add(*seen));
         let round_trips = before.iter().map(|seen| seen.round_trip_s);
+        let fastest_s = round_trips.fold(f64::MAX, f64::min);
+        let first = before.first().copied().unwrap_or_default();
+        let mut step = Window::new(first, 2.0 * fastest_s + JITTER_S);
+        let mut usual = step;
+        before.iter().skip(1).for_each(|seen| usual.add(*seen));
         let (mut lost_s, mut usual_lost_s) = (0.0_f64, 0.0_f64);
-        for pair in before.windows(2) {
-            let mut step = Window::after(pair[0]);
-            step.add(pair[1]);
+        for seen in before.iter().skip(1) {
+            step = step.next();
+            step.add(*seen);
             lost_s = (lost_s + step.lost_s(&usual)).max(0.0);
             usual_lost_s = usual_lost_s.max(lost_s);
         }
-        let start = Window::after(usual.last);
+        let start = usual.next();
         Self {
             usual,
             logged: start,
-            fastest_s: round_trips.fold(f64::MAX, f64::min),
+            fastest_s,
             low_throughput: start,
             long_round_trips: start,
-            held_up: 0,
             usual_lost_s,
             extra_evictions: 0.0,
             keys_max: usual.last.keys,
@@ -163,7 +180,7 @@ impl Comparison {
     }
 
     pub(super) fn add(&mut self, now: Observation) -> Option<Harm> {
-        let mut step = Window::after(self.logged.last);
+        let mut step = self.logged.next();
         step.add(now);
         self.fastest_s = self.fastest_s.min(now.round_trip_s);
         let harm = (self.evictions(&step))
@@ -203,14 +220,13 @@ impl Comparison {
         let harm = self.while_waiting(now.round_trip_s);
         self.long_round_trips.add(now);
         if self.excess_round_trips_s(&self.long_round_trips) <= 0.0 {
-            self.long_round_trips = Window::after(now);
+            self.long_round_trips = self.long_round_trips.next();
         }
         harm
     }
 
     fn throughput(&mut self, now: Observation) -> Option<Harm> {
         self.low_throughput.add(now);
-        self.held_up += u32::from(now.round_trip_s - self.fastest_s > 2.0 * ROUND_TRIP_SLACK_S);
         let window = self.low_throughput;
         let (share, lost_s) = (
             window.throughput_share(&self.usual)?,
@@ -220,8 +236,11 @@ impl Comparison {
             return None;
         }
         let is_harm = lost_s > 0.0 && !self.has_time_to_spare(&window, share);
-        (self.low_throughput, self.held_up) = (Window::after(now), 0);
-        is_harm.then_some(Harm::Throughput { share })
+        self.low_throughput = window.next();
+        is_harm.then_some(Harm::Throughput {
+            share,
+            seconds: window.seconds(),
+        })
     }
 
     /// Traffic also falls by itself, as when a batch job ends. That is no harm if the server is
@@ -236,7 +255,12 @@ impl Comparison {
             // By Little's law, clients that are held to half of their commands wait twice as long.
             share * wait_s <= USUAL_SHARE_MIN * usual_wait_s
         };
-        is_log_cheap && 2 * self.held_up <= window.round_trips
+        // A server that holds its clients to half of their commands answers about half as many of
+        // our own requests promptly. The limit lies between that and no change.
+        let [prompt, usual_prompt] = both.map(Window::prompt_share);
+        let is_as_prompt = prompt > usual_prompt * (2.0 * share + 1.0) / 3.0;
+        // That says little about a server that was throttled before the log too.
+        is_log_cheap && is_as_prompt && wait_s.min(usual_wait_s) < 2.0 * ROUND_TRIP_SLACK_S
     }
 
     /// Keys that only made room for the clients' new keys do not count.
@@ -305,6 +329,11 @@ mod tests {
     #[test]
     fn a_server_without_time_for_the_log_fails_the_trial() {
         for (what, usual, logged) in [
+            (
+                "a small quota with short stops",
+                server(160.0, 0.02, 0.2),
+                server(32.0, 0.05, 4.0),
+            ),
             ("a full core", server(1e4, 0.1, 0.2), server(2e3, 0.9, 0.9)),
             (
                 "a quota",
@@ -322,7 +351,7 @@ mod tests {
                 server(2e3, 0.0, 0.9),
             ),
         ] {
-            let expected = "7: the clients slowed down to 20% of their usual commands";
+            let expected = "7: the clients slowed down to 20% of their usual commands for 0.4 s";
             assert_eq!(verdict(usual, |_| logged).unwrap(), expected, "{what}");
         }
     }
@@ -348,7 +377,7 @@ mod tests {
         let falling = |step| server(if step <= 800 { 1000.0 } else { 200.0 }, 0.9, 0.2);
         assert_eq!(
             verdict(usual, falling).unwrap(),
-            "813: the clients slowed down to 20% of their usual commands"
+            "813: the clients slowed down to 20% of their usual commands for 0.8 s"
         );
     }
 

@@ -98,12 +98,7 @@ impl Prepared<'_> {
         stop: &StopFlag,
         file: &mut dyn Write,
     ) -> Result<(Recorded, LogCost), CaptureError> {
-        let Self {
-            mut gauge,
-            mut watch,
-            lines,
-            ..
-        } = self;
+        let (mut gauge, mut watch) = (self.gauge, self.watch);
         let (server, queued_bytes, mut recorded) =
             (gauge.server, AtomicUsize::new(0), Recorded::default());
         let ((ask, asked), (answer, readings), (send, texts)) =
@@ -111,7 +106,7 @@ impl Prepared<'_> {
         let listener = Listener {
             server,
             watch: &mut watch,
-            lines,
+            lines: self.lines,
             ask,
             readings,
             awaited: None,
@@ -158,8 +153,20 @@ impl Prepared<'_> {
             )),
             (objection, Ok(())) => objection,
         };
-        Ok((concluded(recorded, objection, name, cost.seconds)?, cost))
+        Ok((concluded(recorded, objection, name, &cost)?, cost))
     }
+}
+
+/// Names a drop in throughput that did not end the log, because we cannot be sure of its cause.
+fn unexplained_drop(cost: &LogCost) -> Option<String> {
+    let share = cost
+        .throughput_share
+        .filter(|share| *share < USUAL_SHARE_MIN)?;
+    Some(format!(
+        "During the log, the clients sent only {:.0}% of their earlier commands per second. The \
+         server was not seen to hold them up; to be sure of the rates, also capture without a log.",
+        100.0 * share
+    ))
 }
 
 /// Ends the other logs, and tells the sampler if its rates are no longer the usual ones.
@@ -173,7 +180,7 @@ fn concluded(
     mut recorded: Recorded,
     objection: Option<String>,
     name: String,
-    seconds: f64,
+    cost: &LogCost,
 ) -> Result<Recorded, CaptureError> {
     match (recorded.commands, objection) {
         (0, None) => Err(CaptureError::NoCommands(name)),
@@ -181,10 +188,12 @@ fn concluded(
             Err(TargetError::NotAllowed(format!("there is no log of {name}, because {why}")).into())
         }
         (_, why) => {
-            let seconds = format::seconds(seconds);
-            recorded.remarks.extend(why.map(|why| {
-                format!("The log of {name} ended early, after {seconds}, because {why}.")
-            }));
+            let seconds = format::seconds(cost.seconds);
+            let ended =
+                |why| format!("The log of {name} ended early, after {seconds}, because {why}.");
+            recorded
+                .remarks
+                .extend(why.map(ended).or(unexplained_drop(cost)));
             Ok(recorded)
         }
     }
