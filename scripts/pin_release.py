@@ -75,12 +75,11 @@ def main() -> None:
     parser.add_argument("program", type=Path)
     arguments = parser.parse_args()
     program, release = arguments.program.resolve(), FIXTURES / arguments.commit
-    if (release / "endings.json").exists():
-        parser.error(
-            f"{arguments.commit} is pinned already; give the commit of a new release"
-        )
     (release / "baselines").mkdir(parents=True, exist_ok=True)
     for workload in sorted(INPUTS.glob("gated/*.yaml")):
+        baseline = release / f"baselines/{workload.stem}.json"
+        if baseline.exists():
+            continue
         with tempfile.TemporaryDirectory() as folder:
             # Relative paths keep the folders of this machine out of the recording.
             shutil.copy(workload, folder)
@@ -92,18 +91,17 @@ def main() -> None:
                 stdout=subprocess.DEVNULL,
                 check=True,
             )
-            shutil.copy(
-                f"{folder}/out/recording.json",
-                release / f"baselines/{workload.stem}.json",
-            )
+            shutil.copy(f"{folder}/out/recording.json", baseline)
     earlier = [
         ending
         for file in FIXTURES.glob("*/endings.json")
         for ending in json.loads(file.read_text())
     ]
-    (release / "endings.json").write_text(
-        json.dumps(list(endings(program, earlier)), indent=1) + "\n"
-    )
+    # What a release has pinned stays as it is, and new lines are added.
+    file = release / "endings.json"
+    pinned = json.loads(file.read_text()) if file.exists() else []
+    pinned.extend(endings(program, earlier))
+    file.write_text(json.dumps(pinned, indent=1) + "\n")
 
 
 if __name__ == "__main__":

@@ -11,7 +11,7 @@ use super::{of_release, text_of_release};
 use crate::tool::{Ending, cachebench};
 
 /// The releases that have `endings.json` and `baselines/`.
-const RELEASES: [&str; 2] = ["5480c5a", "be9712d"];
+const RELEASES: [&str; 3] = ["5480c5a", "be9712d", "297e3729"];
 
 #[derive(Deserialize)]
 struct Pinned {
