@@ -12,7 +12,6 @@ use crate::model::recording::records::PhaseRecord;
 use crate::model::stats::format;
 use crate::output::report::text::wrap;
 use crate::requests::workload::outline;
-use crate::support::sort::CompactSort as _;
 
 /// The most lines of notes above the live view, which can be redrawn only while it fits the terminal.
 const PASSING_LINES: usize = 10;
@@ -74,7 +73,7 @@ fn events(plan: &Plan, variant: &Variant) -> Vec<Planned> {
             what,
         })
         .collect();
-    events.compact_sort_by(|a, b| a.at_s.total_cmp(&b.at_s));
+    events.sort_by(|a, b| a.at_s.total_cmp(&b.at_s));
     events
 }
 

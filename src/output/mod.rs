@@ -1,5 +1,7 @@
 //! Plots, reports and tables. They need only results, and never talk to a server.
 
+#[cfg(test)]
+mod recording_tests;
 pub(crate) mod lost_writes;
 pub(crate) mod plot;
 pub(crate) mod report;

@@ -1,7 +1,7 @@
 //! The released items of `cachebench::gate`.
 
 use crate::recording::model::Recording;
-use crate::released::convert::changed;
+use crate::stored::convert::changed;
 use crate::workload::plan::Expectation;
 
 #[doc(hidden)]
@@ -32,72 +32,11 @@ pub mod ab_decision {
         ALPHA, Compared, Decision, Figures, Fitness, LOOKS, Metric, Pair, Verdict, next_checkpoint,
     };
 
-    use crate::verdicts::gate::ab::{AbMetric, Finding, Judgement, Rules, Sample, Samples, judge};
+    pub use crate::verdicts::gate::released::decide;
 
-    impl Metric {
-        /// Returns the name of the metric for reports.
-        #[must_use]
-        pub fn name(self) -> &'static str {
-            AbMetric::from(self).title()
-        }
 
-        /// Returns the default tolerance of the metric: relative changes up to this value are accepted.
-        #[must_use]
-        pub fn floor(self) -> f64 {
-            AbMetric::from(self).default_tolerance().share_of(1.0)
-        }
 
-        /// Returns the metric of server `one` divided by that of server `other`. Returns `None` if either is missing or 0.
-        #[must_use]
-        pub fn ratio(self, one: &Figures, other: &Figures) -> Option<f64> {
-            Sample::from(*one).ratio(self.into(), &Sample::from(*other))
-        }
-    }
 
-    impl Decision {
-        /// Returns the verdict over all metrics: worse if any metric is worse, else inconclusive if any is, else better if
-        /// any is. Metrics for which the machine is too noisy are inconclusive.
-        #[must_use]
-        pub fn overall(&self) -> Verdict {
-            Judgement::from(self).overall()
-        }
-
-        /// Returns the verdict on one metric. It is inconclusive if the machine is too noisy for this metric.
-        #[must_use]
-        pub fn of(&self, compared: &Compared) -> Verdict {
-            Judgement::from(self).of(&compared.into())
-        }
-
-        /// Whether the machine is too noisy for `metric`. If the two instances of the baseline differ in one time metric,
-        /// all time metrics are unreliable.
-        #[must_use]
-        pub fn is_too_noisy_for(&self, metric: Metric) -> bool {
-            Judgement::from(self).is_too_noisy_for(metric.into())
-        }
-
-        /// Whether more measurements could lead to a verdict: no metric is worse, and at least one is inconclusive.
-        #[must_use]
-        pub fn wants_more(&self) -> bool {
-            self.overall() == Verdict::CannotTell
-        }
-    }
-
-    /// Decides an A/B test from the measured `pairs`, with the default tolerances. A metric that a server does not report is left out.
-    /// The pairs have no histograms, so a percentile is the mean of theirs.
-    #[must_use]
-    pub fn decide(pairs: &[Pair]) -> Decision {
-        let pairs: Vec<Samples> = pairs.iter().map(Samples::from).collect();
-        Decision::from(&judge(&pairs, &Rules::default()))
-    }
-
-    impl Compared {
-        /// Whether the confidence interval is narrower than the tolerance. Only then can equal servers be shown to be
-        /// equal.
-        #[must_use]
-        pub fn is_narrow(&self) -> bool {
-            Finding::from(self).is_narrow()
-        }
-    }
 }
 
 pub mod comparable {
@@ -178,7 +117,7 @@ pub mod expectations {
 
     use crate::model::recording::metric::Selector;
     use crate::recording::model::{VariantRecord, Verdict};
-    use crate::released::convert::converted;
+    use crate::stored::convert::converted;
     use crate::workload::plan::{Metric, Plan};
 
     #[must_use]

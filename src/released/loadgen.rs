@@ -1,13 +1,9 @@
 //! The released items of `cachebench::loadgen`.
 
-use std::sync::Arc;
-use std::time::Instant;
+use crate::load::loadgen::released::with_jobs;
 
-use crate::trace::Trace;
-use crate::traffic::Stream;
-use crate::workload::plan::{ClientLibrary, KeySpace, Load, Plan, RecordedTrace, Values};
-use cluster::Library;
-
+pub use crate::load::loadgen::released::Job;
+pub use crate::requests::phase::released::PhaseTraffic;
 pub use crate::load::loadgen::{
     Access, InterleavedLoad, KeyHistory, Limits, LoadError, PhaseProgress, PhaseResult, Published,
     ReceivedMessages, Share, SliceResult, StopFlag, StoredValue, SubscriberShare, ThreadUsage,
@@ -49,92 +45,12 @@ pub fn run_share(
     })
 }
 
-impl RegeneratedRequests {
-    #[must_use]
-    pub fn new(traffic: &PhaseTraffic<'_>, taken: &[u64]) -> Self {
-        Self::of(&traffic.with(&traffic.load.into()), taken)
-    }
-}
 
-impl TraceReplay {
-    #[must_use]
-    pub fn new(trace: Trace, recording: &RecordedTrace, job: &Job<'_>, has_times: bool) -> Self {
-        with_jobs(std::slice::from_ref(job), |jobs| {
-            // The trace can be read only once, so nothing is learned from it.
-            Self::of(
-                (trace, Default::default()),
-                &recording.into(),
-                &jobs[0],
-                has_times,
-            )
-        })
-    }
-}
 
-impl InterleavedLoad {
-    pub fn open(jobs: &[Job<'_>], draws: Stream) -> Result<Self, LoadError> {
-        with_jobs(jobs, |jobs| Self::connect(jobs, draws))
-    }
-}
 
-#[derive(Debug, Clone)]
-pub struct Job<'a> {
-    pub access: &'a Access,
-    pub traffic: PhaseTraffic<'a>,
-    pub replay: Option<&'a TraceReplay>,
-    pub library: Option<Arc<Library>>,
-    pub limits: Limits,
-    pub origin: Instant,
-    pub subscribers: Option<SubscriberShare>,
-    pub virtual_time: Option<VirtualTime>,
-}
 
-impl Job<'_> {
-    pub fn send_with(&mut self, library: &ClientLibrary) {
-        let load = self.traffic.load.into();
-        let mut own = self.with(&load);
-        own.send_with(library);
-        (self.library, self.limits) = (own.library, own.limits);
-    }
-}
 
-impl<'a> Job<'a> {
-    fn with(&self, load: &'a crate::model::plan::Load) -> crate::load::loadgen::Job<'a> {
-        let Self {
-            access,
-            traffic,
-            replay,
-            library,
-            limits,
-            origin,
-            subscribers,
-            virtual_time,
-        } = self.clone();
-        let (traffic, data) = (traffic.with(load), Arc::default());
-        crate::load::loadgen::Job {
-            access,
-            traffic,
-            data,
-            replay,
-            library,
-            limits,
-            origin,
-            subscribers,
-            virtual_time,
-        }
-    }
-}
 
-fn with_jobs<T>(jobs: &[Job<'_>], then: impl FnOnce(&[crate::load::loadgen::Job<'_>]) -> T) -> T {
-    let loads: Vec<_> = jobs.iter().map(|job| job.traffic.load.into()).collect();
-    then(
-        &jobs
-            .iter()
-            .zip(&loads)
-            .map(|(job, load)| job.with(load))
-            .collect::<Vec<_>>(),
-    )
-}
 
 pub(super) fn as_released<T>(
     job: &crate::load::loadgen::Job<'_>,
@@ -182,58 +98,7 @@ pub(super) fn as_released<T>(
     })
 }
 
-#[derive(Debug, Clone, Copy)]
-pub struct PhaseTraffic<'a> {
-    pub load: &'a Load,
-    pub keys: &'a KeySpace,
-    pub values: &'a Values,
-    pub seed: u64,
-    pub repetition: u64,
-    pub phase: u64,
-    pub workers: u64,
-}
 
-impl<'a> PhaseTraffic<'a> {
-    #[must_use]
-    pub fn of(plan: &'a Plan, load: &'a Load, phase: usize, repetition: u64, workers: u64) -> Self {
-        let (keys, values) = plan.keys_and_values(load);
-        Self {
-            load,
-            keys,
-            values,
-            seed: plan.seed,
-            repetition,
-            phase: phase as u64,
-            workers,
-        }
-    }
-
-    /// `load` is the converted one of this traffic.
-    pub(super) fn with(
-        &self,
-        load: &'a crate::model::plan::Load,
-    ) -> crate::requests::phase::phase_traffic::PhaseTraffic<'a> {
-        let Self {
-            load: _,
-            keys,
-            values,
-            seed,
-            repetition,
-            phase,
-            workers,
-        } = *self;
-        crate::requests::phase::phase_traffic::PhaseTraffic {
-            load,
-            keys,
-            values,
-            key_traffic: None,
-            seed,
-            repetition,
-            phase,
-            workers,
-        }
-    }
-}
 
 pub mod acked_writes {
     pub use crate::load::loadgen::acked_writes::{AckedWrites, ExpectedValue, version};
@@ -298,12 +163,6 @@ pub mod schedule {
 
     pub use crate::load::loadgen::schedule::{PreciseSleep, Schedule, nanoseconds};
 
-    impl Schedule {
-        #[must_use]
-        pub fn new(load: &Load, stream: Stream, began_ns: u64, worker: u64, workers: u64) -> Self {
-            Self::of_load(&load.into(), stream, began_ns, worker, workers)
-        }
-    }
 }
 
 pub mod server_address {

@@ -40,12 +40,7 @@ pub mod trace;
 pub mod traffic;
 pub mod workload;
 
-mod convert;
-mod metric_methods;
-mod old_methods;
 mod old_paths;
-mod plan_methods;
-mod records;
 
 #[doc(hidden)]
 pub use old_paths::in_root::*;

@@ -2,7 +2,7 @@
 
 use crate::output::plot::svg::{END, NARROW, Svg, UNITS_PER_PIXEL, WIDE};
 use crate::recording::model::Recording;
-use crate::released::convert::converted;
+use crate::stored::convert::converted;
 
 pub use crate::output::plot::{PlotError, colours};
 #[doc(hidden)]
@@ -83,7 +83,7 @@ pub mod memory {
 pub mod plan {
 
     use crate::plot::{Plot, PlotError};
-    use crate::released::convert::converted;
+    use crate::stored::convert::converted;
     use crate::sizing::answer::Answer;
 
     pub fn all(answer: &Answer) -> Result<Vec<Plot>, PlotError> {

@@ -38,7 +38,7 @@ pub mod lost_writes {
 pub mod merge {
 
     use crate::recording::model::{Recording, Repetition};
-    use crate::released::convert::changed;
+    use crate::stored::convert::changed;
     use crate::workload::plan::Plan;
 
     pub use crate::model::recording::merge::Damaged;
@@ -99,7 +99,7 @@ pub mod model {
     pub use crate::released::old_paths::in_recording_model::*;
     pub use crate::stored::warnings::Doubt;
 
-    pub use crate::released::records::{PhaseRecord, Recording, Repetition, VariantRecord};
+    pub use crate::stored::records::{PhaseRecord, Recording, Repetition, VariantRecord};
 }
 
 #[doc(hidden)]

@@ -20,7 +20,7 @@ pub mod comparison {
 
     use crate::output::report::plot_files::Pngs;
     use crate::recording::model::Recording;
-    use crate::released::convert::named;
+    use crate::stored::convert::named;
     use crate::report::ReportError;
 
     pub use crate::output::report::comparison::{
@@ -35,12 +35,6 @@ pub mod comparison {
         crate::output::report::comparison::write(&named(recordings), figures, folder, Pngs::Answer)
     }
 
-    impl ComparisonFigures {
-        #[must_use]
-        pub fn of(recordings: &[(String, Recording)]) -> Self {
-            Self::new(&named(recordings))
-        }
-    }
 
     pub mod text {
         pub use crate::output::report::comparison::text::summary;
@@ -59,13 +53,6 @@ pub mod figures {
     #[doc(hidden)]
     pub use crate::released::old_paths::in_report_figures::*;
 
-    impl Figures {
-        /// Computes all numbers that a report about `recording` shows.
-        #[must_use]
-        pub fn of(recording: &Recording) -> Self {
-            Self::new(&recording.into())
-        }
-    }
 }
 
 #[doc(hidden)]
@@ -75,60 +62,15 @@ pub mod gate {
     use crate::gate::exact::ExactGate;
     use crate::recording::model::{Outcome, Recording};
 
+    pub use crate::output::report::released::Parts;
     pub use crate::output::report::gate::{
         Check, GateFigures, Kind, Passage, SCHEMA, SPEED_NOTE, write,
     };
     #[doc(hidden)]
     pub use SPEED_NOTE as NO_TIMES;
 
-    impl GateFigures {
-        #[must_use]
-        pub fn of(parts: &Parts<'_>) -> Self {
-            parts.with_own(Self::new)
-        }
-    }
 
-    /// The results of all steps of a gate, from which [`GateFigures`] are computed.
-    #[derive(Debug, Clone, Copy, Default)]
-    pub struct Parts<'a> {
-        /// The recording of the checked run, if there is one.
-        pub recording: Option<&'a Recording>,
-        /// The recording of the baseline, if there is one.
-        pub baseline: Option<&'a Recording>,
-        /// The comparison of deterministic metrics, such as the hit ratio, with the baseline.
-        pub exact: &'a [ExactGate],
-        /// Whether the user gave a tolerance for this comparison.
-        pub has_tolerance: bool,
-        /// The result of the A/B test, if there was one.
-        pub contest: Option<&'a Contested>,
-        /// Why the A/B test ended early or did not run.
-        pub stopped: Option<&'a Outcome>,
-    }
 
-    impl Parts<'_> {
-        fn with_own<T>(
-            &self,
-            then: impl FnOnce(&crate::output::report::gate::Parts<'_>) -> T,
-        ) -> T {
-            let Self {
-                recording,
-                baseline,
-                exact,
-                has_tolerance,
-                contest,
-                stopped,
-            } = *self;
-            let (recording, baseline) = (recording.map(Into::into), baseline.map(Into::into));
-            then(&crate::output::report::gate::Parts {
-                recording: recording.as_ref(),
-                baseline: baseline.as_ref(),
-                exact,
-                has_tolerance,
-                contest,
-                stopped,
-            })
-        }
-    }
 
     pub mod junit {
         pub use crate::output::report::gate::junit::report;
@@ -148,7 +90,7 @@ pub mod html {
 
     use crate::plot::Plot;
     use crate::recording::model::Recording;
-    use crate::released::convert::converted;
+    use crate::stored::convert::converted;
     use crate::report::Figures;
 
     #[must_use]
@@ -164,7 +106,7 @@ pub mod plan {
     pub mod page {
 
         use crate::plot::Plot;
-        use crate::released::convert::converted;
+        use crate::stored::convert::converted;
         use crate::sizing::answer::Answer;
 
         #[must_use]
@@ -190,12 +132,6 @@ pub mod simulation {
 
     pub use crate::output::report::simulation::{CacheResult, Simulation};
 
-    impl Simulation {
-        #[must_use]
-        pub fn of(recording: &Recording, files: &[PathBuf]) -> Self {
-            Self::new(&recording.into(), files)
-        }
-    }
 }
 
 /// Formats the summary of a run for the terminal. The text contains ANSI styles; the caller removes them if stdout is
@@ -221,22 +157,12 @@ pub mod trend {
 
     use crate::plot::PlotError;
     use crate::recording::model::Recording;
-    use crate::released::convert::named;
+    use crate::stored::convert::named;
 
     pub use crate::output::report::trend::{
         Level, Point, Question, SCHEMA, TrendFigures, summary, write,
     };
 
-    impl TrendFigures {
-        #[must_use]
-        pub fn of(recordings: &[(String, Recording)], question: &Question<'_>) -> Option<Self> {
-            Self::new(&named(recordings), question)
-        }
-
-        pub fn svg(&self) -> Result<Option<String>, PlotError> {
-            Ok(self.plot()?.map(|svg| svg.document))
-        }
-    }
 }
 
 #[doc(hidden)]

@@ -69,14 +69,6 @@ pub fn threads(plan: &Plan) -> u64 {
     crate::load::runner::threads(&plan.into())
 }
 
-impl Look {
-    /// Adds the size and checksum of each trace to the plan.
-    #[must_use]
-    #[expect(clippy::needless_pass_by_value, reason = "the signature is released")]
-    pub fn within(self, plan: Plan) -> Plan {
-        (&self.add_to((&plan).into())).into()
-    }
-}
 
 pub use events::{Event, NoObserver, Observer};
 #[doc(hidden)]

@@ -71,7 +71,7 @@ pub fn simulate(
 
 pub mod variants {
 
-    use crate::released::convert::changed;
+    use crate::stored::convert::changed;
     use crate::simulate::{CacheSetting, CacheSize, Policy, SimulateError};
     use crate::sizing::server_memory::ServerMemory;
     use crate::workload::plan::Plan;
@@ -95,5 +95,37 @@ pub mod variants {
         server: Option<ServerMemory>,
     ) -> Result<Vec<CacheSetting>, SimulateError> {
         crate::prediction::simulate::variants::of_workload(&plan.into(), server)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_event_of_a_read_has_no_size() {
+        let folder = tempfile::tempdir().unwrap();
+        let path = folder.path().join("trace.monitor");
+        let commands = [r#""SET" "a" "1234""#, r#""GET" "a""#, r#""GET" "b""#];
+        let lines =
+            commands.map(|command| format!("1700000000.000000 [0 127.0.0.1:1] {command}\n"));
+        std::fs::write(&path, lines.concat()).unwrap();
+        let replay = format!("file: {}, format: monitor", path.display());
+        let yaml =
+            format!(r#"{{ values: {{ template: "{{i}}" }}, phases: [ replay: {{ {replay} }} ] }}"#);
+        let plan = crate::requests::workload::parse(&yaml).unwrap();
+        let mut has_size = Vec::new();
+        for_each_event(
+            &(&plan).into(),
+            ServerMemory::Redis82,
+            None,
+            &mut |event| {
+                if let KeyEvent::Access(access) = event {
+                    has_size.push(access.bytes > 0);
+                }
+            },
+        )
+        .unwrap();
+        assert_eq!(has_size, [true, false, false]);
     }
 }

@@ -28,53 +28,9 @@ pub fn try_directive(target: &Target, directive: &Directive) -> Result<(), Strin
     crate::load::targets::try_directive(&target.into(), directive)
 }
 
-impl RunningTarget {
-    pub fn attach(plan: &Plan, interrupt: &StopFlag) -> Result<Self, TargetError> {
-        Self::attach_to(&plan.into(), interrupt)
-    }
 
-    pub fn start(
-        plan: &Plan,
-        target: &Target,
-        directives: &[Directive],
-        seed: u64,
-        interrupt: &StopFlag,
-    ) -> Result<Self, TargetError> {
-        Self::launch(&plan.into(), &target.into(), directives, seed, interrupt)
-    }
 
-    pub fn describe(&mut self, target: &Target) -> Result<Server, TargetError> {
-        self.identify(&target.into())
-    }
 
-    #[must_use]
-    pub fn virtual_time(&self, plan: &Plan) -> Option<VirtualTime> {
-        self.virtual_time_of(&plan.into())
-    }
-}
-
-impl ClusterControl {
-    pub fn act(&self, deed: &ClusterAction, wait: &mut Wait<'_>) -> Result<(), String> {
-        self.perform(&deed.into(), wait)
-    }
-}
-
-impl LocalMeetingServer {
-    #[must_use]
-    pub fn start(endpoint: &Endpoint) -> Option<Self> {
-        Self::launch(&endpoint.into())
-    }
-}
-
-impl Room {
-    pub fn after_flush(
-        endpoint: &Endpoint,
-        timeouts: &Timeouts,
-        interrupt: &StopFlag,
-    ) -> Result<Option<Self>, TargetError> {
-        Self::once_flushed(&endpoint.into(), timeouts, interrupt)
-    }
-}
 
 pub mod admin_connection {
     pub use crate::load::targets::admin_connection::{Control, Info};

@@ -18,15 +18,6 @@ pub fn recognize(
         .map(Into::into))
 }
 
-impl Trace {
-    pub fn new(
-        file: &str,
-        bytes: impl Read + Send + 'static,
-        format: &Format,
-    ) -> Result<Self, TraceError> {
-        Self::of_format(file, bytes, &format.into())
-    }
-}
 
 pub use crate::released::workload::plan::TraceFormat as Format;
 

@@ -99,7 +99,7 @@ pub mod limits {
 #[doc(hidden)]
 pub mod objectives {
 
-    use crate::released::convert::{changed, converted};
+    use crate::stored::convert::{changed, converted};
     use crate::workload::Problems;
     use crate::workload::plan::{Expectation, Metric, Plan};
 

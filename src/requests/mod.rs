@@ -1,5 +1,6 @@
 //! Where requests come from: workload files, random traffic and recorded traces.
 
+mod released;
 pub(crate) mod check_traces;
 pub(crate) mod key_numbers;
 pub(crate) mod key_pattern;

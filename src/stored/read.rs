@@ -7,11 +7,13 @@ use serde::Deserialize;
 use serde_json::Value;
 use serde_json::error::Category;
 
-use super::write::RECORDING_FILE;
 use crate::model::recording::provenance::Provenance;
 use crate::model::recording::records::{Recording, SCHEMA};
 use crate::stored::recording::StoredRecording;
 use crate::support::input::{self, decode, is_stdin};
+
+/// The file name of a recording. All other result files can be created again from this file.
+pub const RECORDING_FILE: &str = "recording.json";
 
 /// Maximum size of a recording in bytes. One million keys need about 10 MB per repetition.
 pub const SIZE_MAX_BYTES: u64 = 512 << 20;

@@ -85,7 +85,7 @@ fn phases(variants: &mut [VariantRecord]) -> impl Iterator<Item = &mut PhaseReco
 
 impl<'a> StoredRecording<'a> {
     /// The form with which a file is written.
-    pub(super) fn with_entries(recording: &'a Recording) -> Self {
+    pub(crate) fn with_entries(recording: &'a Recording) -> Self {
         let mut stored = Self::from(recording);
         // The survival of keys can take hundreds of megabytes, so the variants are copied only if they must change.
         let mut repetitions = recording.variants.iter().flat_map(|one| &one.repetitions);
@@ -182,19 +182,7 @@ fn mark_shared_processes(mut recording: Recording) -> Recording {
     }
 }
 
-#[cfg(test)]
-impl Serialize for Recording {
-    fn serialize<S: serde::Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
-        StoredRecording::with_entries(self).serialize(serializer)
-    }
-}
 
-#[cfg(test)]
-impl<'de> Deserialize<'de> for Recording {
-    fn deserialize<D: serde::Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
-        StoredRecording::deserialize(deserializer).map(Self::from)
-    }
-}
 
 /// If one of the notes is damaged, all stay and so become unknown settings, because the others would name the wrong variants.
 fn take_servers(all: &mut Vec<String>) -> Vec<Option<Server>> {

@@ -14,8 +14,7 @@ use crate::stored::own_files;
 use crate::stored::recording::{RecordingFile, StoredRecording};
 use crate::support::input::opened::FileId;
 
-/// The file name of a recording. All other result files can be created again from this file.
-pub const RECORDING_FILE: &str = "recording.json";
+pub use crate::stored::read::RECORDING_FILE;
 
 /// An error while writing a file or creating a folder.
 #[derive(Debug, thiserror::Error)]

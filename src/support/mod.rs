@@ -4,7 +4,6 @@ pub(crate) mod input;
 pub(crate) mod json;
 pub(crate) mod mask;
 pub(crate) mod shell;
-pub(crate) mod sort;
 pub(crate) mod system;
 #[cfg(test)]
 pub(crate) mod test_runtime;

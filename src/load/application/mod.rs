@@ -4,6 +4,7 @@
 //! [`local_cache`], a [`shared_cache`] and the database, [`single_flight`] prevents that several requests query the same
 //! page at the same time, [`staleness`] recognizes old pages, and [`statistics`] counts everything.
 
+mod released;
 mod cached_page;
 #[cfg(test)]
 mod fixture;

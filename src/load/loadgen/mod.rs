@@ -3,6 +3,7 @@
 //! This is the hot path. Code that runs per request does not print, lock or allocate. Worker threads share no data
 //! while they run. [`drive`] starts them together, reports their progress and merges their results.
 
+pub(crate) mod released;
 pub(crate) mod acked_writes;
 pub(crate) mod allowance;
 pub(crate) mod applied_writes;

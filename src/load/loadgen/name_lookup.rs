@@ -13,7 +13,6 @@ use tokio::sync::watch;
 use tokio::task::JoinSet;
 use tokio::time::timeout;
 
-use crate::support::sort::CompactSort as _;
 
 /// If an address has not accepted a connection after this time, the next one of the name is tried as well.
 const NEXT_ADDRESS: Duration = Duration::from_millis(500);
@@ -49,7 +48,7 @@ pub(super) fn last_address(host: &Arc<str>, port: u16) -> Option<SocketAddr> {
 pub(crate) fn addresses(host: &Arc<str>, port: u16) -> io::Result<Vec<SocketAddr>> {
     let mut all: Vec<_> = (&**host, port).to_socket_addrs()?.collect();
     let preferred = with_name(host, port, |name| name.preferred);
-    all.compact_sort_by_key(|address| Some(*address) != preferred);
+    all.sort_by_key(|address| Some(*address) != preferred);
     Ok(all)
 }
 

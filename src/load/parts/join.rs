@@ -8,6 +8,7 @@ use std::hash::{DefaultHasher, Hash, Hasher as _};
 use std::thread;
 use std::time::{Duration, Instant};
 
+use crate::stored::plan::frozen;
 use super::barrier::{BEGUN, SILENCE, STOP, Stop, until_next_look};
 use super::heartbeat::Heartbeat;
 use super::measured::Measured;
@@ -499,7 +500,7 @@ fn hash(value: &impl Hash) -> String {
 }
 
 fn digest_of_one(plan: &Plan) -> String {
-    hash(&serde_json::to_string(&plan.clone().on_any_machine()).unwrap_or_default())
+    hash(&serde_json::to_string(&frozen::Plan::from(&plan.clone().on_any_machine())).unwrap_or_default())
 }
 
 #[cfg(test)]

@@ -8,6 +8,7 @@
 //! 2. [`barrier`]: before every phase, all parts wait for each other and start at the same time.
 //! 3. [`exchange`]: after a repetition, part 1 gets the results of the others and adds them to its own.
 
+pub(crate) mod released;
 mod barrier;
 mod exchange;
 mod heartbeat;

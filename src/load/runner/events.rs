@@ -7,7 +7,6 @@ use std::time::{Duration, Instant};
 use crate::load::targets::{ClusterControl, Wait};
 use crate::model::plan::{Event, Plan};
 use crate::model::recording::records::EventRecord;
-use crate::support::sort::CompactSort as _;
 
 /// Minimum waiting time before an event. Even an event without a delay thus notices that the phase has ended.
 const MOMENT: Duration = Duration::from_micros(1);
@@ -96,7 +95,7 @@ pub(super) fn with_events<T>(
                 Err(event) => missed.push(event),
             }
         }
-        done.compact_sort_by(|a, b| a.at_s.total_cmp(&b.at_s));
+        done.sort_by(|a, b| a.at_s.total_cmp(&b.at_s));
         (driven, done, missed)
     })
 }

@@ -21,7 +21,6 @@ use crate::model::plan::{
 };
 use crate::model::stats::format;
 use crate::requests::traffic::{KeyNames, ValueGenerator};
-use crate::support::sort::CompactSort as _;
 
 /// A run that stores no more than this may use a server that tells neither its memory nor its keys. The connections with which
 /// cachebench finds that out take as much memory there.
@@ -284,7 +283,7 @@ fn certain_keys(plan: &Plan) -> Vec<Range<u64>> {
                 .map(|load| load.keys.clone()),
         );
     }
-    ranges.compact_sort_by_key(|range| range.start);
+    ranges.sort_by_key(|range| range.start);
     let mut end = 0;
     for range in &mut ranges {
         range.start = range.start.max(end);

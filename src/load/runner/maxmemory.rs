@@ -12,7 +12,6 @@ use crate::model::plan::{Action, Capacity, Load, Plan, Servers, Variant};
 use crate::requests::key_uses::key_uses;
 use crate::requests::traces;
 use crate::requests::traffic::belady::Use;
-use crate::support::sort::CompactSort as _;
 
 /// Maximum number of requests that are read from a trace to find its keys. This takes up to 150 MiB of memory.
 const SCANNED_MAX: u64 = 1 << 23;
@@ -22,7 +21,7 @@ impl Run<'_> {
     pub(super) fn set_memory_limits(&mut self) -> Result<(), RunEnd> {
         // Variants share a limit where they can. In the order of their labels, that does not depend on their order in the workload.
         let mut order: Vec<_> = self.plan.variants.iter().enumerate().collect();
-        order.compact_sort_by_key(|(_, variant)| &variant.label);
+        order.sort_by_key(|(_, variant)| &variant.label);
         let mut known: Vec<(_, &Variant, Option<u64>)> = Vec::new();
         for (index, variant) in order {
             self.use_plan_of(index);

@@ -6,7 +6,6 @@ use crate::load::loadgen::cluster::{Interruption, Map};
 use crate::load::loadgen::server_address::Peer;
 use crate::load::targets::{Failover, FailoverWatch};
 use crate::model::recording::records::EventRecord;
-use crate::support::sort::CompactSort as _;
 
 /// A replica gives up CLUSTER FAILOVER after this many seconds, so a later failover has another cause.
 const MANUAL_FAILOVER_S: f64 = 5.0;
@@ -87,7 +86,7 @@ impl UnplannedFailovers {
                 seen,
             ));
         }
-        events.compact_sort_by(|a, b| a.at_s.total_cmp(&b.at_s));
+        events.sort_by(|a, b| a.at_s.total_cmp(&b.at_s));
     }
 }
 

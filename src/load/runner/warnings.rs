@@ -12,7 +12,6 @@ use crate::model::plan::{Directive, Load, Plan, Target};
 use crate::model::recording::records::{FigureKind, PhaseRecord, Sample, SurvivalRecord};
 use crate::model::recording::warning::{EVERYTHING, Kind, Warning};
 use crate::model::stats::format;
-use crate::support::sort::CompactSort as _;
 use crate::support::words::counted;
 
 pub(super) fn of_plan(text: String) -> Warning {
@@ -568,7 +567,7 @@ fn besides(besides: MemoryOverhead) -> String {
         (besides.slots, "the hash slot index of cluster mode"),
         (besides.clients, "connection buffers"),
     ];
-    parts.compact_sort_by_key(|(bytes, _)| Reverse(*bytes));
+    parts.sort_by_key(|(bytes, _)| Reverse(*bytes));
     let parts = parts.iter().filter(|(bytes, _)| *bytes > 0);
     let parts: Vec<_> = parts
         .map(|(bytes, what)| format!("{} for {what}", format::bytes(*bytes as f64)))

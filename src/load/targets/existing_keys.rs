@@ -7,7 +7,6 @@ use super::error::TargetError;
 use super::{RunningTarget, delete_keys, external};
 use crate::load::loadgen::{Access, LoadError, StopFlag};
 use crate::model::plan::{KeySearch, Plan, Target};
-use crate::support::sort::CompactSort as _;
 
 /// The number of keys that one call of SCAN looks at.
 const KEYS_A_STEP: &str = "1000";
@@ -74,7 +73,7 @@ impl RunningTarget {
                 *cursor = next;
             }
             scans.retain(|(_, cursor)| cursor != "0");
-            found.compact_sort_by_key(|(place, _)| *place);
+            found.sort_by_key(|(place, _)| *place);
             for (_, name) in found {
                 if (names.len() as u64) < most {
                     names.insert(name);

@@ -4,6 +4,7 @@
 //! The embedded server and spawned programs are started anew for every repetition. On an external server, only the keys
 //! of the run are deleted, see [`external`].
 
+mod released;
 pub(crate) mod admin_connection;
 mod atomic_migration;
 mod attach;

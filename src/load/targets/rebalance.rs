@@ -9,7 +9,6 @@ use super::error::TargetError;
 use crate::load::loadgen::cluster::topology::Shard;
 use crate::load::loadgen::server_address::Peer;
 use crate::load::loadgen::{Access, LoadError, StopFlag};
-use crate::support::sort::CompactSort as _;
 
 /// Time between two checks whether all nodes know each other.
 const LOOK_AGAIN: Duration = Duration::from_millis(10);
@@ -30,7 +29,7 @@ pub(super) fn moves(shards: &[Shard], node: &Peer, adds: bool) -> Vec<Move> {
         masters.push((node, Vec::new()));
     }
     // The node that leaves is the last one, and gets no share.
-    masters.compact_sort_by_key(|(master, _)| *master == node);
+    masters.sort_by_key(|(master, _)| *master == node);
     let all: usize = masters.iter().map(|(_, slots)| slots.len()).sum();
     let members = (masters.len() - usize::from(!adds)).max(1);
     let share = |index: usize| {

@@ -8,7 +8,6 @@ use std::time::Duration;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use crate::support::sort::CompactSort as _;
 
 /// The number of hash slots in a cluster.
 pub(crate) const SLOTS: u16 = 16_384;
@@ -97,7 +96,7 @@ impl Resize {
             .iter()
             .filter_map(|event| event.deed.resize())
             .collect();
-        first.compact_sort_by_key(|one| one.server);
+        first.sort_by_key(|one| one.server);
         first.dedup_by_key(|one| one.server);
         first
             .into_iter()

@@ -3,6 +3,7 @@
 //! The load generator, the targets and the reports all work from a [`Plan`]. `stored/plan/` has the form in
 //! which a recording contains it.
 
+mod released;
 mod application;
 pub(crate) mod clean_up;
 mod client;
@@ -441,16 +442,3 @@ pub enum Comparison {
     Greater,
 }
 
-#[cfg(test)]
-mod tests {
-    use super::*;
-    use crate::requests::workload;
-
-    #[test]
-    fn the_minimum_duration_is_the_sum_of_phases_with_a_fixed_time() {
-        let yaml = "keys: { count: 9 }\nphases:\n  - save: { keys: all }\n  - read: { for: 2s }\n  - pause: 5s\n  \
-                    - parallel:\n      - read: { name: a, for: 3s }\n      - read: { name: b, for: 3s }\n";
-        let plan = workload::parse(yaml).unwrap();
-        assert_eq!(plan.min_duration(), Duration::from_secs(5));
-    }
-}

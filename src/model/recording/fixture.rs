@@ -11,8 +11,6 @@ use super::packed_columns::{pack_bits, pack_numbers};
 use super::records::*;
 use crate::model::plan::Side;
 use crate::model::plan::*;
-#[cfg(test)]
-use crate::requests::workload::parse;
 
 /// A random number generator with a fixed sequence (Knuth's MMIX constants), so that plots in tests never change.
 pub(crate) struct Dice(u64);
@@ -505,7 +503,28 @@ fn flood_plan(variants: &[VariantRecord]) -> Plan {
             .collect(),
         repeat: 3,
         expect: flood_expectations(),
-        ..parse("{ keys: { count: 1 }, phases: [ save: {} ] }").unwrap()
+        rate_source: RateSource::Assumed,
+        servers: Default::default(),
+        clean_up: Default::default(),
+        value_options: Default::default(),
+        survival_csv: survival_csv::SurvivalCsv::Plain,
+        allows_evict: false,
+        allows_overwrite: false,
+        allows_scripts: false,
+        allows_modules: false,
+        is_on_replica: false,
+        has_traces_with_replies: false,
+        key_statistics: true,
+        chosen_prefix: String::new(),
+        scaling: None,
+        key_traffic: None,
+        existing_keys: None,
+        found_keys: None,
+        compared: None,
+        answer: Vec::new(),
+        ignored_settings: Vec::new(),
+        warnings: Vec::new(),
+        unknown_settings: Vec::new(),
     }
 }
 

@@ -25,5 +25,3 @@ mod sum_up;
 pub(crate) mod warm_start;
 pub(crate) mod warning;
 
-#[cfg(test)]
-mod tests;

@@ -1,13 +1,12 @@
 //! Holm's correction for multiple tests.
 
-use crate::support::sort::CompactSort as _;
 
 /// Adjusts p-values for multiple tests, so that the risk of even one false alarm stays below the significance level (S.
 /// Holm, A simple sequentially rejective multiple test procedure, Scandinavian Journal of Statistics 6:2, 1979).
 #[must_use]
 pub fn adjusted(p_values: &[f64]) -> Vec<f64> {
     let mut by_size: Vec<(usize, f64)> = p_values.iter().copied().enumerate().collect();
-    by_size.compact_sort_by(|(_, a), (_, b)| a.total_cmp(b));
+    by_size.sort_by(|(_, a), (_, b)| a.total_cmp(b));
     let mut adjusted = p_values.to_vec();
     let mut largest = 0.0_f64;
     for (rank, (index, p_value)) in by_size.into_iter().enumerate() {

@@ -11,7 +11,6 @@ use super::svg::Svg;
 use super::theme;
 use super::theme::Ink;
 use crate::model::stats::format;
-use crate::support::sort::CompactSort as _;
 use crate::verdicts::gate::ab::{AbMetric, Finding, Sample, Samples};
 use crate::verdicts::gate::ab_decision::Verdict;
 use crate::verdicts::gate::{AbResult, Contested};
@@ -79,7 +78,7 @@ fn shown(result: &AbResult) -> impl Iterator<Item = &Finding> {
         .filter(|one| !matches!(one.metric, AbMetric::Stall | AbMetric::HitRatio))
         .collect();
     let is_percentile = |one: &Finding| matches!(one.metric, AbMetric::P50 | AbMetric::P99);
-    findings.compact_sort_by_key(|one| (judgement.of(one) != Verdict::Worse, is_percentile(one)));
+    findings.sort_by_key(|one| (judgement.of(one) != Verdict::Worse, is_percentile(one)));
     findings.into_iter().take(PANELS_MAX)
 }
 

@@ -8,7 +8,6 @@ use super::time_rows;
 use super::time_rows::{Range, Row, Subject, short};
 use super::timeline::intervals;
 use crate::model::recording::records::{Interval, Recording};
-use crate::support::sort::CompactSort as _;
 
 /// Maximum number of error kinds that get a row of their own. All others share one row.
 const KINDS_MAX: usize = 5;
@@ -54,7 +53,7 @@ fn by_frequency(recording: &Recording) -> Vec<String> {
         }
     }
     let mut kinds: Vec<(&str, u64)> = counts.into_iter().collect();
-    kinds.compact_sort_by_key(|(_, count)| std::cmp::Reverse(*count));
+    kinds.sort_by_key(|(_, count)| std::cmp::Reverse(*count));
     kinds.iter().map(|(kind, _)| (*kind).to_owned()).collect()
 }
 

@@ -12,7 +12,6 @@ use crate::model::plan::metric::PhaseMeasure;
 use crate::model::recording::metric::{Scope, Selector};
 use crate::model::recording::records::{Recording, VariantRecord};
 use crate::model::stats::format;
-use crate::support::sort::CompactSort as _;
 
 /// Minimum number of different sizes for which the plot is drawn.
 const SIZES_MIN: usize = 3;
@@ -211,13 +210,13 @@ fn lines<'a>(recording: &'a Recording, hits: Selector<'_>) -> (Vec<Line<'a>>, us
         }
     }
     for line in &mut lines {
-        line.points.compact_sort_by(|a, b| a.0.total_cmp(&b.0));
+        line.points.sort_by(|a, b| a.0.total_cmp(&b.0));
         line.points.dedup_by_key(|point| point.0);
     }
     let left_out = lines.len().saturating_sub(theme::SERIES);
     if left_out > 0 {
         // The sort is stable, so the others keep their order.
-        lines.compact_sort_by_key(|line| line.policy != "belady");
+        lines.sort_by_key(|line| line.policy != "belady");
         lines.truncate(theme::SERIES);
     }
     (lines, left_out)

@@ -17,7 +17,6 @@ use crate::model::plan::{Action, Plan, Rate, RateStep};
 use crate::model::recording::pauses::has_backlog;
 use crate::model::recording::records::{PhaseRecord, Recording, Repetition, VariantRecord};
 use crate::model::stats::format;
-use crate::support::sort::CompactSort as _;
 
 /// Minimum number of different request rates for which the plot is drawn.
 const RATES_MIN: usize = 3;
@@ -216,7 +215,7 @@ fn line<'a>(plan: &Plan, variant: &'a VariantRecord, ink: Ink) -> Option<Line<'a
         .filter_map(|seen| Some((seen.first()?.rate(), seen)))
         .filter(|(rate, _)| rate.is_finite() && *rate > 0.0)
         .collect();
-    points.compact_sort_by(|a, b| a.0.total_cmp(&b.0));
+    points.sort_by(|a, b| a.0.total_cmp(&b.0));
     points.dedup_by(|a, b| a.0 == b.0);
     let curve = |figure: fn(&RateTotals) -> f64| {
         let points = points.iter().map(|(rate, seen)| {

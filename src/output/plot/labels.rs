@@ -6,7 +6,6 @@ use super::panel::Panel;
 use super::text_width;
 use super::theme;
 use super::theme::Ink;
-use crate::support::sort::CompactSort as _;
 
 /// Vertical distance in pixels between the centres of two line labels.
 const LINE_HEIGHT: f64 = 15.0;
@@ -54,7 +53,7 @@ pub(super) fn beside_ends(
         .zip(ends)
         .filter_map(|(line, end)| Some((line, end?)))
         .collect();
-    ends.compact_sort_by(|a, b| a.1.1.total_cmp(&b.1.1));
+    ends.sort_by(|a, b| a.1.1.total_cmp(&b.1.1));
     let wanted: Vec<f64> = ends.iter().map(|(_, (_, y))| *y).collect();
     let placed = spread(&wanted, panel.area.top, panel.area.bottom);
     let names: Vec<&str> = ends.iter().map(|(line, _)| line.name.as_str()).collect();

@@ -19,7 +19,6 @@ use crate::model::recording::records::{
     ClusterLoad, ClusterSlice, Recording, Repetition, VariantRecord,
 };
 use crate::model::stats::format;
-use crate::support::sort::CompactSort as _;
 
 /// The colour of the requests to replicas. Those to masters have the colour of the variant.
 const REPLICA: Ink = Ink::Shade(2);
@@ -130,7 +129,7 @@ fn block(variant: &VariantRecord, ink: Ink) -> Option<Block<'_>> {
 /// requests.
 fn scale(blocks: &[Block<'_>]) -> Option<(f64, String)> {
     let mut peaks: Vec<(f64, f64)> = blocks.iter().flat_map(Block::peaks).collect();
-    peaks.compact_sort_by(|a, b| a.0.total_cmp(&b.0));
+    peaks.sort_by(|a, b| a.0.total_cmp(&b.0));
     let most = peaks.last().map(|peak| peak.0).filter(|most| *most > 0.0)?;
     let all: f64 = peaks.iter().map(|peak| peak.1).sum();
     let mut below = 0.0;

@@ -10,7 +10,6 @@ use super::text_width;
 use super::theme::{self, Ink};
 use crate::model::recording::records::{PhaseRecord, Recording, VariantRecord};
 use crate::model::stats::format;
-use crate::support::sort::CompactSort as _;
 
 const PANELS_MAX: usize = 6;
 
@@ -74,7 +73,7 @@ fn phases<'a>(
         let mut nodes: Vec<_> = nodes
             .map(|(node, count)| (node.as_str(), *count as f64 / all))
             .collect();
-        nodes.compact_sort_by(|a, b| b.1.total_cmp(&a.1));
+        nodes.sort_by(|a, b| b.1.total_cmp(&a.1));
         (!nodes.is_empty()).then_some(Shares {
             name: &phase.name,
             ink,

@@ -14,7 +14,6 @@ use super::theme::Ink;
 use crate::model::plan::Group;
 use crate::model::recording::records::{GroupSurvival, Recording, VariantRecord};
 use crate::model::stats::{Summary, format};
-use crate::support::sort::CompactSort as _;
 
 /// Height in pixels above a panel for the variant's name and the survival rates of the groups.
 const HEAD: f64 = 48.0;
@@ -222,7 +221,7 @@ fn draw_groups(canvas: &mut Canvas, panel: &Panel, groups: &[Group], variant: &V
             labels.push((f64::midpoint(left, right), width, text));
         }
     }
-    labels.compact_sort_by(|a, b| a.0.total_cmp(&b.0));
+    labels.sort_by(|a, b| a.0.total_cmp(&b.0));
     let mut rest: f64 = labels.iter().map(|(_, width, _)| width + GAP).sum();
     let mut free = area.left;
     for (middle, width, text) in labels {

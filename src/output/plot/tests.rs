@@ -3,6 +3,7 @@
 
 use std::sync::LazyLock;
 
+use crate::stored::recording::StoredRecording;
 use super::svg_checks::{check_layouts, elements, readings};
 use super::theme::Ink;
 use super::{Plot, all};
@@ -259,8 +260,8 @@ fn every_name_is_shown() {
 #[test]
 fn the_same_recording_gives_the_same_plots() {
     let again = pictures().into_iter().flat_map(|(_, recording)| {
-        let text = serde_json::to_string(&recording).unwrap();
-        all(&serde_json::from_str(&text).unwrap()).unwrap()
+        let text = serde_json::to_string(&StoredRecording::with_entries(&recording)).unwrap();
+        all(&serde_json::from_str::<StoredRecording<'_>>(&text).unwrap().into()).unwrap()
     });
     let again: Vec<Plot> = again.collect();
     assert_eq!(again.len(), DRAWN.len());

@@ -7,7 +7,6 @@ use super::time_rows;
 use super::time_rows::{Period, Range, Row, Subject, short};
 use crate::model::recording::records::{Interval, Recording, Repetition, Sample};
 use crate::model::stats::format;
-use crate::support::sort::CompactSort as _;
 
 /// Minimum length of a period in seconds. Shorter periods are rounding errors.
 const PERIOD_MIN: f64 = 1e-9;
@@ -106,7 +105,7 @@ fn added(periods: Vec<Period>, is_share: bool) -> Vec<Period> {
         .iter()
         .flat_map(|one| [(one.from, 1.0, one), (one.to, -1.0, one)])
         .collect();
-    edges.compact_sort_by(|a, b| a.0.total_cmp(&b.0));
+    edges.sort_by(|a, b| a.0.total_cmp(&b.0));
     let (mut value, mut of, mut under_way, mut from) = (0.0, 0.0, 0.0, 0.0);
     let mut together = Vec::new();
     for (at, sign, period) in edges {

@@ -13,7 +13,6 @@ use crate::model::recording::metric::Selector;
 use crate::model::recording::records::{Recording, VariantRecord};
 use crate::model::stats::format;
 use crate::output::plot::svg::Svg;
-use crate::support::sort::CompactSort as _;
 
 const PANELS_MAX: usize = 3;
 const HEAD: f64 = 24.0;
@@ -112,7 +111,7 @@ fn axis(dimension: &Dimension) -> (Axis, Vec<f64>, &'static str) {
         .copied()
         .zip(dimension.labels.iter().map(tick))
         .collect();
-    ticks.compact_sort_by(|a, b| a.0.total_cmp(&b.0));
+    ticks.sort_by(|a, b| a.0.total_cmp(&b.0));
     let (from, to) = ends(&places);
     let margin = 0.06 * (to - from);
     let axis = Axis {
@@ -153,7 +152,7 @@ fn lines<'a>(
         }
     }
     for line in &mut lines {
-        line.points.compact_sort_by(|a, b| a.0.total_cmp(&b.0));
+        line.points.sort_by(|a, b| a.0.total_cmp(&b.0));
     }
     lines
 }

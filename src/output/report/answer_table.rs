@@ -7,7 +7,6 @@ use crate::model::plan::metric::PhaseMeasure;
 use crate::model::recording::metric::Scope;
 use crate::model::recording::records::Recording;
 use crate::model::stats::format;
-use crate::support::sort::CompactSort as _;
 
 /// A terminal leaves out columns of a wider table.
 const WIDTH_MAX: usize = 80;
@@ -107,7 +106,7 @@ fn with_survival<'a>(table: TableOf<&'a str>, recording: &Recording) -> TableOf<
 fn in_order_of_phases<'a>(recording: &Recording, series: &'a [Series]) -> Vec<&'a Series> {
     let mut series: Vec<&Series> = series.iter().collect();
     let phases = &recording.plan.phases;
-    series.compact_sort_by_key(|one| {
+    series.sort_by_key(|one| {
         phases
             .iter()
             .position(|phase| phase.name == one.phase)

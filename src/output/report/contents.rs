@@ -11,7 +11,6 @@ use super::key_patterns;
 use crate::model::stats::format;
 use crate::prediction::sizing::contents::{Contents, Counters, PatternContents};
 use crate::prediction::usage::table::{KeyTable, PatternRow};
-use crate::support::sort::CompactSort as _;
 use crate::support::words::counted;
 
 /// So many patterns fit on one screen beside the answer.
@@ -403,7 +402,7 @@ fn misses(contents: &Contents, log: Option<&KeyTable>) -> Section {
     let misses = total(log, &known_misses);
     let moved = total(log, &|row| moved_bytes(contents, row));
     let mut rows = Vec::from_iter(&log.patterns);
-    rows.compact_sort_by_key(|row| Reverse(known_misses(row)));
+    rows.sort_by_key(|row| Reverse(known_misses(row)));
     section.detail(
         TableOf::new(rows)
             .column("pattern in the log", |row| literal(&row.pattern))

@@ -7,6 +7,7 @@ use std::fs;
 use hdrhistogram::Histogram;
 use serde_json::{Number, Value};
 
+use crate::stored::recording::StoredRecording;
 use super::comparison::ComparisonFigures;
 use super::gate::{GateFigures, Parts, junit, markdown};
 use super::trend::{Question, TrendFigures};
@@ -78,7 +79,7 @@ fn with(original: &Value, names: &[&str], number: &Value) -> Option<Recording> {
             place.clone_from(number);
         }
     }
-    serde_json::from_value(value).ok()
+    parsed(value)
 }
 
 /// Creates every kind of report from `recording`, also in comparison with the intact recording `whole`.
@@ -121,7 +122,7 @@ fn extreme_numbers_in_a_recording_do_not_panic() {
     let mut read = 0;
     for path in RECORDINGS {
         let original = fixture(path);
-        let whole: Recording = serde_json::from_value(original.clone()).unwrap();
+        let whole = parsed(original.clone()).unwrap();
         let mut found = BTreeMap::new();
         places(&original["cells"], "cells", "/cells", &mut found);
         // Each field is set to one of the extreme numbers. In addition, all time fields are set to the same number
@@ -143,7 +144,7 @@ fn extreme_numbers_in_a_recording_do_not_panic() {
 #[test]
 fn changed_lists_in_a_recording_do_not_panic() {
     let original = fixture(RECORDINGS[0]);
-    let whole: Recording = serde_json::from_value(original.clone()).unwrap();
+    let whole = parsed(original.clone()).unwrap();
     let mut found = BTreeMap::new();
     places(&original["cells"], "cells", "/cells", &mut found);
     let changes: [fn(&mut Vec<Value>); 4] = [
@@ -159,8 +160,12 @@ fn changed_lists_in_a_recording_do_not_panic() {
         if let Some(Value::Array(items)) = value.pointer_mut(at) {
             change(items);
         }
-        if let Ok(recording) = serde_json::from_value(value) {
+        if let Some(recording) = parsed(value) {
             read_everything(&recording, &whole);
         }
     }
+}
+
+fn parsed(value: Value) -> Option<Recording> {
+    serde_json::from_value::<StoredRecording<'_>>(value).ok().map(Recording::from)
 }

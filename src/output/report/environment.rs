@@ -1,5 +1,6 @@
 //! The server, the machine and the command of a run.
 
+use crate::stored::plan::frozen;
 use super::document::{Block, Section, Text, Tone, literal, time};
 use super::parts;
 use crate::model::recording::records::{Machine, Recording, Server};
@@ -157,5 +158,5 @@ fn policy(recording: &Recording) -> Option<String> {
 
 /// Returns the plan of the run as JSON, because the recording does not contain the original YAML.
 fn plan(recording: &Recording) -> String {
-    serde_json::to_string_pretty(&recording.plan).unwrap_or_else(|error| error.to_string())
+    serde_json::to_string_pretty(&frozen::Plan::from(&recording.plan)).unwrap_or_else(|error| error.to_string())
 }

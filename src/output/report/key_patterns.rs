@@ -12,7 +12,6 @@ use crate::prediction::usage::table::{KeyTable, NamedKey, PatternRow};
 use crate::stored::own_files::finish_report;
 use crate::stored::write::write_file;
 use crate::support::shell;
-use crate::support::sort::CompactSort as _;
 use crate::support::words::counted;
 
 /// The terminal shows so many patterns, and pages fold the others.
@@ -226,7 +225,7 @@ fn patterns(table: &KeyTable, section: Section) -> Section {
 fn keys(table: &KeyTable) -> Section {
     let top = |of: fn(&PatternRow) -> Option<&NamedKey>| {
         let mut keys: Vec<&NamedKey> = table.patterns.iter().filter_map(of).collect();
-        keys.compact_sort_by_key(|key| Reverse(key.value));
+        keys.sort_by_key(|key| Reverse(key.value));
         keys.truncate(KEYS_SHOWN);
         TableOf::new(keys)
     };

@@ -6,7 +6,6 @@ use crate::model::plan::metric::{AnyMetric, PhaseMeasure, RunMeasure};
 use crate::model::recording::metric::Selector;
 use crate::model::recording::records::Recording;
 use crate::output::plot::{self, Plot, PlotError};
-use crate::support::sort::CompactSort as _;
 
 /// The name of the plot with the metrics of the answer for every variant.
 const SIDE_BY_SIDE: &str = "variants";
@@ -137,10 +136,10 @@ impl Plots {
                 .filter(|_| fits)
         };
         let mut plots = plots.to_vec();
-        plots.compact_sort_by_key(|plot| rank(plot).unwrap_or(usize::MAX));
+        plots.sort_by_key(|plot| rank(plot).unwrap_or(usize::MAX));
         // If no plot is low enough, the one that tells most still comes first.
         if plots.first().and_then(rank).is_none() {
-            plots.compact_sort_by_key(|plot| {
+            plots.sort_by_key(|plot| {
                 names
                     .iter()
                     .position(|name| *name == plot.name)

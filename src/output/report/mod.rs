@@ -5,6 +5,7 @@
 //! recordings, [`trend`] shows one metric over many, [`gate`] shows the result of a gate, and [`plan`] the answer of
 //! `cachebench plan`. Since a report depends only on recordings, it can be created again at any time.
 
+pub(crate) mod released;
 mod answer_table;
 mod application;
 mod cells;

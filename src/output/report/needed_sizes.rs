@@ -1,7 +1,6 @@
 //! The sentence that says how much memory an objective needs, for simulations and for captures.
 
 use crate::model::stats::format;
-use crate::support::sort::CompactSort as _;
 
 /// Such as `95% hits`.
 pub(super) fn hits(ratio: f64) -> String {
@@ -25,7 +24,7 @@ pub(super) fn per_master(bytes: u64, masters: u64) -> String {
 
 /// Each of the `needs` is a size with its text, such as `7.4 GiB with LFU`. The smallest is named first.
 pub(super) fn sentence(goal: &str, mut needs: Vec<(u64, String)>, masters: u64) -> String {
-    needs.compact_sort_by_key(|(size, _)| *size);
+    needs.sort_by_key(|(size, _)| *size);
     let needs = Vec::from_iter(needs.into_iter().map(|(_, text)| text)).join(", or ");
     match masters {
         0 | 1 => format!("For {goal} you need {needs}."),

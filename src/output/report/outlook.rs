@@ -9,7 +9,6 @@ use crate::output::plot::Plot;
 use crate::output::plot::plan::{policies, words};
 use crate::prediction::sizing::answer::Estimate;
 use crate::prediction::sizing::outlook::{Outlook, PolicyCurve};
-use crate::support::sort::CompactSort as _;
 
 const TITLE: &str = "Which policy and how much memory?";
 const METHOD: &str = "A model of the keys and their popularity is fitted to the sources, and calibrated to the hit ratio that the server measured. \
@@ -89,7 +88,7 @@ impl<'a> Prediction<'a> {
     /// The smallest cache that reaches the goal, or else the best one.
     pub(crate) fn chosen(&self) -> Option<Cache<'a>> {
         let (goal, mut caches) = (self.goal?, self.caches());
-        caches.compact_sort_by(|a, b| b.value().total_cmp(&a.value()));
+        caches.sort_by(|a, b| b.value().total_cmp(&a.value()));
         let enough = caches.iter().filter(|cache| cache.value() >= goal);
         enough
             .min_by(|a, b| a.bytes.total_cmp(&b.bytes))
@@ -168,7 +167,7 @@ impl<'a> Prediction<'a> {
             .find(|curve| Some(&curve.policy) == self.outlook.policy.as_ref());
         let curve = today.or(curves.first())?;
         let mut caches = Vec::from_iter(self.sizes.iter().map(|size| Cache::new(curve, *size)));
-        caches.compact_sort_by(|a, b| a.bytes.total_cmp(&b.bytes));
+        caches.sort_by(|a, b| a.bytes.total_cmp(&b.bytes));
         let (least, most) = (caches.first()?, caches.last()?);
         let [small, large] = match self.are_given || caches.len() == 1 {
             true => [least, most].map(Cache::size_name),
@@ -193,7 +192,7 @@ impl<'a> Prediction<'a> {
             self.of_size(size)
                 .filter_map(|cache| Some((cache.policy, cache.hit_ratio?))),
         );
-        caches.compact_sort_by(|a, b| b.1.value.total_cmp(&a.1.value));
+        caches.sort_by(|a, b| b.1.value.total_cmp(&a.1.value));
         let (best, others) = caches.split_first()?;
         let today = others
             .iter()

@@ -3,7 +3,6 @@
 use super::document::{Notice, Section, prose};
 use crate::model::recording::records::{FigureKind, Recording};
 use crate::model::recording::warning::{Kind, Warning};
-use crate::support::sort::CompactSort as _;
 
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 enum Weight {
@@ -38,7 +37,7 @@ pub(super) fn section(recording: &Recording, sentences: &[String], is_about_keys
         known.cloned().unwrap_or_else(|| sentence.clone().into())
     });
     let mut warnings: Vec<Warning> = warnings.collect();
-    warnings.compact_sort_by_key(|one| weight(one, is_about_keys));
+    warnings.sort_by_key(|one| weight(one, is_about_keys));
     Section::notices(warnings.iter().map(|one| Notice {
         short: match weight(one, is_about_keys) {
             Weight::HarmsOthers => Some(prose(&one.told())),

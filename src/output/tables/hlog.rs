@@ -14,7 +14,6 @@ use hdrhistogram::serialization::interval_log::{IntervalLogWriterBuilder, Tag};
 
 use crate::model::recording::records::{PhaseRecord, Recording, Repetition};
 use crate::model::stats::histograms::pool;
-use crate::support::sort::CompactSort as _;
 
 const NANOSECONDS_PER_MILLISECOND: f64 = 1e6;
 
@@ -31,7 +30,7 @@ struct Line<'a> {
 /// When `out` fails or a histogram is corrupt.
 pub(crate) fn write<W: Write>(recording: &Recording, out: &mut W) -> io::Result<()> {
     let mut lines = lines(recording);
-    lines.compact_sort_by(|a, b| a.start_s.total_cmp(&b.start_s));
+    lines.sort_by(|a, b| a.start_s.total_cmp(&b.start_s));
     let mut serializer = V2DeflateSerializer::new();
     let mut log = header(recording).begin_log_with(out, &mut serializer)?;
     lines.retain(|line| line.phase.latency.count > 0);

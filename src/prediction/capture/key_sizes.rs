@@ -4,7 +4,6 @@ use std::collections::BTreeMap;
 
 use crate::model::server_memory::ServerMemory;
 use crate::prediction::sizing::key_sample::KeySample;
-use crate::support::sort::CompactSort as _;
 
 /// Maximum number of patterns with a mean size of their own.
 const PATTERNS_MAX: usize = 50;
@@ -26,9 +25,9 @@ impl KeySizes {
             sizes.push(key.memory_bytes);
         }
         let mut patterns: Vec<_> = patterns.into_iter().collect();
-        patterns.compact_sort_by_key(|(_, sizes)| std::cmp::Reverse(sizes.len()));
+        patterns.sort_by_key(|(_, sizes)| std::cmp::Reverse(sizes.len()));
         patterns.truncate(PATTERNS_MAX);
-        patterns.compact_sort_by_key(|(pattern, _)| std::cmp::Reverse(pattern.len()));
+        patterns.sort_by_key(|(pattern, _)| std::cmp::Reverse(pattern.len()));
         let all = sample.sampled.iter().map(|key| key.memory_bytes).collect();
         patterns.push(("*", all));
         let table_bytes = server.table_bytes(sample.keys) / sample.keys.max(1);

@@ -10,7 +10,6 @@ use crate::prediction::sizing::key_growth::KeyGrowth;
 use crate::requests::key_pattern;
 use crate::requests::workload::{objectives, share};
 use crate::support::input::BadInput;
-use crate::support::sort::CompactSort as _;
 use crate::support::words;
 
 /// The pattern of the keys that fit no other.
@@ -189,7 +188,7 @@ impl Groups {
             .filter(|name| *name != OTHERS)
             .map(|name| (as_glob(name), name.clone()))
             .collect();
-        sampled.compact_sort_by_key(|(_, name)| std::cmp::Reverse(name.len()));
+        sampled.sort_by_key(|(_, name)| std::cmp::Reverse(name.len()));
         for (name, own) in logged.iter().zip(key_pattern::patterns(logged)) {
             let known = sampled
                 .iter()
@@ -218,7 +217,7 @@ impl Groups {
                     .any(|name| glob::matches(given.as_bytes(), name))
         };
         let mut found: Vec<&String> = shares.keys().filter(|name| *name != OTHERS).collect();
-        found.compact_sort_by_key(|name| std::cmp::Reverse(name.len()));
+        found.sort_by_key(|name| std::cmp::Reverse(name.len()));
         let within = given()
             .filter(is_within)
             .map(|given| (given.clone().into_bytes(), given.clone()));

@@ -8,7 +8,6 @@ use crate::prediction::sizing::capture::Capture;
 use crate::prediction::sizing::evidence::Unshown;
 use crate::prediction::sizing::key_sample::SampledKey;
 use crate::requests::traffic::ValueGenerator;
-use crate::support::sort::CompactSort as _;
 
 /// The number of values that stand for those of a workload.
 const DRAWS: u64 = 10_000;
@@ -21,7 +20,7 @@ pub(super) fn grouped(mut sizes: Capture, groups: &Groups, names: &[Vec<u8>]) ->
             .into_keys()
             .map(|name| (matcher(&name), name)),
     );
-    sampled.compact_sort_by_key(|(_, name)| std::cmp::Reverse(name.len()));
+    sampled.sort_by_key(|(_, name)| std::cmp::Reverse(name.len()));
     let mut matched = BTreeMap::<&str, BTreeSet<&str>>::new();
     for name in names {
         let group = &groups.names[usize::from(groups.of(name))];

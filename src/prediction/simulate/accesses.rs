@@ -147,18 +147,5 @@ mod tests {
         })
         .unwrap();
         assert_eq!(has_size, [true, false, false]);
-        has_size.clear();
-        crate::simulate::for_each_event(
-            &(&plan).into(),
-            ServerMemory::Redis82,
-            None,
-            &mut |event| {
-                if let crate::simulate::KeyEvent::Access(access) = event {
-                    has_size.push(access.bytes > 0);
-                }
-            },
-        )
-        .unwrap();
-        assert_eq!(has_size, [true, false, false]);
     }
 }

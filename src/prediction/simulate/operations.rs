@@ -14,7 +14,6 @@ use crate::requests::key_uses::key_uses;
 use crate::requests::trace::{Action, Key, Request};
 use crate::requests::traffic::KeyNames;
 use crate::requests::traffic::belady::Use;
-use crate::support::sort::CompactSort as _;
 
 /// Stands for the name of the requested key in the text of a command. No key in a workload contains this character.
 const NAME: char = '\u{1}';
@@ -56,7 +55,7 @@ impl KeyForms {
         let operations = generated.flat_map(|load| &load.operations);
         let used = operations.flat_map(|operation| uses(operation).into_iter().map(|one| one.key));
         let mut texts: Vec<String> = used.collect();
-        texts.compact_sort_by_key(|text| *text != NAME.to_string());
+        texts.sort_by_key(|text| *text != NAME.to_string());
         let mut all = Self {
             forms: Vec::new(),
             keys: 0,

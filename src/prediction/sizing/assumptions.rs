@@ -8,7 +8,6 @@ use super::miss_curve::MissPoint;
 use super::orders::node_bytes_needed;
 use super::sale::{Sale, at_end};
 use super::situation::{Outcome, Situation};
-use crate::support::sort::CompactSort as _;
 
 /// The traffic of the sale may be lower or higher than expected by this factor.
 const TRAFFIC: f64 = 1.25;
@@ -69,7 +68,7 @@ pub(super) fn assumptions(situation: &Situation<'_>, outcome: &Outcome) -> Vec<A
             high: with_growth(1.0, KeyGrowth::PerVisitor),
         });
     }
-    assumptions.compact_sort_by(|a, b| span(b).total_cmp(&span(a)));
+    assumptions.sort_by(|a, b| span(b).total_cmp(&span(a)));
     assumptions
 }
 

@@ -5,7 +5,6 @@ use super::fitted::Fitted;
 use super::forecast::Forecast;
 use super::key_growth::KeyGrowth;
 use super::situation::Outcome;
-use crate::support::sort::CompactSort as _;
 
 /// `today` is the forecast for today's traffic.
 pub(super) fn by_pattern(
@@ -49,7 +48,7 @@ pub(super) fn by_pattern(
     });
     let mut results: Vec<PatternResult> = results.collect();
     let memory = |one: &PatternResult| one.sale.memory_bytes.unwrap_or(0.0);
-    results.compact_sort_by(|a, b| memory(b).total_cmp(&memory(a)));
+    results.sort_by(|a, b| memory(b).total_cmp(&memory(a)));
     results
 }
 

@@ -9,7 +9,6 @@ use super::key_sample::{KeySample, SampledKey};
 use super::reading::FIGURE_ERROR_MAX;
 use crate::model::server_memory::{ServerMemory, ServerVersion};
 use crate::model::stats::format;
-use crate::support::sort::CompactSort as _;
 
 /// Maximum number of patterns with a model of their own, apart from those that options name.
 pub(crate) const PATTERNS_MAX: usize = 10;
@@ -413,7 +412,7 @@ impl Activity {
 /// Returns the [`PATTERNS_MAX`] patterns with the largest shares.
 pub(crate) fn largest(shares: &BTreeMap<String, f64>) -> Vec<String> {
     let mut patterns: Vec<(&String, &f64)> = shares.iter().collect();
-    patterns.compact_sort_by(|a, b| b.1.total_cmp(a.1));
+    patterns.sort_by(|a, b| b.1.total_cmp(a.1));
     let largest = patterns.into_iter().take(PATTERNS_MAX);
     largest.map(|(name, _)| name.clone()).collect()
 }

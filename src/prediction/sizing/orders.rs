@@ -9,7 +9,6 @@ use super::popularity::Popularity;
 use super::price_list::NodeType;
 use super::sale::Sale;
 use crate::model::stats::format;
-use crate::support::sort::CompactSort as _;
 
 /// The numbers of masters that are tried. A cluster has at least three; a single master needs no cluster.
 const MASTERS: [u32; 16] = [1, 3, 4, 5, 6, 8, 10, 12, 16, 20, 24, 32, 40, 48, 64, 96];
@@ -72,7 +71,7 @@ pub(super) fn candidates(
         candidates.retain(keeps_data);
     }
     let hit_ratio = |candidate: &Candidate| candidate.order.hit_ratio.value;
-    candidates.compact_sort_by(|a, b| {
+    candidates.sort_by(|a, b| {
         a.cost
             .total_cmp(&b.cost)
             .then(hit_ratio(b).total_cmp(&hit_ratio(a)))

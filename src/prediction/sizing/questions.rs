@@ -11,7 +11,6 @@ use super::plan::Wishes;
 use super::policy::Policy;
 use super::situation::{Outcome, Situation};
 use crate::model::stats::format;
-use crate::support::sort::CompactSort as _;
 
 pub(super) const ALL_PER_VISITOR: &str = "--growth '*=per_visitor'";
 
@@ -125,7 +124,7 @@ fn worst_possible(
             .median()
     };
     let mut unknown = Vec::from_iter(patterns.filter(|(_, one)| is_guessed(one)));
-    unknown.compact_sort_by(|(a, _), (b, _)| load(*b).total_cmp(&load(*a)));
+    unknown.sort_by(|(a, _), (b, _)| load(*b).total_cmp(&load(*a)));
     // The policy and the length of the sale are the user's to decide, and guessing them could lose data.
     let others = Vec::from_iter(
         questions

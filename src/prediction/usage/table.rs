@@ -8,7 +8,6 @@ use serde::{Deserialize, Serialize};
 use crate::model::reactions::Learned;
 use crate::model::usage::{NO_KEY, PatternUsage, Usage};
 use crate::requests::key_pattern::printable_name;
-use crate::support::sort::CompactSort as _;
 
 /// The version of the data model.
 const SCHEMA: &str = "cachebench.key_patterns/1";
@@ -97,7 +96,7 @@ impl KeyTable {
             .iter()
             .filter(|one| one.is_used() && one.name != NO_KEY);
         let mut patterns: Vec<PatternRow> = used.map(PatternRow::of).collect();
-        patterns.compact_sort_by_key(|row| Reverse(row.requests));
+        patterns.sort_by_key(|row| Reverse(row.requests));
         Self {
             schema: SCHEMA.to_owned(),
             file: usage.file.clone(),

@@ -2,7 +2,6 @@
 
 use crate::model::limits;
 use crate::prediction::sizing::model::{Class, Pattern, Usage};
-use crate::support::sort::CompactSort as _;
 
 /// Classes are joined if that changes the keys or the misses of their pattern by at most this share, in a cache of any size.
 const ERROR_MAX: f64 = 0.005;
@@ -163,7 +162,7 @@ impl Judge {
     /// Joins as many of `classes` as possible. The result begins with the most requested keys.
     fn joined(&self, mut classes: Vec<Class>) -> Vec<Class> {
         let speed = |class: &Class| class.touches_per_s + class.deaths_per_s;
-        classes.compact_sort_by(|a, b| speed(b).total_cmp(&speed(a)));
+        classes.sort_by(|a, b| speed(b).total_cmp(&speed(a)));
         // Each group has the results of its original classes, so that the errors of several joins cannot add up unnoticed.
         let mut groups: Vec<(Class, Vec<f64>)> = Vec::new();
         for class in classes {

@@ -12,7 +12,6 @@ use super::random_text::without_random_text;
 use super::{
     COMMON_WORD_IN, NAME_BYTES_MAX, PATTERNS_MAX, WORDS_MAX, first_word, masked, without_addresses,
 };
-use crate::support::sort::CompactSort as _;
 use random_names::{has_letters, has_name};
 
 /// So many keys that differ only in a word, and are used alike, are one kind of key, such as pages with their slugs.
@@ -449,7 +448,7 @@ fn adopt_strays(shapes: &mut [Shape]) -> bool {
     let homes = shapes.iter().filter(has_ids).take(DETAILED_MAX);
     let mut homes: Vec<_> = homes.map(|one| (one.parts.concat(), one.clone())).collect();
     homes.retain(|(pattern, _)| pattern.contains(char::is_alphabetic));
-    homes.compact_sort_by_key(|(pattern, _)| std::cmp::Reverse(pattern.len()));
+    homes.sort_by_key(|(pattern, _)| std::cmp::Reverse(pattern.len()));
     let (mut strays, mut in_traces) = (Vec::new(), vec![[false; 2]; homes.len()]);
     for shape in shapes
         .iter_mut()
@@ -695,7 +694,7 @@ fn names(shapes: &[Shape], django: &str) -> Vec<String> {
         format!("{}{rest}", if is_django { django } else { "" })
     };
     let mut by_keys: Vec<usize> = (0..shapes.len()).collect();
-    by_keys.compact_sort_by_key(|index| std::cmp::Reverse(shapes[*index].most_keys()));
+    by_keys.sort_by_key(|index| std::cmp::Reverse(shapes[*index].most_keys()));
     let (mut names, mut short) = (vec![String::new(); shapes.len()], BTreeSet::new());
     for (rank, index) in by_keys.into_iter().enumerate() {
         let name = name(&shapes[index], rank >= DETAILED_MAX);

@@ -7,7 +7,6 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::of_traces::{of_name, split_django_version};
 use super::{KEYS_MIN, PATTERNS_MAX, next_word};
-use crate::support::sort::CompactSort as _;
 
 /// An application has several prefixes before a bare identifier, as in `cart:*` and `page:*`. More of them are taken for users.
 const BARE_STARTS_MAX: usize = 8;
@@ -63,7 +62,7 @@ pub(crate) fn constant_starts(names: &[Vec<u8>]) -> BTreeSet<String> {
     }
     counts.retain(|_, [constant, varying]| *constant >= KEYS_MIN && constant > varying);
     let mut counts = Vec::from_iter(counts);
-    counts.compact_sort_by_key(|(_, [constant, _])| std::cmp::Reverse(*constant));
+    counts.sort_by_key(|(_, [constant, _])| std::cmp::Reverse(*constant));
     let most = counts.into_iter().take(PATTERNS_MAX);
     most.map(|(word, _)| word.to_owned()).collect()
 }

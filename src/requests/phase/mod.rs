@@ -1,5 +1,6 @@
 //! Generates the requests of a phase, for the load generator and for simulations.
 
+pub(crate) mod released;
 pub(crate) mod encode;
 pub(crate) mod insert_sequence;
 pub(crate) mod own_data;

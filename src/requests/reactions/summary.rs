@@ -9,7 +9,6 @@ use super::{Reactions, Shape, State};
 use crate::model::plan::Load;
 use crate::model::reactions::{Learned, Reaction};
 use crate::model::stats::format;
-use crate::support::sort::CompactSort as _;
 
 /// An assumption about a smaller share of the lookups cannot move the hit ratio by more than the error of a replay.
 const ASSUMED_MAX: f64 = 0.015;
@@ -45,7 +44,7 @@ impl Reactions {
             stale_after_s: self.inferred.stale_ms[kind].map(|ms| f64::from(ms) / 1000.0),
         });
         let mut rows: Vec<_> = rows.collect();
-        rows.compact_sort_by_key(|row| Reverse(row.lookups));
+        rows.sort_by_key(|row| Reverse(row.lookups));
         rows
     }
 
@@ -59,7 +58,7 @@ impl Reactions {
                     .step_by(seen.len() / ENOUGH as usize + 1)
                     .copied(),
             );
-            examples.compact_sort_by_key(|one| log.reaction(*one).count());
+            examples.sort_by_key(|one| log.reaction(*one).count());
             let (lookup, mut commands) = (*examples.get(examples.len() / 2)?, Vec::new());
             for one in log.reaction(lookup) {
                 let mut name = log.kind(one).command.name.to_ascii_uppercase();
@@ -76,7 +75,7 @@ impl Reactions {
             })
         };
         let mut all: Vec<_> = Shape::ALL.into_iter().filter_map(of_shape).collect();
-        all.compact_sort_by(|a, b| b.share.total_cmp(&a.share));
+        all.sort_by(|a, b| b.share.total_cmp(&a.share));
         all
     }
 

@@ -15,7 +15,6 @@ use crate::model::plan::{
     Action, Directive, Operation, Plan, Ttl, compared::Dimension, compared::Matrix,
     compared::Position,
 };
-use crate::support::sort::CompactSort as _;
 pub(super) use entry::Combination;
 use entry::Entry;
 
@@ -115,7 +114,7 @@ impl Compared {
         };
         let mut chosen: Vec<_> = self.entries.iter().zip(self.values_of(index)).collect();
         // A target can bring a capacity, which a compared one replaces.
-        chosen.compact_sort_by_key(|(entry, _)| entry.name != Dimension::TARGET);
+        chosen.sort_by_key(|(entry, _)| entry.name != Dimension::TARGET);
         for (entry, value) in chosen {
             entry.write(value, &mut combination, problems);
         }

@@ -7,7 +7,6 @@ use std::fmt;
 use std::ops::Range;
 
 use crate::support::mask;
-use crate::support::sort::CompactSort as _;
 use crate::support::words::counted;
 
 /// The maximum number of problems that are printed. For the others, only their number is printed.
@@ -159,7 +158,7 @@ pub struct Problems {
 impl Problems {
     /// Sorts the problems, removes repeated ones, and masks the passwords in those that are shown.
     pub fn new(sources: Vec<Source>, mut list: Vec<Problem>) -> Self {
-        list.compact_sort_by_key(|problem| problem.span);
+        list.sort_by_key(|problem| problem.span);
         // Several settings can be derived from one YCSB property. A problem of this property is then reported several
         // times.
         let mut told = BTreeSet::new();

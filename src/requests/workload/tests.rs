@@ -204,3 +204,12 @@ fn a_long_property_file_gets_few_warnings() {
     assert_eq!((plan.keys.count, plan.warnings.len()), (1000, 21));
     assert!(plan.warnings[20].contains("99980"), "{}", plan.warnings[20]);
 }
+
+#[test]
+fn the_minimum_duration_is_the_sum_of_phases_with_a_fixed_time() {
+    let yaml = "keys: { count: 9 }\nphases:\n  - save: { keys: all }\n  - read: { for: 2s }\n  - pause: 5s\n  \
+                - parallel:\n      - read: { name: a, for: 3s }\n      - read: { name: b, for: 3s }\n";
+    let plan = parse(yaml).unwrap();
+    assert_eq!(plan.min_duration(), std::time::Duration::from_secs(5));
+}
+

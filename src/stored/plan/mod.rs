@@ -1,5 +1,6 @@
 //! Converts a plan to and from its [`frozen`] form, which files contain and programs know.
 
+mod released;
 mod compared;
 mod first_version;
 pub(crate) mod frozen;
@@ -253,6 +254,11 @@ fn single(stored: frozen::Plan) -> Plan {
     plan
 }
 
+/// The format as a file of an earlier release gives it, which cannot tell a column `time (in days)` from the column `time` in days.
+pub(crate) fn as_stored(format: &TraceFormat) -> TraceFormat {
+    (&frozen::TraceFormat::from(format)).into()
+}
+
 impl From<&Phase> for frozen::Phase {
     fn from(phase: &Phase) -> Self {
         let action = match &phase.action {
@@ -277,18 +283,4 @@ impl From<&frozen::Phase> for Phase {
     }
 }
 
-impl Serialize for Plan {
-    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
-        frozen::Plan::from(self).serialize(serializer)
-    }
-}
 
-impl JsonSchema for Plan {
-    fn schema_name() -> Cow<'static, str> {
-        frozen::Plan::schema_name()
-    }
-
-    fn json_schema(generator: &mut schemars::SchemaGenerator) -> schemars::Schema {
-        frozen::Plan::json_schema(generator)
-    }
-}

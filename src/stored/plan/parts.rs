@@ -294,12 +294,6 @@ impl From<&frozen::TraceColumns> for TraceColumns {
     }
 }
 
-impl TraceFormat {
-    /// The format as a file of an earlier release gives it, which cannot tell a column `time (in days)` from the column `time` in days.
-    pub(crate) fn as_stored(&self) -> Self {
-        (&frozen::TraceFormat::from(self)).into()
-    }
-}
 
 /// Stands for a metric that [`Metric`] has no variant for, and that is read from the text of the expectation instead. No plan has this
 /// phase, so a program that looks only at the operand finds the metric not measured, and the expectation not met.

@@ -158,7 +158,7 @@ pub fn next_checkpoint(pairs: usize) -> Option<usize> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::gate::ab_decision::decide;
+    use crate::verdicts::gate::released::decide;
 
     /// Generates measurements of an A/B test in which the candidate takes `cost` times as long as the baseline, with
     /// approximately normal noise of the given standard deviation.

@@ -1,6 +1,7 @@
 //! The changes of a workload that a gate judges instead of refusing them: `ttl`, `values`, `capacity` and the traces that it replays.
 //! A pull request makes them on purpose, and their effect on the cache is what the gate is asked about.
 
+use crate::stored::plan::as_stored;
 use super::comparable::{
     Aspect, Difference, matching_variants, of_each_plan, of_each_variant, plan_differences,
 };
@@ -195,7 +196,7 @@ fn has_other_trace(baseline: &Recording, candidate: &Recording, phase: usize) ->
     };
     if before.content.is_some() && now.content.is_some() {
         return before.content != now.content
-            || before.format.as_stored() != now.format.as_stored();
+            || as_stored(&before.format) != as_stored(&now.format);
     }
     // A simulation has no checksum of its trace, so the number of requests has to tell.
     let requests = |recording: &Recording, variant: usize| {

@@ -4,12 +4,12 @@ use schemars::JsonSchema;
 use serde::Serialize;
 use serde_json::Value;
 
+use crate::stored::plan::as_stored;
 use super::in_words;
 use crate::model::plan::compared::SEPARATOR;
 use crate::model::plan::{Action, Client, Phase, Plan, Target};
 use crate::model::recording::records::{Machine, Recording};
 use crate::requests::workload::{describe, permission};
-use crate::support::sort::CompactSort as _;
 
 /// A respect in which two recordings can differ, such as the seed or the server.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, JsonSchema)]
@@ -81,7 +81,7 @@ fn clock(recording: &Recording) -> String {
 #[must_use]
 pub(crate) fn differences(first: &Recording, other: &Recording) -> Vec<Difference> {
     let mut found = of_each_variant(first, other, of_setups);
-    found.compact_sort_by_key(|one| !one.aspect.makes_incomparable());
+    found.sort_by_key(|one| !one.aspect.makes_incomparable());
     found
 }
 
@@ -286,7 +286,7 @@ fn with_traces_as_in(mut plan: Plan, beside: &Plan) -> Plan {
             && let Some(recorded) = load.recorded.as_deref_mut()
         {
             recorded.prefix.clear();
-            recorded.format = recorded.format.as_stored();
+            recorded.format = as_stored(&recorded.format);
             if other.is_some() && recorded.content.is_some() {
                 recorded.files.clear();
             } else {

@@ -12,7 +12,6 @@ use crate::model::plan::metric::{AnyMetric, Part, PhaseMeasure, RunMeasure};
 use crate::model::plan::{ApplicationAction, Plan};
 use crate::model::recording::metric::Scope;
 use crate::model::recording::records::{PhaseRecord, Recording, Repetition, VariantRecord};
-use crate::support::sort::CompactSort as _;
 
 /// If the baseline has failures too, the candidate's share of failures may be higher by this much, because failures can
 /// occur by chance.
@@ -237,7 +236,7 @@ fn of_phase(
     }
     let mut kinds: Vec<String> = errors.keys().map(|name| (*name).clone()).collect();
     kinds.retain(|_| kind.measure == PhaseMeasure::Errors);
-    kinds.compact_sort_by_key(|name| Reverse(errors.get(name).copied()));
+    kinds.sort_by_key(|name| Reverse(errors.get(name).copied()));
     let (candidate, most) = total(variant, count);
     Unexpected {
         variant: variant.label.clone(),

@@ -5,7 +5,6 @@ use crate::model::plan::metric::{AnyMetric, FigureKind, Part, PhaseMeasure, RunM
 use crate::model::plan::{Better, Phase, Plan, Unit};
 use crate::requests::workload::Problems;
 use crate::requests::workload::tolerance::{self, Allowance, Amount};
-use crate::support::sort::CompactSort as _;
 
 #[derive(Debug, Clone)]
 pub(crate) struct Figure {
@@ -50,7 +49,7 @@ pub(crate) fn of(plan: &Plan) -> Vec<Figure> {
     let mut of_run: Vec<Figure> = of_run
         .map(|measure| of_whole_run(measure, groups))
         .collect();
-    of_run.compact_sort_by_key(|one| one.metric.definition().topic != Topic::Survival);
+    of_run.sort_by_key(|one| one.metric.definition().topic != Topic::Survival);
     figures.extend(of_run);
     figures
 }

@@ -8,6 +8,7 @@
 //! the same machine differ by 15 % (standard deviation of the log ratio), so a third of such gates would fail without
 //! any change.
 
+pub(crate) mod released;
 pub(crate) mod ab;
 pub(crate) mod ab_decision;
 mod ab_result;

@@ -5,6 +5,7 @@
 //! *fidelity* is the share of the surviving keys that belong to these. It is 1 for exact LRU; for random eviction it is
 //! about the share of keys that survive.
 
+mod released;
 mod buckets;
 pub(crate) mod last_access;
 

@@ -8,7 +8,6 @@ use super::{Arguments, row_bytes};
 use crate::command_line::one_line::totals::{Totals, phases};
 use crate::model::plan::Operation;
 use crate::model::recording::records::{PhaseRecord, Recording};
-use crate::support::sort::CompactSort as _;
 
 const TOTALS: &str = "Totals";
 
@@ -82,7 +81,7 @@ impl<'a> Tables<'a> {
                         .map(|(number, run)| table(&format!("RUN #{number} RESULTS"), run)),
                 );
             }
-            runs.compact_sort_by(|a, b| {
+            runs.sort_by(|a, b| {
                 Totals::of(a, None)
                     .rate()
                     .total_cmp(&Totals::of(b, None).rate())

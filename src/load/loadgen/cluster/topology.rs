@@ -4,7 +4,6 @@ use std::ops::RangeInclusive;
 
 use crate::load::loadgen::resp::value::Value;
 use crate::load::loadgen::server_address::Peer;
-use crate::support::sort::CompactSort as _;
 
 /// A range of hash slots with the master and the replicas that serve it.
 #[derive(Debug, PartialEq, Eq)]
@@ -34,7 +33,7 @@ pub fn shards(reply: &Value, seed: &Peer) -> Vec<Shard> {
         _ => &[],
     };
     let mut shards: Vec<_> = rows.iter().filter_map(|row| shard(row, seed)).collect();
-    shards.compact_sort_by_key(|shard| *shard.slots.start());
+    shards.sort_by_key(|shard| *shard.slots.start());
     shards
 }
 

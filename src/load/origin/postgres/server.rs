@@ -19,7 +19,6 @@ use super::login;
 use crate::load::loadgen::StopFlag;
 use crate::load::origin::OriginError;
 use crate::load::targets::child_process::Process;
-use crate::support::sort::CompactSort as _;
 
 /// The maximum length of the path of a Unix socket in bytes, on macOS. Linux allows four more.
 const SOCKET_BYTES_MAX: usize = 103;
@@ -201,7 +200,7 @@ fn package_folders() -> Vec<PathBuf> {
             Some((version, entry.path().join("bin")))
         }));
     }
-    versions.compact_sort_by(|a, b| b.0.total_cmp(&a.0));
+    versions.sort_by(|a, b| b.0.total_cmp(&a.0));
     versions.into_iter().map(|(_, folder)| folder).collect()
 }
 

@@ -18,7 +18,6 @@ use super::records::{
 use crate::model::plan::metric::{AnyMetric, PhaseMeasure, Topic};
 use crate::model::plan::{Plan, Rate};
 use crate::model::stats::histograms::pool;
-use crate::support::sort::CompactSort as _;
 
 /// Data in a recording that cannot be decoded, so that it cannot be added to another.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
@@ -269,13 +268,13 @@ pub(crate) fn add_recording(whole: &mut Recording, other: &Recording) -> Result<
                     leave_out(mine, &theirs);
                     mine.events.extend(theirs.events);
                     let by_time = |a: &EventRecord, b: &EventRecord| a.at_s.total_cmp(&b.at_s);
-                    mine.events.compact_sort_by(by_time);
+                    mine.events.sort_by(by_time);
                 }
             }
         }
     }
     whole.parts.extend(parts.iter().cloned());
-    whole.parts.compact_sort_by_key(|part| part.part);
+    whole.parts.sort_by_key(|part| part.part);
     Ok(())
 }
 

@@ -32,7 +32,6 @@ use crate::output::plot;
 use crate::output::plot::{Plot, PlotError};
 use crate::stored::own_files::finish_report;
 use crate::stored::write::write_file;
-use crate::support::sort::CompactSort as _;
 use crate::verdicts::gate::comparable::{Difference, differences, matching_variants};
 use crate::verdicts::gate::side_by_side::merge;
 
@@ -430,7 +429,7 @@ pub(super) fn overlays(recordings: &[(String, Recording)]) -> Result<Vec<Overlay
             }
             let mut plots = plot::all(&merged)?;
             // The first plot stands below the verdict.
-            plots.compact_sort_by_key(|plot| plot.name != "differences");
+            plots.sort_by_key(|plot| plot.name != "differences");
             overlays.push(Overlay {
                 variant: variant.label.clone(),
                 plots,

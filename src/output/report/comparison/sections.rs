@@ -7,7 +7,6 @@ use crate::output::report::document::{
     Block, Cell, Column, Document, Notice, Section, TableOf, Text, Tile, Tone, brief, detail,
     either, literal, prose, strong, time,
 };
-use crate::support::sort::CompactSort as _;
 use crate::verdicts::gate::comparable::Difference;
 
 /// Maximum number of rows for which the terminal shows all metrics. Of more rows, it shows only those with a significant change,
@@ -93,7 +92,7 @@ impl ComparisonFigures {
                 }
             });
         let mut tiles: Vec<Tile> = tiles.collect();
-        tiles.compact_sort_by_key(|tile| !tile.is_bad);
+        tiles.sort_by_key(|tile| !tile.is_bad);
         tiles.truncate(4);
         Block::Tiles(tiles)
     }

@@ -5,7 +5,6 @@ use super::table::{Table, TableOf};
 use super::text::{Shown, Text};
 use crate::output::plot::Plot;
 use crate::output::plot::Svg;
-use crate::support::sort::CompactSort as _;
 use crate::support::words::first_sentence;
 
 #[derive(Debug, Clone, Default)]
@@ -45,7 +44,7 @@ impl Document {
     /// What a reader has to unfold comes last.
     pub(super) fn sections_on_pages(&self) -> Vec<&Section> {
         let mut sections: Vec<&Section> = self.sections().collect();
-        sections.compact_sort_by_key(|section| section.is_folded);
+        sections.sort_by_key(|section| section.is_folded);
         sections
     }
 

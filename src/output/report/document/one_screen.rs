@@ -3,7 +3,6 @@
 use super::mark::Mark;
 use super::model::{Block, Document, Section};
 use super::terminal::{self, COLUMNS_MIN, DIM, join, plain, styled, wrap};
-use crate::support::sort::CompactSort as _;
 use crate::support::words::counted;
 
 /// The lines for failed expectations and warnings if the rest leaves no room for the first of them.
@@ -48,7 +47,7 @@ pub(crate) fn render(document: &Document, page: &str, screen: Screen) -> String 
     let problems = problems(&blocks, columns);
     let parts = |shown: usize, whole: usize| {
         let mut chosen: Vec<_> = problems.iter().take(shown).enumerate().collect();
-        chosen.compact_sort_by_key(|(_, one)| one.noun != UNMET);
+        chosen.sort_by_key(|(_, one)| one.noun != UNMET);
         let texts = chosen.into_iter().map(|(at, one)| match &one.short {
             Some(short) if at >= whole => short.clone(),
             _ => one.whole.clone(),
@@ -104,7 +103,7 @@ fn problems(blocks: &[&Block], columns: usize) -> Vec<Problem> {
             _ => {}
         }
     }
-    failed.compact_sort_by_key(|check| check.mark != Mark::Failed);
+    failed.sort_by_key(|check| check.mark != Mark::Failed);
     let mut failed = failed.into_iter().map(|check| {
         let whole = terminal::check(check, columns);
         Problem {
@@ -124,7 +123,7 @@ fn problems(blocks: &[&Block], columns: usize) -> Vec<Problem> {
     // Many failures must not hide the warning that explains them.
     let mut all: Vec<Problem> = failed.by_ref().take(3).chain(notices.next()).collect();
     all.extend(failed.chain(notices));
-    all.compact_sort_by_key(|one| one.short.is_none());
+    all.sort_by_key(|one| one.short.is_none());
     all
 }
 

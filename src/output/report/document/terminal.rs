@@ -9,7 +9,6 @@ use super::mark::Mark;
 use super::model::{Block, Check, Document, Notice, Role, Section, Tone};
 use super::table::{Cell, Importance, Row, RowStyle, Table};
 use super::text::{Kind, Text};
-use crate::support::sort::CompactSort as _;
 
 const BOLD: Style = Style::new().bold();
 pub(super) const DIM: Style = Style::new().dimmed();
@@ -54,7 +53,7 @@ pub(crate) fn render_for_screen(document: &Document, written: &str, columns: usi
 
 fn body(document: &Document, columns: usize) -> String {
     let mut sections: Vec<&Section> = document.sections().collect();
-    sections.compact_sort_by_key(|section| section.role);
+    sections.sort_by_key(|section| section.role);
     join(
         sections.into_iter().map(|one| section(one, columns)),
         "\n\n",
@@ -280,7 +279,7 @@ pub(super) fn table(table: &Table, columns: usize, is_alone: bool) -> String {
 /// Breaks the longest titles of a table in their middle until it fits.
 fn break_titles(rows: &mut [Vec<String>], columns: usize) {
     let mut titles: Vec<_> = rows.iter().take(1).flatten().cloned().enumerate().collect();
-    titles.compact_sort_by_key(|(_, title)| std::cmp::Reverse(length(title)));
+    titles.sort_by_key(|(_, title)| std::cmp::Reverse(length(title)));
     for (column, title) in titles {
         let spaces = title.match_indices(' ').map(|(at, _)| at);
         if let Some(at) = spaces.min_by_key(|at| at.abs_diff(title.len() / 2))

@@ -12,7 +12,6 @@ use crate::model::plan::{Phase, Unit};
 use crate::model::recording::records::Repetition;
 use crate::model::stats::{Summary, format};
 use crate::output::report::application::ApplicationFigures;
-use crate::support::sort::CompactSort as _;
 
 pub(super) fn tell(run: &Run<'_>, draft: &mut Draft) {
     let has_run = |phase: &&Phase| !entries(run, phase, |_| Some(0.0)).is_empty();
@@ -94,7 +93,7 @@ fn entries<'a>(
         })
     };
     let mut entries: Vec<Entry<'a>> = run.variants.iter().filter_map(entry).collect();
-    entries.compact_sort_by(|a, b| a.value.total_cmp(&b.value));
+    entries.sort_by(|a, b| a.value.total_cmp(&b.value));
     entries
 }
 
@@ -204,7 +203,7 @@ fn costs(run: &Run<'_>, phase: &Phase, draft: &mut Draft) -> Option<String> {
             run,
             &Subject::of_phase(run.plan, &phase.name, PhaseMeasure::DuplicateQueries),
         );
-        duplicates.compact_sort_by(|a, b| a.value.total_cmp(&b.value));
+        duplicates.sort_by(|a, b| a.value.total_cmp(&b.value));
         draft.cite(run, &run.subject(phase, PhaseMeasure::DuplicateQueries));
         let say = |count| Unit::Count.format(count);
         told.extend(ends(duplicates, say).map(|told| format!("duplicate queries: {told}")));
@@ -260,7 +259,7 @@ fn outage(run: &Run<'_>, index: usize, draft: &mut Draft) -> Option<String> {
         })
     });
     let mut entries: Vec<Entry<'_>> = entries.collect();
-    entries.compact_sort_by(|a, b| b.value.total_cmp(&a.value));
+    entries.sort_by(|a, b| b.value.total_cmp(&a.value));
     draft.cite_derived("slow for", &entries, format::seconds);
     let worst = *entries.first()?;
     let (slow, fine) = entries.split_at(entries.partition_point(|one| one.value > 0.0));

@@ -9,7 +9,6 @@ use super::subject::Subject;
 use super::words::{capitalized, join};
 use crate::model::plan::metric::PhaseMeasure;
 use crate::model::recording::metric::Scope;
-use crate::support::sort::CompactSort as _;
 
 /// A node with this multiple of an even share is worth a sentence in an answer about something else.
 const UNEVEN: f64 = 1.25;
@@ -76,7 +75,7 @@ fn growth(run: &Run<'_>, subjects: &[Subject<'_>], draft: &mut Draft) -> Option<
     let (mut factors, mut ends) = (Vec::new(), None);
     for subject in subjects {
         let mut entries = values(run, subject);
-        entries.compact_sort_by_key(masters);
+        entries.sort_by_key(masters);
         entries
             .is_sorted_by(|a, b| masters(a) < masters(b))
             .then_some(())?;

@@ -12,7 +12,6 @@ use crate::model::plan::metric::{PhaseMeasure, RunMeasure};
 use crate::model::recording::metric::Scope;
 use crate::model::recording::warning;
 use crate::model::stats::format;
-use crate::support::sort::CompactSort as _;
 use crate::verdicts::gate::exact::SAMPLE;
 
 /// It comes before everything else, also in the verdict of a gate.
@@ -62,7 +61,7 @@ fn concerned<'a>(run: &Run<'a>, count: impl Fn(Variant<'a>) -> f64) -> Vec<Entry
         value: count(*variant),
     });
     let mut entries: Vec<Entry<'a>> = entries.filter(|one| one.value > 0.0).collect();
-    entries.compact_sort_by(|a, b| b.value.total_cmp(&a.value));
+    entries.sort_by(|a, b| b.value.total_cmp(&a.value));
     entries
 }
 

@@ -8,7 +8,6 @@ use super::words::{join, quoted};
 use super::{balance, objective, phases, speed, survival};
 use crate::model::plan::Phase;
 use crate::model::plan::metric::PhaseMeasure;
-use crate::support::sort::CompactSort as _;
 
 /// The number of phases or key spaces that a sentence lists.
 const PARTS_MAX: usize = 4;
@@ -103,7 +102,7 @@ pub(super) fn by_space(run: &Run<'_>, whole: &Subject<'_>, draft: &mut Draft) ->
     });
     let mut spaces: Vec<_> = spaces.collect();
     spaces.get(1)?;
-    spaces.compact_sort_by(|a, b| a.0.total_cmp(&b.0));
+    spaces.sort_by(|a, b| a.0.total_cmp(&b.0));
     let most = if run.is_compared { 2 } else { PARTS_MAX };
     let lowest = if spaces.len() > most {
         "Lowest hit ratios by"

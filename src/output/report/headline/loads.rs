@@ -8,7 +8,6 @@ use super::subject::Subject;
 use super::words::{capitalized, join, list};
 use crate::model::plan::{Better, Phase, compared::Dimension};
 use crate::model::stats::format;
-use crate::support::sort::CompactSort as _;
 
 /// More values do not fit into a sentence.
 const LOADS_MAX: usize = 6;
@@ -39,7 +38,7 @@ fn groups<'a>(
             None => groups.push((name, vec![*entry])),
         }
     }
-    groups.compact_sort_by_key(|(_, group)| group.iter().map(|one| one.variant.index).min());
+    groups.sort_by_key(|(_, group)| group.iter().map(|one| one.variant.index).min());
     groups
 }
 
@@ -51,7 +50,7 @@ fn curve(
     name: impl Fn(Variant<'_>) -> String,
 ) -> String {
     let mut entries = entries.to_vec();
-    entries.compact_sort_by(|a, b| a.value.total_cmp(&b.value));
+    entries.sort_by(|a, b| a.value.total_cmp(&b.value));
     let at = |one: &Entry<'_>| format!("{} with {}", subject.format(one.value), name(one.variant));
     match entries.as_slice() {
         [low, .., high] if subject.format(low.value) == subject.format(high.value) => {
@@ -63,7 +62,7 @@ fn curve(
         }
         [low, .., high] if entries.len() > most => format!("from {} to {}", at(low), at(high)),
         _ => {
-            entries.compact_sort_by_key(|one| one.variant.index);
+            entries.sort_by_key(|one| one.variant.index);
             join(&entries.iter().map(at).collect::<Vec<_>>())
         }
     }

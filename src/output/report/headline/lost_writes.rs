@@ -10,7 +10,6 @@ use crate::model::plan::{Operation, Plan, Ttl};
 use crate::model::recording::records::Repetition;
 use crate::model::stats::format;
 use crate::output::report::lost_writes::ReadBackFigures;
-use crate::support::sort::CompactSort as _;
 
 fn sum(run: &Run<'_>, count: fn(&ReadBackFigures) -> u64) -> f64 {
     let checked = run
@@ -113,7 +112,7 @@ fn by_variant<'a>(run: &Run<'a>, count: impl Fn(Variant<'a>) -> u64) -> Vec<Entr
         value: count(*variant) as f64,
     });
     let mut entries: Vec<Entry<'a>> = entries.filter(|one| one.value > 0.0).collect();
-    entries.compact_sort_by(|a, b| b.value.total_cmp(&a.value));
+    entries.sort_by(|a, b| b.value.total_cmp(&a.value));
     entries
 }
 

@@ -10,7 +10,6 @@ use super::subject::Subject;
 use crate::model::plan::compared::Dimension;
 use crate::model::plan::{Better, Capacity, Comparison, Expectation, Plan, Side};
 use crate::output::report::needed_sizes;
-use crate::support::sort::CompactSort as _;
 use crate::verdicts::gate::expectations::verdict;
 
 /// Returns the expectations that ask for a good enough result. Others, such as `errors == 0`, only guard a run.
@@ -145,7 +144,7 @@ pub(super) fn tell_smallest<'a>(run: &Run<'a>, draft: &mut Draft) -> Option<Subj
     entries.retain(|one| !ranking::is_optimal(one.variant));
     let best = *entries.first()?;
     let room = |one: &Entry<'_>| size(run, one.variant);
-    entries.compact_sort_by_key(room);
+    entries.sort_by_key(room);
     let meets = |entry: &Entry<'_>| {
         entry.variant.refused() == 0.0
             && objectives

@@ -12,7 +12,6 @@ use crate::model::plan::{ClusterAction, ClusterNode, Phase};
 use crate::model::recording::metric::Scope;
 use crate::model::recording::records::{EventRecord, RecoveryRecord};
 use crate::model::stats::format;
-use crate::support::sort::CompactSort as _;
 
 /// A smaller fall of the hit ratio is no effect of an event.
 const FALL_MIN: f64 = 0.01;
@@ -63,7 +62,7 @@ fn longest<'a>(run: &Run<'a>, measure: PhaseMeasure) -> Vec<Entry<'a>> {
         })
     };
     let mut entries: Vec<Entry<'a>> = run.variants.iter().filter_map(entry).collect();
-    entries.compact_sort_by(|a, b| a.value.total_cmp(&b.value));
+    entries.sort_by(|a, b| a.value.total_cmp(&b.value));
     entries
 }
 

@@ -8,7 +8,6 @@ use super::words::{LISTED_MAX, capitalized, join, list as list_of};
 use super::{loads, sizes};
 use crate::model::plan::{Better, Unit};
 use crate::model::recording::starved::suffers;
-use crate::support::sort::CompactSort as _;
 
 /// The policy of a simulation that knows the future. It is a bound, and nothing that one could choose.
 const OPTIMAL: &str = "belady";
@@ -42,7 +41,7 @@ pub(super) fn contenders<'a>(run: &Run<'a>, subject: &Subject<'_>) -> Vec<Entry<
     if entries.iter().any(is_fair) {
         entries.retain(is_fair);
     }
-    entries.compact_sort_by(|a, b| match subject.better() {
+    entries.sort_by(|a, b| match subject.better() {
         Better::Lower => a.value.total_cmp(&b.value),
         Better::Higher | Better::Neither => b.value.total_cmp(&a.value),
     });

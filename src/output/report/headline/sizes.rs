@@ -8,7 +8,6 @@ use super::subject::Subject;
 use super::words::{capitalized, join, list};
 use crate::model::plan::Better;
 use crate::model::stats::format;
-use crate::support::sort::CompactSort as _;
 
 /// More sizes would turn a sentence into a list.
 const SIZES_MAX: usize = 3;
@@ -49,7 +48,7 @@ pub(super) fn compare(
     if entries.iter().any(|one| !is_optimal(one.variant)) {
         entries.retain(|one| !is_optimal(one.variant));
     }
-    entries.compact_sort_by_key(|one| room(one.variant).0);
+    entries.sort_by_key(|one| room(one.variant).0);
     let sizes = entries.chunk_by(|a, b| room(a.variant).0 == room(b.variant).0);
     let sizes: Vec<&[Entry<'_>]> = sizes.collect();
     let best: Vec<Entry<'_>> = sizes

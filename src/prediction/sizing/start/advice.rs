@@ -6,7 +6,6 @@ use crate::prediction::sizing::details::{LoadedKeys, Preload, Relief, SlowRise, 
 use crate::prediction::sizing::fitted::Fitted;
 use crate::prediction::sizing::model::day::DAY_S;
 use crate::prediction::sizing::warming::WARM;
-use crate::support::sort::CompactSort as _;
 
 pub(super) struct Adviser<'a> {
     course: &'a Course<'a>,
@@ -137,7 +136,7 @@ impl<'a> Adviser<'a> {
             .most_popular(keys)
             .for_each(|(place, keys)| patterns[place].keys += keys);
         patterns.retain(|one| one.keys >= 1.0);
-        patterns.compact_sort_by(|a, b| b.keys.total_cmp(&a.keys));
+        patterns.sort_by(|a, b| b.keys.total_cmp(&a.keys));
         Some(Preload {
             keys,
             patterns,

@@ -10,7 +10,6 @@ use crate::prediction::sizing::model::day::DAY_S;
 use crate::prediction::sizing::model::formulas::sampled_eviction_age;
 use crate::prediction::sizing::model::history::GENERATIONS;
 use crate::prediction::sizing::situation::Outcome;
-use crate::support::sort::CompactSort as _;
 
 /// Misses and requests to the database per second.
 #[derive(Debug, Clone, Copy, Default)]
@@ -125,7 +124,7 @@ impl<'a> Course<'a> {
                 }
             }
         }
-        self.classes.compact_sort_by(|(_, a), (_, b)| {
+        self.classes.sort_by(|(_, a), (_, b)| {
             b.class.touches_per_s.total_cmp(&a.class.touches_per_s)
         });
         self.today = self.load(&today, captured(fitted) / sale.scenario.factor);

@@ -17,7 +17,6 @@ use crate::requests::workload::syntax::{
     self, Event, OriginMap, OriginName, OriginPermission, PostgresOrigin, Workload,
 };
 use crate::requests::workload::target_url::Program;
-use crate::support::sort::CompactSort as _;
 use crate::support::url::libpq;
 use crate::support::words;
 
@@ -172,7 +171,7 @@ fn events(
         })
     });
     let mut events: Vec<ApplicationEvent> = events.collect();
-    events.compact_sort_by_key(|event| (event.phase, event.at));
+    events.sort_by_key(|event| (event.phase, event.at));
     events
 }
 

@@ -13,7 +13,6 @@ use crate::requests::workload::from_yaml::Spanned;
 use crate::requests::workload::problem::Span;
 use crate::requests::workload::quantity::{Name, SlotRange};
 use crate::requests::workload::syntax::{self, Workload};
-use crate::support::sort::CompactSort as _;
 use crate::support::words;
 
 /// The actions that an event can have on a cluster of embedded servers. Other servers cannot be cut off from each other.
@@ -180,7 +179,7 @@ pub(super) fn events(
         })
     });
     let mut events: Vec<Event> = events.collect();
-    events.compact_sort_by_key(|event| (event.phase, event.at));
+    events.sort_by_key(|event| (event.phase, event.at));
     if let Some(message) = nodes.resize_problem(&events, variants) {
         cx.report(span, message);
     }

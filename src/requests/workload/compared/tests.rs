@@ -1,5 +1,6 @@
 //! Tests that each variant gets the plan that its values describe.
 
+use crate::stored::plan::frozen;
 use crate::model::plan::{Capacity, Plan, Rate, Variant};
 use crate::requests::workload::{Overrides, load, parse};
 
@@ -117,7 +118,7 @@ fn passwords_reach_their_targets_and_nothing_that_is_shown() {
         [password(0), password(1)],
         ["first-secret", "second-secret"]
     );
-    let shown = serde_json::to_string(&plan.clone().masked()).unwrap()
+    let shown = serde_json::to_string(&frozen::Plan::from(&plan.clone().masked())).unwrap()
         + &crate::requests::workload::describe(&plan);
     assert!(!shown.contains("secret"), "{shown}");
 }

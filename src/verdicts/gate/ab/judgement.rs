@@ -9,7 +9,6 @@ use super::metric::{AbMetric, Amount, Rules};
 use super::sample::{Sample, Samples};
 use super::stalls;
 use crate::model::plan::Better;
-use crate::support::sort::CompactSort as _;
 use crate::verdicts::gate::ab_decision::{ALPHA, Compared, Decision, Fitness, Verdict};
 
 /// The change of a metric from the baseline to another server. Changes are relative: 0.05 means 5 % more.
@@ -113,7 +112,7 @@ pub(crate) fn judge_with(
     let mut candidate = compare(pairs, rules, |pair| Some(&pair.candidate));
     candidate.extend(stalls);
     candidate.extend(hit_ratio.filter(|one| rules.judges(one.metric) && pairs.len() >= PAIRS_MIN));
-    candidate.compact_sort_by_key(|one| AbMetric::ALL.iter().position(|of| *of == one.metric));
+    candidate.sort_by_key(|one| AbMetric::ALL.iter().position(|of| *of == one.metric));
     let again = compare(pairs, rules, |pair| pair.again.as_ref());
     let differs = |one: &&Finding| matches!(one.verdict, Verdict::Worse | Verdict::Better);
     let unfit: Vec<AbMetric> = again.iter().filter(differs).map(|one| one.metric).collect();

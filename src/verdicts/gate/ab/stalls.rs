@@ -5,7 +5,6 @@
 //! `k` longest stalls all belong to one server, and exceed the longest of the other `r` times, with a probability of at most
 //! `(1 / 2r²)^k`. So one stall must be 22 times as long, two 4 times, three 2.2 times, and ten only longer.
 
-use crate::support::sort::CompactSort as _;
 
 /// Stalls that the machine explains with a lower probability belong to the server.
 pub(super) const SURE: f64 = 0.001;
@@ -17,7 +16,7 @@ pub(super) const DOUBTFUL: f64 = 0.1;
 pub(super) fn chance(stalls_s: &[f64], bar_s: f64) -> f64 {
     let above = stalls_s.iter().filter(|stall_s| **stall_s > bar_s);
     let mut ratios: Vec<f64> = above.map(|stall_s| stall_s / bar_s).collect();
-    ratios.compact_sort_by(|one, other| other.total_cmp(one));
+    ratios.sort_by(|one, other| other.total_cmp(one));
     let chances = (1..).zip(ratios);
     let chances = chances.map(|(count, ratio)| (0.5 / (ratio * ratio)).powi(count));
     chances.fold(1.0, f64::min)

@@ -25,7 +25,6 @@ pub(crate) use pairs::Pair;
 use std::collections::{BTreeMap, BTreeSet};
 
 use crate::model::usage::{NO_KEY, Usage};
-use crate::support::sort::CompactSort as _;
 use finding::Change;
 use leeway::Leeway;
 
@@ -88,12 +87,12 @@ pub(crate) fn compare<'a>(
     let findings = changes.iter().filter_map(|one| leeway.judge(one));
     let mut findings: Vec<Finding> = findings.collect();
     findings.extend(whole::unchecked_errors(traces, leeway));
-    findings.compact_sort_by(|a, b| {
+    findings.sort_by(|a, b| {
         ((a.verdict, a.stage()).cmp(&(b.verdict, b.stage())))
             .then(b.factor().total_cmp(&a.factor()))
     });
     limits::enforce(baseline, &pairs, leeway, &mut findings);
-    findings.compact_sort_by_key(|finding| finding.verdict);
+    findings.sort_by_key(|finding| finding.verdict);
     let patterns = pairs.iter().flat_map(|pair| [pair.before, pair.now]);
     let patterns = patterns.map(|one| one.name.as_str());
     let subjects = patterns.chain(findings.iter().map(|one| one.subject.as_str()));

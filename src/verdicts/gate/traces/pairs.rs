@@ -4,7 +4,6 @@ use std::cmp::Reverse;
 use std::collections::BTreeSet;
 
 use crate::model::usage::{NO_KEY, PatternUsage, Usage};
-use crate::support::sort::CompactSort as _;
 
 /// A pattern in both traces. It is unused in one of them if it is new or gone.
 #[derive(Debug, Clone, Copy)]
@@ -84,7 +83,7 @@ pub(super) fn of<'a>(baseline: &'a Usage, candidate: &'a Usage) -> Vec<Pair<'a>>
     }
     pairs.retain(|pair| pair.before.is_used() || pair.now.is_used());
     pairs
-        .compact_sort_by_key(|pair| Reverse(pair.now.sent.commands.max(pair.before.sent.commands)));
+        .sort_by_key(|pair| Reverse(pair.now.sent.commands.max(pair.before.sent.commands)));
     pairs
 }
 

@@ -3,8 +3,9 @@
 use std::fs;
 use std::path::Path;
 
-use super::fixture;
-use super::records::{
+use crate::stored::recording::StoredRecording;
+use crate::model::recording::fixture;
+use crate::model::recording::records::{
     ClusterLoad, ClusterSlice, EventRecord, LongestRecovery, Outcome, PhaseRecord, Recording,
     RecoveryRecord, Repetition, SCHEMA, SlotsRecord,
 };
@@ -13,7 +14,7 @@ use crate::stored::read::{ReadError, SIZE_MAX_BYTES, parse, read};
 use crate::stored::write::{folder_for, save, write_recording};
 
 fn text(recording: &Recording) -> String {
-    serde_json::to_string(recording).unwrap()
+    serde_json::to_string(&StoredRecording::with_entries(recording)).unwrap()
 }
 
 fn refuse(text: &str) -> ReadError {

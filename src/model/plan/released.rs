@@ -1,5 +1,7 @@
-//! The methods of the released enums of metrics. Everything else uses `PhaseMeasure` and `AnyMetric`, which have all rows.
+//! Released methods that only outside programs use. For metrics, our own code has
+//! `PhaseMeasure` and `AnyMetric`, which have all rows.
 
+use super::{FanOut, GeneratedValues};
 use crate::model::plan::metric::{
     AnyMetric, Better, Definition, FigureKind, Measure, Metric, PhaseMeasure, Topic, Unit,
 };
@@ -88,3 +90,34 @@ impl FigureKind {
         metric.definition().kind
     }
 }
+
+#[doc(hidden)]
+impl Unit {
+    pub fn of(metric: Metric) -> Self {
+        metric.unit()
+    }
+    pub fn say(self, value: f64) -> String {
+        self.format(value)
+    }
+}
+
+#[doc(hidden)]
+impl FanOut {
+    pub const STAMP_BYTES: u64 = Self::HEADER_BYTES;
+    pub fn hears_all(&self) -> bool {
+        self.is_pattern_subscription()
+    }
+}
+
+#[doc(hidden)]
+impl GeneratedValues {
+    pub const SEAL_BYTES: u64 = Self::CHECKSUM_BYTES;
+}
+
+#[doc(hidden)]
+impl Measure {
+    pub fn is_of_delivery(self) -> bool {
+        self.is_delivery()
+    }
+}
+

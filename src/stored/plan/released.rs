@@ -5,10 +5,8 @@ use std::ops::Range;
 use std::time::Duration;
 
 use crate::model::plan as own;
-use crate::workload::plan::{
-    Action, Address, Application, Client, ClusterAction, ClusterNode, Endpoint, KeySpace, Load,
-    Operation, Phase, Plan, Space, Target, TraceFormat, Values, Variant,
-};
+use crate::model::plan::{Address, Application, Client, ClusterNode, KeySpace, Operation, Space, Values, Variant};
+use super::frozen::{Action, ClusterAction, Endpoint, Load, Phase, Plan, Target, TraceFormat};
 
 impl Plan {
     /// The keys and values that `load` uses. For a phase that publishes, they are the channels and the messages.
@@ -213,3 +211,30 @@ impl fmt::Display for Endpoint {
         own::Endpoint::from(self).fmt(f)
     }
 }
+
+#[doc(hidden)]
+impl ClusterAction {
+    pub fn lasts(&self) -> bool {
+        self.has_duration()
+    }
+}
+
+#[doc(hidden)]
+impl Plan {
+    pub fn length_min(&self) -> std::time::Duration {
+        self.min_duration()
+    }
+    pub fn most_clients(&self) -> u64 {
+        self.max_clients()
+    }
+    pub fn subjects_of<'a>(
+        &'a self,
+        load: &'a Load,
+    ) -> (
+        &'a KeySpace,
+        &'a Values,
+    ) {
+        self.keys_and_values(load)
+    }
+}
+

@@ -10,16 +10,19 @@ use serde_json::{Map, Value};
 
 use super::convert::converted;
 use crate::model::recording::records as own;
-use crate::recording::application::ApplicationRecord;
-use crate::recording::model::{
-    AppliedRecord, ClusterLoad, ClusterRecord, Doubt, Drawn, EventRecord, FanOutRecord, FigureKind,
+use crate::model::recording::application::ApplicationRecord;
+use crate::model::recording::records::{
+    AppliedRecord, ClusterLoad, ClusterRecord, Drawn, EventRecord, FanOutRecord,
     Interval, Latency, LongestRecovery, Machine, MergedRecord, Outcome, PartRecord, ReadBackRecord,
     Reads, Sample, Server, SurvivalRecord, Verdict, Verified,
 };
 use crate::stored::recording::StoredRecording;
 use crate::stored::{entries, warnings};
 use crate::support::json;
-use crate::workload::plan::{Directive, Plan};
+use crate::model::plan::Directive;
+use crate::model::plan::metric::FigureKind;
+use crate::stored::warnings::Doubt;
+use crate::stored::plan::frozen::Plan;
 
 /// The results of a run.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]

@@ -1,0 +1,67 @@
+//! Released methods and types that only outside programs use. Rust requires them in the crate of
+//! their type; all other released items are in `src/released/`.
+
+use super::requested_keys::RegeneratedRequests;
+use crate::model::plan::{KeySpace, Values};
+use crate::stored::plan::frozen::{Load, Plan};
+
+#[derive(Debug, Clone, Copy)]
+pub struct PhaseTraffic<'a> {
+    pub load: &'a Load,
+    pub keys: &'a KeySpace,
+    pub values: &'a Values,
+    pub seed: u64,
+    pub repetition: u64,
+    pub phase: u64,
+    pub workers: u64,
+}
+
+impl<'a> PhaseTraffic<'a> {
+    #[must_use]
+    pub fn of(plan: &'a Plan, load: &'a Load, phase: usize, repetition: u64, workers: u64) -> Self {
+        let (keys, values) = plan.keys_and_values(load);
+        Self {
+            load,
+            keys,
+            values,
+            seed: plan.seed,
+            repetition,
+            phase: phase as u64,
+            workers,
+        }
+    }
+
+    /// `load` is the converted one of this traffic.
+    pub(crate) fn with(
+        &self,
+        load: &'a crate::model::plan::Load,
+    ) -> crate::requests::phase::phase_traffic::PhaseTraffic<'a> {
+        let Self {
+            load: _,
+            keys,
+            values,
+            seed,
+            repetition,
+            phase,
+            workers,
+        } = *self;
+        crate::requests::phase::phase_traffic::PhaseTraffic {
+            load,
+            keys,
+            values,
+            key_traffic: None,
+            seed,
+            repetition,
+            phase,
+            workers,
+        }
+    }
+}
+
+impl RegeneratedRequests {
+    #[must_use]
+    pub fn new(traffic: &PhaseTraffic<'_>, taken: &[u64]) -> Self {
+        Self::of(&traffic.with(&traffic.load.into()), taken)
+    }
+}
+

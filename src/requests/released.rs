@@ -1,0 +1,28 @@
+//! Released methods and types that only outside programs use. Rust requires them in the crate of
+//! their type; all other released items are in `src/released/`.
+
+use std::io::Read;
+
+use crate::requests::check_traces::Look;
+use crate::requests::trace::{Trace, TraceError};
+use crate::stored::plan::frozen::{Plan, TraceFormat};
+
+impl Trace {
+    pub fn new(
+        file: &str,
+        bytes: impl Read + Send + 'static,
+        format: &TraceFormat,
+    ) -> Result<Self, TraceError> {
+        Self::of_format(file, bytes, &format.into())
+    }
+}
+
+impl Look {
+    /// Adds the size and checksum of each trace to the plan.
+    #[must_use]
+    #[expect(clippy::needless_pass_by_value, reason = "the signature is released")]
+    pub fn within(self, plan: Plan) -> Plan {
+        (&self.add_to((&plan).into())).into()
+    }
+}
+
